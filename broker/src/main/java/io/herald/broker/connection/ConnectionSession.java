@@ -2,7 +2,6 @@ package io.herald.broker.connection;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ClientSettings.Features;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AuthAnswered;
 import io.herald.broker.connection.ConnectionMessage.ChannelMessage;
@@ -13,6 +12,7 @@ import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
+import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -56,7 +56,7 @@ import javax.net.ssl.SSLSession;
  * <pre>
  *   PUB MPUB DPUB               Publishing       one Append for each chunk and topic
  *   SUB RDY FIN REQ TOUCH CLS   Subscription     one Settlement for each chunk and partition
- *   IDENTIFY                    ClientSettings
+ *   IDENTIFY                    NegotiatedSettings
  *   AUTH                        Authentication
  * </pre>
  */
@@ -79,7 +79,7 @@ final class ConnectionSession {
   private final Publishing publishing;
   private final Authentication authentication;
 
-  private ClientSettings client;
+  private NegotiatedSettings client;
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
@@ -130,14 +130,14 @@ final class ConnectionSession {
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
         new Authentication(context, self, outbound, stats, remoteIp, () -> commonName);
-    this.client = ClientSettings.defaults(context.settings(), remoteIp);
+    this.client = NegotiatedSettings.defaults(context.settings(), remoteIp);
   }
 
   OutboundQueue outbound() {
     return outbound;
   }
 
-  ClientSettings client() {
+  NegotiatedSettings client() {
     return client;
   }
 

@@ -38,8 +38,8 @@ import java.util.Map;
  *                                       └─ TopicGone ◄─┘  the partition has moved: sent again
  * </pre>
  *
- * <p>Messages from one connection to one partition keep their order ({@link Lane}), even if the
- * partition moves. New publishes wait until the partition's old actor has answered all earlier
+ * <p>Messages from one connection to one partition keep their order ({@link Destination}), even if
+ * the partition moves. New publishes wait until the partition's old actor has answered all earlier
  * appends. Those that it has not stored are then sent to the new actor, in their order. A publish
  * with a publish key always becomes an append of its own, because it may be a repetition that must
  * not be stored again.
@@ -81,7 +81,7 @@ final class Publishing {
   /** Appends without an answer by token, in the order in which they were sent. */
   private final Map<Long, Unanswered> unanswered = new LinkedHashMap<>();
 
-  private final Map<Lane, Route> routes = new HashMap<>();
+  private final Map<Destination, Route> routes = new HashMap<>();
   private long lastToken;
   private long unansweredBytes;
   private int outdatedRoutes;
@@ -97,23 +97,23 @@ final class Publishing {
   }
 
   /**
-   * A sequence of publishes that are stored in their order.
+   * Where publishes go. Those to the same destination are stored in their order.
    *
    * @param partition the result of {@link PartitionChoice}, which may be {@link
    *     PartitionChoice#ANY}
    */
-  private record Lane(TopicName topic, int partition) {}
+  private record Destination(TopicName topic, int partition) {}
 
-  /** The partition to which the unanswered appends of a lane were sent. */
+  /** The partition to which the unanswered appends for a destination were sent. */
   private static final class Route {
-    final Lane lane;
+    final Destination destination;
     ActorRef<TopicPartition.Command> partition;
     int unanswered;
     int turnedAway; // of the unanswered ones
     RouteState state = RouteState.IN_USE;
 
-    Route(Lane lane, ActorRef<TopicPartition.Command> partition) {
-      this.lane = lane;
+    Route(Destination destination, ActorRef<TopicPartition.Command> partition) {
+      this.destination = destination;
       this.partition = partition;
     }
   }
@@ -153,7 +153,7 @@ final class Publishing {
     this.metadata = PublishMetadata.of(stats.remoteAddress());
   }
 
-  void identified(ClientSettings client) {
+  void identified(NegotiatedSettings client) {
     clientId = client.identity().clientId();
     warnsUser = client.headers() == Headers.Layout.IF_ANY;
     wantsIds = client.messageIds();
@@ -212,12 +212,12 @@ final class Publishing {
         topic == null
             ? PartitionChoice.ANY
             : PartitionChoice.forConnection(topic.spec(), options, clientId, connection);
-    Lane lane = new Lane(name, index);
-    open = isPlain || options.once().isPresent() ? null : openFor(lane);
+    Destination destination = new Destination(name, index);
+    open = isPlain || options.once().isPresent() ? null : openFor(destination);
     if (open != null) {
       return open;
     }
-    Route route = routes.get(lane);
+    Route route = routes.get(destination);
     if (route != null && route.turnedAway > 0) {
       heldFor = WaitsFor.ANSWERS;
       return null;
@@ -242,7 +242,7 @@ final class Publishing {
       return null;
     }
     PublishMetadata from = options.once().map(metadata::once).orElse(metadata);
-    Collector collector = new Collector(lane, isPlain, from, partition.actor());
+    Collector collector = new Collector(destination, isPlain, from, partition.actor());
     collectors.add(collector);
     return collector;
   }
@@ -253,18 +253,18 @@ final class Publishing {
   private Collector openForPlain(TopicName topic) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
-      if (collector.lane.topic().equals(topic)) {
+      if (collector.destination.topic().equals(topic)) {
         return collector.isPlain ? collector : null;
       }
     }
     return null;
   }
 
-  /** The lane's newest collector; null if there is none, or if it has a publish key. */
-  private Collector openFor(Lane lane) {
+  /** The destination's newest collector; null if there is none, or if it has a publish key. */
+  private Collector openFor(Destination destination) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
-      if (collector.lane.equals(lane)) {
+      if (collector.destination.equals(destination)) {
         return collector.metadata.key().isEmpty() ? collector : null;
       }
     }
@@ -284,12 +284,13 @@ final class Publishing {
               collector.metadata.with(collector.headers.build()),
               self.narrow());
       Route route =
-          routes.computeIfAbsent(collector.lane, lane -> new Route(lane, collector.partition));
+          routes.computeIfAbsent(
+              collector.destination, destination -> new Route(destination, collector.partition));
       route.unanswered++;
       unanswered.put(append.token(), new Unanswered(route, collector.ticket, append));
       unansweredBytes += append.sizeBytes();
       route.partition.tell(append);
-      stats.published(collector.lane.topic(), collector.count);
+      stats.published(collector.destination.topic(), collector.count);
     }
     collectors.clear();
   }
@@ -348,7 +349,7 @@ final class Publishing {
     route.turnedAway -= answered.isTurnedAway ? 1 : 0;
     if (--route.unanswered == 0) {
       enter(route, RouteState.IN_USE);
-      routes.remove(route.lane);
+      routes.remove(route.destination);
     }
     if (reply instanceof AppendReply.Failed failed) {
       answered.ticket.failed(failed.refusal().getMessage());
@@ -365,7 +366,7 @@ final class Publishing {
 
   private void reopen(Route route) {
     enter(route, RouteState.REOPENING);
-    context.topics().tell(new Topics.Open(route.lane.topic(), self.narrow()));
+    context.topics().tell(new Topics.Open(route.destination.topic(), self.narrow()));
   }
 
   /**
@@ -384,12 +385,12 @@ final class Publishing {
    * @param toTheSame whether to send them even if this is the actor that has not stored them
    */
   private void sendAgain(Route route, boolean toTheSame) {
-    OpenTopic topic = context.directory().find(route.lane.topic());
+    OpenTopic topic = context.directory().find(route.destination.topic());
     if (topic == null) {
       reopen(route);
       return;
     }
-    PartitionRef partition = topic.partition(route.lane.partition(), connection);
+    PartitionRef partition = topic.partition(route.destination.partition(), connection);
     if (partition == null || (partition.actor().equals(route.partition) && !toTheSame)) {
       enter(route, RouteState.OUTDATED);
       return;
@@ -414,7 +415,7 @@ final class Publishing {
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
     for (Unanswered waiting : List.copyOf(unanswered.values())) {
-      if (waiting.isTurnedAway && waiting.route.lane.topic().equals(topic)) {
+      if (waiting.isTurnedAway && waiting.route.destination.topic().equals(topic)) {
         settle(waiting, new AppendReply.Rejected(waiting.append.token(), reason));
       }
     }
@@ -443,7 +444,9 @@ final class Publishing {
   }
 
   private List<Route> routesTo(TopicName topic) {
-    return routes.values().stream().filter(route -> route.lane.topic().equals(topic)).toList();
+    return routes.values().stream()
+        .filter(route -> route.destination.topic().equals(topic))
+        .toList();
   }
 
   /** Whether {@link #turn} is to be called in a while. */
@@ -473,7 +476,7 @@ final class Publishing {
    * all are known. Then they are copied into frames, in an array of exactly the right size.
    */
   private static final class Collector implements ClientCommand.BodyVisitor {
-    final Lane lane;
+    final Destination destination;
     final boolean isPlain; // whether publishes without options go here
     final PublishMetadata metadata;
     final ActorRef<TopicPartition.Command> partition;
@@ -489,11 +492,11 @@ final class Publishing {
     private final Headers.Builder headers = new Headers.Builder();
 
     Collector(
-        Lane lane,
+        Destination destination,
         boolean isPlain,
         PublishMetadata metadata,
         ActorRef<TopicPartition.Command> partition) {
-      this.lane = lane;
+      this.destination = destination;
       this.isPlain = isPlain;
       this.metadata = metadata;
       this.partition = partition;

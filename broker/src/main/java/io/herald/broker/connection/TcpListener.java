@@ -65,8 +65,8 @@ public final class TcpListener {
       ActorSystem<?> system, EventLoops loops, SocketAddress address, ConnectionContext context) {
     Materializer materializer = SystemMaterializer.get(system).materializer();
     Newcomers newcomers = new Newcomers();
-    Admission admission =
-        new Admission(
+    ConnectionLimits limits =
+        new ConnectionLimits(
             connectionsMax(context.settings().maxConnections()),
             context.settings().maxConnectionsPerAddress(),
             context.stats().connectionCounters(),
@@ -82,7 +82,7 @@ public final class TcpListener {
             address,
             BACKLOG,
             socket -> {
-              if (admits(admission, socket)) {
+              if (admits(limits, socket)) {
                 Runnable closer = () -> displace(socket, context);
                 newcomers.add(closer);
                 socket.closeFuture().addListener(closed -> newcomers.remove(closer));
@@ -111,14 +111,14 @@ public final class TcpListener {
   }
 
   /** Whether the connection is admitted. If not, it gets an error and is closed. */
-  private static boolean admits(Admission admission, Channel socket) {
+  private static boolean admits(ConnectionLimits limits, Channel socket) {
     InetAddress address = remote(socket).getAddress();
-    Optional<Reason> refused = admission.enter(address);
+    Optional<Reason> refused = limits.enter(address);
     if (refused.isPresent()) {
       turnAway(socket, refused.get());
       return false;
     }
-    socket.closeFuture().addListener(closed -> admission.leave(address));
+    socket.closeFuture().addListener(closed -> limits.leave(address));
     return true;
   }
 

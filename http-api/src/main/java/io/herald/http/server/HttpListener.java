@@ -2,7 +2,7 @@ package io.herald.http.server;
 
 import akka.Done;
 import akka.actor.typed.ActorSystem;
-import io.herald.broker.connection.Admission;
+import io.herald.broker.connection.ConnectionLimits;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.netty.channel.Channel;
@@ -18,7 +18,7 @@ public final class HttpListener {
   private static final int NO_PORT = -1;
 
   private final ActorSystem<?> system;
-  private final Admission admission;
+  private final ConnectionLimits limits;
 
   /** Each with a stage that completes when it has ended and has been counted out. */
   private final Map<HttpConnection, CompletableFuture<Done>> open = new ConcurrentHashMap<>();
@@ -28,7 +28,7 @@ public final class HttpListener {
 
   HttpListener(ActorSystem<?> system, int perAddressMax, ConnectionCounters counters) {
     this.system = system;
-    this.admission = new Admission(0, perAddressMax, counters, () -> false);
+    this.limits = new ConnectionLimits(0, perAddressMax, counters, () -> false);
   }
 
   HttpListener listeningAt(Channel bound) {
@@ -43,7 +43,7 @@ public final class HttpListener {
 
   /** Adds a connection until it ends; if it is refused, closes it and returns false. */
   boolean admit(HttpConnection connection) {
-    if (stopping || admission.enter(connection.peer().getAddress()).isPresent()) {
+    if (stopping || limits.enter(connection.peer().getAddress()).isPresent()) {
       connection.abort();
       return false;
     }
@@ -53,7 +53,7 @@ public final class HttpListener {
   }
 
   private void forget(HttpConnection connection) {
-    admission.leave(connection.peer().getAddress());
+    limits.leave(connection.peer().getAddress());
     open.remove(connection).complete(Done.getInstance());
   }
 

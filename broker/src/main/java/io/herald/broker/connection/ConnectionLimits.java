@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 
 /** Limits the connections of one port, in total and from each address. */
-public final class Admission {
+public final class ConnectionLimits {
   private final int connectionsMax;
   private final int perAddressMax;
   private final ConnectionCounters counters;
@@ -27,7 +27,7 @@ public final class Admission {
    * @param makesRoom called if there are too many in total; closes one and returns true, if
    *     possible
    */
-  public Admission(
+  public ConnectionLimits(
       int connectionsMax,
       int perAddressMax,
       ConnectionCounters counters,

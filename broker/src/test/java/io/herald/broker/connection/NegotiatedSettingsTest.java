@@ -9,7 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.HeaderFilter.Condition;
 import io.herald.broker.channel.HeaderFilter.Kind;
-import io.herald.broker.connection.ClientSettings.Features;
+import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.config.BrokerSettings;
 import io.herald.config.Settings;
@@ -25,11 +25,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** NSQ protocol, IDENTIFY; nsqd's defaults and limits. */
 @Tag("fast")
-class ClientSettingsTest {
+class NegotiatedSettingsTest {
   private static final BrokerSettings BROKER = Settings.defaults().broker();
-  private static final ClientSettings BEFORE = ClientSettings.defaults(BROKER, "10.1.2.3");
+  private static final NegotiatedSettings BEFORE = NegotiatedSettings.defaults(BROKER, "10.1.2.3");
 
-  private static ClientSettings identify(String json) throws ProtocolException {
+  private static NegotiatedSettings identify(String json) throws ProtocolException {
     byte[] body = ("\n" + json).getBytes(UTF_8);
     return BEFORE.identify(body, 1, body.length - 1, BROKER, true);
   }
@@ -73,8 +73,8 @@ class ClientSettingsTest {
 
   @Test
   void aClientThatAsksForNothingGetsNsqdsDefaults() throws ProtocolException {
-    ClientSettings expected =
-        new ClientSettings(
+    NegotiatedSettings expected =
+        new NegotiatedSettings(
             ClientIdentity.unknown("10.1.2.3"),
             false,
             30_000,
@@ -109,7 +109,7 @@ class ClientSettingsTest {
                     + "\"inverse\":true,\"filter_ext_key\":\"any\",\"filter_data_list\":["
                     + "{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]}}"))
         .isEqualTo(
-            new ClientSettings(
+            new NegotiatedSettings(
                 new ClientIdentity("c", "h", "u/1", 99, "z", "r"),
                 true,
                 1000,
@@ -162,7 +162,7 @@ class ClientSettingsTest {
   void minusOneSwitchesOff() throws ProtocolException {
     assertThat(identify("{\"heartbeat_interval\":-1}").heartbeatMillis()).isZero();
     assertThat(identify("{\"output_buffer_timeout\":-1}").outputBufferMillis()).isZero();
-    ClientSettings unbuffered = identify("{\"output_buffer_size\":-1}");
+    NegotiatedSettings unbuffered = identify("{\"output_buffer_size\":-1}");
     assertThat(unbuffered.outputBufferBytes()).isEqualTo(1);
     assertThat(unbuffered.outputBufferMillis()).isZero();
   }
@@ -212,7 +212,7 @@ class ClientSettingsTest {
 
   @Test
   void theReplyHasNsqdsKeys() throws IOException, ProtocolException {
-    ClientSettings client =
+    NegotiatedSettings client =
         identify("{\"sample_rate\":7,\"msg_timeout\":2000,\"output_buffer_timeout\":-1}");
     JsonNode reply = new ObjectMapper().readTree(client.reply(BROKER, "1.3.0", false));
     assertThat(reply)

@@ -28,7 +28,7 @@ import java.util.List;
  * @param outputBufferMillis how long the server may hold output back; 0 = not at all
  * @param messageIds whether an OK says which id the message has
  */
-record ClientSettings(
+record NegotiatedSettings(
     ClientIdentity identity,
     boolean featureNegotiation,
     long heartbeatMillis,
@@ -70,8 +70,8 @@ record ClientSettings(
   }
 
   /** The settings of a client before IDENTIFY. */
-  static ClientSettings defaults(BrokerSettings broker, String remoteIp) {
-    return new ClientSettings(
+  static NegotiatedSettings defaults(BrokerSettings broker, String remoteIp) {
+    return new NegotiatedSettings(
         ClientIdentity.unknown(remoteIp),
         false,
         HEARTBEAT_DEFAULT.toMillis(),
@@ -92,7 +92,7 @@ record ClientSettings(
    * @throws ProtocolException E_BAD_BODY if the body is no JSON or a value is out of range;
    *     E_IDENTIFY_FAILED if the client asks for two compressions
    */
-  ClientSettings identify(
+  NegotiatedSettings identify(
       byte[] array, int from, int length, BrokerSettings broker, boolean tlsOffered)
       throws ProtocolException {
     return Request.parse(array, from, length).applyTo(this, broker, tlsOffered);
@@ -160,7 +160,8 @@ record ClientSettings(
     }
 
     /** Checks in nsqd's order, because the client receives the first error. */
-    ClientSettings applyTo(ClientSettings current, BrokerSettings broker, boolean tlsOffered)
+    NegotiatedSettings applyTo(
+        NegotiatedSettings current, BrokerSettings broker, boolean tlsOffered)
         throws ProtocolException {
       long heartbeatMillis =
           heartbeatInterval == -1
@@ -190,7 +191,7 @@ record ClientSettings(
                   broker.minOutputBufferTimeout().toMillis(),
                   broker.maxOutputBufferTimeout().toMillis());
       inRange("sample rate", sampleRate, 0, SAMPLE_RATE_MAX);
-      return new ClientSettings(
+      return new NegotiatedSettings(
           identity(current),
           featureNegotiation,
           heartbeatMillis,
@@ -214,7 +215,7 @@ record ClientSettings(
       return value == 0 ? current : inRange(what, value, min, max);
     }
 
-    private ClientIdentity identity(ClientSettings current) throws ProtocolException {
+    private ClientIdentity identity(NegotiatedSettings current) throws ProtocolException {
       ClientIdentity identity =
           new ClientIdentity(
               orElse(clientId, current.identity().clientId()),

@@ -8,40 +8,40 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import org.junit.jupiter.api.Test;
 
-class AdmissionTest {
+class ConnectionLimitsTest {
   private final ConnectionCounters counters = new ConnectionCounters();
 
   @Test
   void thereIsRoomForSoManyInAll() throws Exception {
-    Admission admission = new Admission(2, 0, counters, () -> false);
-    assertThat(admission.enter(address(1))).isEmpty();
-    assertThat(admission.enter(address(2))).isEmpty();
-    assertThat(admission.enter(address(3))).contains(Reason.TOTAL);
+    ConnectionLimits limits = new ConnectionLimits(2, 0, counters, () -> false);
+    assertThat(limits.enter(address(1))).isEmpty();
+    assertThat(limits.enter(address(2))).isEmpty();
+    assertThat(limits.enter(address(3))).contains(Reason.TOTAL);
     assertThat(counters.open()).isEqualTo(2);
     assertThat(counters.refused(Reason.TOTAL)).isEqualTo(1);
-    admission.leave(address(1));
-    assertThat(admission.enter(address(3))).isEmpty();
+    limits.leave(address(1));
+    assertThat(limits.enter(address(3))).isEmpty();
   }
 
   @Test
   void thereIsRoomForSoManyFromEachAddress() throws Exception {
-    Admission admission = new Admission(3, 1, counters, () -> false);
-    assertThat(admission.enter(address(1))).isEmpty();
-    assertThat(admission.enter(address(1))).contains(Reason.PER_ADDRESS);
-    assertThat(admission.enter(address(1))).contains(Reason.PER_ADDRESS);
-    assertThat(admission.enter(address(2))).isEmpty();
-    assertThat(admission.enter(address(3))).as("the refused take no room").isEmpty();
+    ConnectionLimits limits = new ConnectionLimits(3, 1, counters, () -> false);
+    assertThat(limits.enter(address(1))).isEmpty();
+    assertThat(limits.enter(address(1))).contains(Reason.PER_ADDRESS);
+    assertThat(limits.enter(address(1))).contains(Reason.PER_ADDRESS);
+    assertThat(limits.enter(address(2))).isEmpty();
+    assertThat(limits.enter(address(3))).as("the refused take no room").isEmpty();
     assertThat(counters.refused(Reason.PER_ADDRESS)).isEqualTo(2);
-    admission.leave(address(1));
-    assertThat(admission.enter(address(1))).isEmpty();
+    limits.leave(address(1));
+    assertThat(limits.enter(address(1))).isEmpty();
     assertThat(counters.open()).isEqualTo(3);
   }
 
   @Test
   void zeroIsNoLimit() throws Exception {
-    Admission admission = new Admission(0, 0, counters, () -> false);
+    ConnectionLimits limits = new ConnectionLimits(0, 0, counters, () -> false);
     for (int i = 0; i < 10_000; i++) {
-      assertThat(admission.enter(address(1))).isEmpty();
+      assertThat(limits.enter(address(1))).isEmpty();
     }
     assertThat(counters.open()).isEqualTo(10_000);
   }
