@@ -1,5 +1,12 @@
 package io.herald.console;
 
+import static io.herald.broker.stats.Count.*;
+
+import com.fasterxml.jackson.annotation.JsonAnyGetter;
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Counts;
 import io.herald.console.NodeFigures.ChannelFigures;
 import io.herald.console.NodeFigures.Disk;
 import io.herald.console.NodeFigures.TopicFigures;
@@ -18,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -35,27 +43,23 @@ record ClusterFigures(
   /** A rate that is not known yet, because there is nothing older to compare with. */
   static final double UNKNOWN = -1;
 
+  private static final Counts NONE = new Counts();
+
   /**
    * A topic over all nodes.
    *
-   * @param waiting messages for delivery, summed over channels; or for the first channel
-   * @param oldestAt when the oldest unfinished message was published, in Unix milliseconds; 0 if
-   *     there is none, or it is not known
+   * @param counts the topic's own
+   * @param ofChannels the counts of its channels, combined
    * @param publishedPerSecond {@link #UNKNOWN} at first
    * @param finishedPerSecond summed over channels; {@link #UNKNOWN} at first
-   * @param nodes that have it
+   * @param nodes the nodes that host the topic
    */
   record TopicRow(
       String topic,
       boolean isPaused,
-      long waiting,
-      long inFlight,
-      long deferred,
-      long deadLettered,
-      long oldestAt,
+      @JsonIgnore Counts counts,
+      @JsonIgnore Counts ofChannels,
       int consumers,
-      long messages,
-      long storedBytes,
       long partitions,
       double publishedPerSecond,
       double finishedPerSecond,
@@ -63,32 +67,28 @@ record ClusterFigures(
       List<ChannelRow> channels) {
 
     private static TopicRow of(String node, TopicFigures now, TopicFigures before, double seconds) {
-      Map<String, ChannelFigures> older = new HashMap<>();
+      Map<String, Counts> older = new HashMap<>();
       if (before != null) {
-        before.channels().forEach(each -> older.put(each.channelName(), each));
+        before.channels().forEach(each -> older.put(each.channelName(), each.counts()));
       }
       List<ChannelRow> channels = new ArrayList<>(now.channels().size());
-      long oldest = 0;
+      Counts ofChannels = NONE;
       double finished = 0;
       for (ChannelFigures each : now.channels()) {
-        ChannelRow row =
-            ChannelRow.of(now.topicName(), each, older.get(each.channelName()), seconds);
+        Counts earlier = older.getOrDefault(each.channelName(), NONE);
+        ChannelRow row = ChannelRow.of(now.topicName(), each, earlier, seconds);
         channels.add(row);
-        oldest = older(oldest, row.oldestAt());
+        ofChannels = ofChannels.plus(each.counts());
         finished += row.finishedPerSecond();
       }
-      double published = rate(TopicFigures::messageCount, now, before, seconds);
+      double published =
+          rate(MESSAGES, now.counts(), before == null ? NONE : before.counts(), seconds);
       return new TopicRow(
           now.topicName(),
           now.isPaused(),
-          now.depth() + sum(channels, ChannelRow::waiting),
-          sum(channels, ChannelRow::inFlight),
-          sum(channels, ChannelRow::deferred),
-          sum(channels, ChannelRow::deadLettered),
-          oldest,
+          now.counts(),
+          ofChannels,
           (int) sum(channels, ChannelRow::consumers),
-          now.messageCount(),
-          now.storedBytes(),
           now.partitions(),
           published,
           published < 0 ? UNKNOWN : finished,
@@ -96,7 +96,7 @@ record ClusterFigures(
           channels);
     }
 
-    /** The same topic with its part on another node. */
+    /** Adds the topic's part on another node. */
     private TopicRow plus(TopicRow other) {
       Map<String, ChannelRow> byName = new TreeMap<>();
       Stream.concat(channels.stream(), other.channels.stream())
@@ -104,63 +104,75 @@ record ClusterFigures(
       return new TopicRow(
           topic,
           isPaused || other.isPaused,
-          waiting + other.waiting,
-          inFlight + other.inFlight,
-          deferred + other.deferred,
-          deadLettered + other.deadLettered,
-          older(oldestAt, other.oldestAt),
+          counts.plus(other.counts),
+          ofChannels.plus(other.ofChannels),
           consumers + other.consumers,
-          messages + other.messages,
-          storedBytes + other.storedBytes,
           partitions + other.partitions,
           add(publishedPerSecond, other.publishedPerSecond),
           add(finishedPerSecond, other.finishedPerSecond),
           Stream.concat(nodes.stream(), other.nodes.stream()).toList(),
           List.copyOf(byName.values()));
     }
+
+    /** Messages that wait for delivery in any channel, or in the topic itself. */
+    @JsonProperty
+    long waiting() {
+      return counts.value(DEPTH) + ofChannels.value(DEPTH);
+    }
+
+    @JsonProperty
+    long messages() {
+      return counts.value(MESSAGES);
+    }
+
+    @JsonProperty
+    long storedBytes() {
+      return counts.value(STORED_BYTES);
+    }
+
+    @JsonProperty
+    long inFlight() {
+      return ofChannels.value(IN_FLIGHT);
+    }
+
+    @JsonProperty
+    long deferred() {
+      return ofChannels.value(DEFERRED);
+    }
+
+    @JsonProperty
+    long deadLettered() {
+      return ofChannels.value(DEAD_LETTERED);
+    }
+
+    /** {@link Count#OLDEST} in Unix milliseconds. */
+    @JsonProperty
+    long oldestAt() {
+      return TimeUnit.NANOSECONDS.toMillis(ofChannels.value(OLDEST));
+    }
   }
 
-  /**
-   * A channel over all nodes; see {@link TopicRow}.
-   *
-   * @param expiresAt when it will be deleted because it has no consumer, in Unix milliseconds; 0
-   *     unless that is soon
-   */
+  /** A channel over all nodes; see {@link TopicRow}. */
   record ChannelRow(
       String topic,
       String channel,
       boolean isPaused,
-      long waiting,
-      long inFlight,
-      long deferred,
-      long deadLettered,
-      long requeued,
-      long timedOut,
-      long oldestAt,
-      long expiresAt,
+      @JsonIgnore Counts counts,
       int consumers,
       double receivedPerSecond,
       double finishedPerSecond,
       double timedOutPerSecond) {
 
-    private static ChannelRow of(
-        String topic, ChannelFigures now, ChannelFigures before, double seconds) {
+    private static ChannelRow of(String topic, ChannelFigures now, Counts before, double seconds) {
       return new ChannelRow(
           topic,
           now.channelName(),
           now.isPaused(),
-          now.depth(),
-          now.inFlightCount(),
-          now.deferredCount(),
-          now.deadLetteredCount(),
-          now.requeueCount(),
-          now.timeoutCount(),
-          TimeUnit.NANOSECONDS.toMillis(now.oldestTimestamp()),
-          TimeUnit.NANOSECONDS.toMillis(now.expiresTimestamp()),
+          now.counts(),
           now.clientCount(),
-          rate(ChannelFigures::messageCount, now, before, seconds),
-          rate(ChannelFigures::finishedCount, now, before, seconds),
-          rate(ChannelFigures::timeoutCount, now, before, seconds));
+          rate(MESSAGES, now.counts(), before, seconds),
+          rate(FINISHED, now.counts(), before, seconds),
+          rate(TIMED_OUT, now.counts(), before, seconds));
     }
 
     private ChannelRow plus(ChannelRow other) {
@@ -168,18 +180,48 @@ record ClusterFigures(
           topic,
           channel,
           isPaused || other.isPaused,
-          waiting + other.waiting,
-          inFlight + other.inFlight,
-          deferred + other.deferred,
-          deadLettered + other.deadLettered,
-          requeued + other.requeued,
-          timedOut + other.timedOut,
-          older(oldestAt, other.oldestAt),
-          older(expiresAt, other.expiresAt),
+          counts.plus(other.counts),
           consumers + other.consumers,
           add(receivedPerSecond, other.receivedPerSecond),
           add(finishedPerSecond, other.finishedPerSecond),
           add(timedOutPerSecond, other.timedOutPerSecond));
+    }
+
+    @JsonProperty
+    long waiting() {
+      return counts.value(DEPTH);
+    }
+
+    /** {@link Count#EXPIRES} in Unix milliseconds. */
+    @JsonProperty
+    long expiresAt() {
+      return TimeUnit.NANOSECONDS.toMillis(counts.value(EXPIRES));
+    }
+
+    @JsonProperty
+    long inFlight() {
+      return counts.value(IN_FLIGHT);
+    }
+
+    @JsonProperty
+    long deferred() {
+      return counts.value(DEFERRED);
+    }
+
+    @JsonProperty
+    long deadLettered() {
+      return counts.value(DEAD_LETTERED);
+    }
+
+    /** {@link Count#OLDEST} in Unix milliseconds. */
+    @JsonProperty
+    long oldestAt() {
+      return TimeUnit.NANOSECONDS.toMillis(counts.value(OLDEST));
+    }
+
+    @JsonAnyGetter
+    Map<String, Long> counters() {
+      return CHANNEL_COUNTERS.stream().collect(Collectors.toMap(Count::label, counts::value));
     }
   }
 
@@ -248,15 +290,14 @@ record ClusterFigures(
   }
 
   /**
-   * A counter's rise per second, from 0 if {@code before} is null. One that has fallen did not
-   * rise: the node has started again, or a partition has left it and taken its count along.
+   * A counter's increase per second; 0 if it has fallen, because the node has restarted or a
+   * partition has moved to another node.
    */
-  private static <F> double rate(ToLongFunction<F> counter, F now, F before, double seconds) {
+  private static double rate(Count count, Counts now, Counts before, double seconds) {
     if (seconds <= 0) {
       return UNKNOWN;
     }
-    long rise = counter.applyAsLong(now) - (before == null ? 0 : counter.applyAsLong(before));
-    return Math.max(0, rise) / seconds;
+    return Math.max(0, now.value(count) - before.value(count)) / seconds;
   }
 
   /** A topic as each of its nodes has it, by the node's name. */
@@ -273,11 +314,6 @@ record ClusterFigures(
   /** The sum of the nodes' known rates. */
   double total(ToDoubleFunction<NodeRow> rate) {
     return nodes.stream().mapToDouble(rate).reduce(UNKNOWN, ClusterFigures::add);
-  }
-
-  /** The earlier of two times, of which 0 is none. */
-  private static long older(long one, long other) {
-    return one == 0 || (other > 0 && other < one) ? other : one;
   }
 
   private static double add(double one, double other) {

@@ -2,8 +2,11 @@ package io.herald.console;
 
 import static io.herald.broker.stats.Count.*;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.HeraldVersion;
@@ -13,10 +16,9 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * The counters of a node, under the names that {@code /stats?format=json} gives them. This node's
- * are read directly, because with thousands of topics that JSON is long. An nsqd leaves out what it
- * does not have, which is then 0. Anybody can register as an nsqd: what has no valid name is left
- * out.
+ * The counters of a node, read from its {@code /stats?format=json}. This node's are read directly,
+ * because with thousands of topics that JSON is long. Counters that an nsqd lacks are 0. Topics and
+ * channels with invalid names are omitted, because anybody can register as an nsqd.
  *
  * @param startTime in Unix seconds
  */
@@ -49,13 +51,16 @@ record NodeFigures(
   /** The disk of the data directory; 0 if unknown. */
   record Disk(long freeBytes, long minFreeBytes) {}
 
+  /** Reads the counters of a topic or channel from its object in {@code /stats}. */
+  static Counts counts(JsonNode json) {
+    return Counts.of(count -> json.path(count.field()).asLong());
+  }
+
+  /** A topic on one node. */
   record TopicFigures(
       String topicName,
       boolean isPaused,
-      long depth,
-      long messageCount,
-      long messageBytes,
-      long storedBytes,
+      Counts counts,
       long partitions,
       List<ChannelFigures> channels) {
     TopicFigures {
@@ -63,69 +68,51 @@ record NodeFigures(
     }
 
     static TopicFigures of(TopicStats topic) {
+      List<ChannelFigures> channels = new ArrayList<>();
+      topic.channels().values().forEach(channel -> channels.add(ChannelFigures.of(channel)));
       return new TopicFigures(
           topic.name().value(),
           topic.paused(),
-          topic.value(DEPTH),
-          topic.value(MESSAGES),
-          topic.value(MESSAGE_BYTES),
-          topic.value(STORED_BYTES),
+          Counts.of(topic::value),
           topic.partitionCount(),
-          ofChannels(topic));
+          channels);
+    }
+
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    static TopicFigures read(JsonNode topic) {
+      List<ChannelFigures> channels = new ArrayList<>();
+      topic.path("channels").forEach(channel -> channels.add(ChannelFigures.read(channel)));
+      return new TopicFigures(
+          topic.path("topic_name").textValue(),
+          topic.path("paused").asBoolean(),
+          NodeFigures.counts(topic),
+          topic.path("partitions").asLong(),
+          channels);
     }
   }
 
-  private static List<ChannelFigures> ofChannels(TopicStats topic) {
-    List<ChannelFigures> channels = new ArrayList<>();
-    topic.channels().values().forEach(channel -> channels.add(ChannelFigures.of(channel)));
-    return channels;
-  }
-
-  /**
-   * A channel on one node.
-   *
-   * @param finishCount null if the node does not count it
-   * @param oldestTimestamp when the oldest waiting message was published, in nanoseconds since
-   *     1970; 0 if unknown
-   * @param expiresTimestamp when it will be deleted because it has no consumer, in nanoseconds
-   *     since 1970; 0 unless that is soon
-   */
-  record ChannelFigures(
-      String channelName,
-      boolean isPaused,
-      long depth,
-      long inFlightCount,
-      long deferredCount,
-      long messageCount,
-      long requeueCount,
-      long timeoutCount,
-      long deadLetteredCount,
-      Long finishCount,
-      long oldestTimestamp,
-      long expiresTimestamp,
-      int clientCount) {
+  /** A channel on one node. */
+  record ChannelFigures(String channelName, boolean isPaused, Counts counts, int clientCount) {
     static ChannelFigures of(ChannelStats channel) {
       return new ChannelFigures(
           channel.name().value(),
           channel.paused(),
-          channel.value(DEPTH),
-          channel.value(IN_FLIGHT),
-          channel.value(DEFERRED),
-          channel.value(MESSAGES),
-          channel.value(REQUEUED),
-          channel.value(TIMED_OUT),
-          channel.value(DEAD_LETTERED),
-          channel.value(FINISHED),
-          channel.value(OLDEST),
-          channel.value(EXPIRES),
+          Counts.of(channel::value),
           channel.clientCount());
     }
 
-    /** Messages finished, but for a constant. */
-    long finishedCount() {
-      return finishCount == null
-          ? messageCount - depth - inFlightCount - deferredCount
-          : finishCount;
+    static ChannelFigures read(JsonNode channel) {
+      Counts counts = NodeFigures.counts(channel);
+      if (!channel.hasNonNull(FINISHED.field())) {
+        // nsqd does not count FINs. This differs from their number by a constant, so rates agree.
+        long unfinished = counts.value(DEPTH) + counts.value(IN_FLIGHT) + counts.value(DEFERRED);
+        counts.set(FINISHED, counts.value(MESSAGES) - unfinished);
+      }
+      return new ChannelFigures(
+          channel.path("channel_name").textValue(),
+          channel.path("paused").asBoolean(),
+          counts,
+          channel.path("client_count").asInt());
     }
   }
 

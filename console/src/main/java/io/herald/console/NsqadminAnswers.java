@@ -1,5 +1,10 @@
 package io.herald.console;
 
+import static io.herald.broker.stats.Count.*;
+
+import com.fasterxml.jackson.annotation.JsonAnyGetter;
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import com.fasterxml.jackson.annotation.JsonSetter;
@@ -8,6 +13,7 @@ import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.broker.stats.Counts;
 import io.herald.http.answer.HeraldJson;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -199,20 +205,27 @@ final class NsqadminAnswers {
       String hostname,
       String topicName,
       String channelName,
-      long depth,
-      long memoryDepth,
-      long backendDepth,
-      long inFlightCount,
-      long deferredCount,
-      long requeueCount,
-      long timeoutCount,
-      long messageCount,
-      long clientCount,
+      @JsonUnwrapped ChannelCounts counts,
       List<ChannelStats> nodes,
       List<ClientStats> clients,
       boolean isPaused,
       Latency e2eProcessingLatency) {
-    /** Adds up a channel's parts, of which there must be one. */
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    static ChannelStats read(JsonNode channel) {
+      ClientStats[] clients = STATS.convertValue(channel.get("clients"), ClientStats[].class);
+      return new ChannelStats(
+          channel.path("node").asText(),
+          channel.path("hostname").asText(),
+          channel.path("topic_name").asText(""),
+          channel.path("channel_name").asText(""),
+          ChannelCounts.read(channel),
+          null,
+          clients == null ? null : List.of(clients),
+          channel.path("paused").asBoolean(),
+          STATS.convertValue(channel.get("e2e_processing_latency"), Latency.class));
+    }
+
+    /** Adds up a channel's parts; there must be at least one. */
     static ChannelStats sum(List<ChannelStats> parts) {
       ChannelStats any = parts.get(0);
       return new ChannelStats(
@@ -220,15 +233,7 @@ final class NsqadminAnswers {
           "",
           any.topicName,
           any.channelName,
-          total(parts, ChannelStats::depth),
-          total(parts, ChannelStats::memoryDepth),
-          total(parts, ChannelStats::backendDepth),
-          total(parts, ChannelStats::inFlightCount),
-          total(parts, ChannelStats::deferredCount),
-          total(parts, ChannelStats::requeueCount),
-          total(parts, ChannelStats::timeoutCount),
-          total(parts, ChannelStats::messageCount),
-          total(parts, ChannelStats::clientCount),
+          parts.stream().map(ChannelStats::counts).reduce(ChannelCounts::plus).orElseThrow(),
           byHost(parts, ChannelStats::hostname),
           byHost(
               parts.stream().flatMap(part -> each(part.clients)).toList(), ClientStats::hostname),
@@ -237,6 +242,35 @@ final class NsqadminAnswers {
               any.topicName,
               any.channelName,
               parts.stream().map(ChannelStats::e2eProcessingLatency).toList()));
+    }
+  }
+
+  /** A channel's numbers, which are written under nsqadmin's names and in its order. */
+  record ChannelCounts(
+      @JsonIgnore Counts all, @JsonIgnore long onDisk, @JsonIgnore long consumers) {
+    private static ChannelCounts read(JsonNode channel) {
+      return new ChannelCounts(
+          NodeFigures.counts(channel),
+          channel.path("backend_depth").asLong(),
+          channel.path("client_count").asLong());
+    }
+
+    private ChannelCounts plus(ChannelCounts other) {
+      return new ChannelCounts(
+          all.plus(other.all), onDisk + other.onDisk, consumers + other.consumers);
+    }
+
+    @JsonAnyGetter
+    Map<String, Long> fields() {
+      Map<String, Long> fields = new LinkedHashMap<>();
+      fields.put(DEPTH.field(), all.value(DEPTH));
+      fields.put("memory_depth", all.value(DEPTH) - onDisk);
+      fields.put("backend_depth", onDisk);
+      Stream.of(List.of(IN_FLIGHT, DEFERRED), CHANNEL_COUNTERS, List.of(MESSAGES))
+          .flatMap(List::stream)
+          .forEach(count -> fields.put(count.field(), all.value(count)));
+      fields.put("client_count", consumers);
+      return fields;
     }
   }
 

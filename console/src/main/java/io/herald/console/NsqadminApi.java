@@ -8,6 +8,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.RemoteAddress;
 import akka.http.javadsl.model.Uri;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.stats.Count;
 import io.herald.config.AddressRange;
 import io.herald.config.Endpoint;
 import io.herald.console.Nodes.Gathered;
@@ -295,7 +296,13 @@ record NsqadminApi(
 
   private static Stream<Counter> counters(String node, NodeFigures.TopicFigures topic) {
     return topic.channels().stream()
-        .map(each -> new Counter(node, topic.topicName(), each.channelName(), each.messageCount()));
+        .map(
+            each ->
+                new Counter(
+                    node,
+                    topic.topicName(),
+                    each.channelName(),
+                    each.counts().value(Count.MESSAGES)));
   }
 
   private static JsonNode read(byte[] body) {

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.joining;
 import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.broker.stats.Count;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.console.AuditTrail.Deed;
@@ -591,9 +592,14 @@ final class Views {
     return nodes.of(topic).stream().filter(node -> !node.isHerald()).map(Node::name).toList();
   }
 
-  /** A channel; see {@link TopicPage}. */
+  /**
+   * A channel; see {@link TopicPage}.
+   *
+   * @param counters the fields of {@code channel} that the page lists without knowing them
+   */
   private record ChannelPage(
       ChannelRow channel,
+      List<String> counters,
       List<String> nsqds,
       Map<String, ChannelRow> parts,
       History history,
@@ -639,6 +645,7 @@ final class Views {
               return new ChannelPage(
                   row(row(figures, topic), channel)
                       .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
+                  Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
                   nsqds(topic),
                   parts(figures, topic, channel),
                   now(history),

@@ -2,6 +2,8 @@ package io.herald.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Counts;
 import io.herald.console.ClusterFigures.TopicRow;
 import io.herald.console.Concerns.Concern;
 import io.herald.console.NodeFigures.ChannelFigures;
@@ -13,6 +15,7 @@ import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
 import io.herald.console.Watch.Observation;
 import io.herald.http.answer.ClusterAnswer;
+import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.MemberAnswer;
 import java.time.Instant;
 import java.util.List;
@@ -29,17 +32,27 @@ class ClusterFiguresTest {
 
   /** A topic with one channel. */
   private static TopicFigures topic(String name, long published, long depth, int consumers) {
-    return new TopicFigures(
-        name,
-        false,
-        0,
-        published,
-        0,
-        100,
-        1,
-        List.of(
-            new ChannelFigures(
-                "ch", false, depth, 0, 0, published, 0, 0, 0, null, 0, 0, consumers)));
+    return topic(name, published, channel("ch", depth, published, 0, consumers));
+  }
+
+  private static TopicFigures topic(String name, long published, ChannelFigures channel) {
+    Counts counts = new Counts();
+    counts.set(Count.MESSAGES, published);
+    counts.set(Count.STORED_BYTES, 100);
+    return new TopicFigures(name, false, counts, 1, List.of(channel));
+  }
+
+  /** A channel of a node that does not count FINs. */
+  private static ChannelFigures channel(
+      String name, long depth, long received, long expires, int consumers) {
+    return ChannelFigures.read(
+        HeraldJson.MAPPER
+            .createObjectNode()
+            .put("channel_name", name)
+            .put("depth", depth)
+            .put("message_count", received)
+            .put("expires_timestamp", expires)
+            .put("client_count", consumers));
   }
 
   private static NodeFigures node(TopicFigures... topics) {
@@ -66,6 +79,29 @@ class ClusterFiguresTest {
     assertThat(figures(Map.of(ONE, one, TWO, two)).parts("t").get("two:4151").waiting())
         .as("on one of them")
         .isEqualTo(6);
+  }
+
+  @Test
+  void theCountersOfTwoNodesReachThePageUnderItsNames() throws Exception {
+    NodeFigures node =
+        HeraldJson.MAPPER.readValue(
+            """
+            {"topics": [{"topic_name": "t", "depth": 1, "message_count": 20, "stored_bytes": 30,
+              "partitions": 2, "channels": [{"channel_name": "ch", "depth": 2, "paused": true,
+                "in_flight_count": 3, "deferred_count": 4, "requeue_count": 5, "timeout_count": 6,
+                "dead_lettered_count": 7, "client_count": 8, "oldest_timestamp": 9000000}]}]}""",
+            NodeFigures.class);
+    Observation seen = new Observation(node, node, 0);
+
+    TopicRow topic = figures(Map.of(ONE, seen, TWO, seen)).topics().get(0);
+
+    assertThat(HeraldJson.text(topic.channels().get(0)))
+        .contains("\"paused\":true", "\"waiting\":4", "\"in_flight\":6", "\"deferred\":8")
+        .contains("\"requeued\":10", "\"timed_out\":12", "\"dead_lettered\":14")
+        .contains("\"consumers\":16", "\"oldest_at\":9", "\"expires_at\":0");
+    assertThat(HeraldJson.text(topic))
+        .contains("\"waiting\":6", "\"messages\":40", "\"stored_bytes\":60", "\"partitions\":4")
+        .doesNotContain("counts", "of_channels");
   }
 
   /** Else one nsqd that somebody has registered could keep the overview from everybody. */
@@ -154,10 +190,8 @@ class ClusterFiguresTest {
 
   @Test
   void deadLettersLeadToTheChannelThatTheyCanGoBackTo() {
-    ChannelFigures letters =
-        new ChannelFigures("redrive", false, 5, 0, 0, 5, 0, 0, 0, null, 0, 0, 0);
-    TopicFigures dead =
-        new TopicFigures("orders.ch.dead", false, 0, 5, 0, 100, 1, List.of(letters));
+    ChannelFigures letters = channel("redrive", 5, 5, 0, 0);
+    TopicFigures dead = topic("orders.ch.dead", 5, letters);
     assertThat(concerns(node(topic("orders", 1, 0, 1), dead)).path())
         .isEqualTo("topics/orders/ch?tab=dead");
   }
@@ -165,9 +199,8 @@ class ClusterFiguresTest {
   @Test
   void aChannelIsNamedBeforeItGoes() {
     long expires = Instant.parse("2026-12-29T08:00:30Z").getEpochSecond() * 1_000_000_000;
-    ChannelFigures unused =
-        new ChannelFigures("old", false, 0, 0, 0, 5, 0, 0, 0, null, 0, expires, 0);
-    TopicFigures topic = new TopicFigures("orders", false, 0, 5, 0, 100, 1, List.of(unused));
+    ChannelFigures unused = channel("old", 0, 5, expires, 0);
+    TopicFigures topic = topic("orders", 5, unused);
     assertThat(concerns(node(topic)))
         .isEqualTo(
             new Concern(

@@ -113,6 +113,12 @@ class NsqadminAnswersTest {
 
     JsonNode channel = json(new Channel(sum, ""));
 
+    assertThat(channel.toString())
+        .startsWith(
+            "{\"node\":\"*\",\"hostname\":\"\",\"topic_name\":\"t\",\"channel_name\":\"ch\","
+                + "\"depth\":6,\"memory_depth\":4,\"backend_depth\":2,\"in_flight_count\":2,"
+                + "\"deferred_count\":0,\"requeue_count\":4,\"timeout_count\":2,")
+        .contains("\"message_count\":18,\"client_count\":2,\"nodes\":[{\"node\":\"one:4151\"");
     assertThat(channel.path("client_count").asInt()).isEqualTo(2);
     JsonNode client = channel.path("clients").path(1);
     assertThat(client.path("node").asText()).isEqualTo("two:4151");

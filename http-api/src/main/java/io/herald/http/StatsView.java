@@ -216,7 +216,9 @@ record StatsView(
       json.writeNumberField("backend_depth", channel.backendDepth());
       write(json, channel, IN_FLIGHT, DEFERRED, MESSAGES);
       writeDeliveries(json, channel);
-      write(json, channel, REQUEUED, TIMED_OUT);
+      for (Count count : CHANNEL_COUNTERS) {
+        write(json, channel, count);
+      }
       json.writeNumberField("client_count", clients.size());
       json.writeFieldName("clients");
       if (view.includeClients()) {

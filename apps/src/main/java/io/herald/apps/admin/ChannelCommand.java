@@ -1,12 +1,15 @@
 package io.herald.apps.admin;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.stats.Count;
 import io.herald.http.answer.HttpAnswers.Begun;
 import io.herald.http.answer.HttpAnswers.Moved;
 import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -161,19 +164,21 @@ public final class ChannelCommand extends CommandGroup {
         long depth,
         long inFlight,
         long deferred,
-        long requeued,
-        long timedOut,
+        @JsonUnwrapped Map<String, Long> counters,
         long clients,
         boolean isPaused) {
       static ChannelRow of(String node, JsonNode channel) {
+        Map<String, Long> counters = new LinkedHashMap<>();
+        for (Count count : Count.CHANNEL_COUNTERS) {
+          counters.put(count.label(), channel.path(count.field()).asLong());
+        }
         return new ChannelRow(
             channel.path("channel_name").asText(),
             node,
             channel.path("depth").asLong(),
             channel.path("in_flight_count").asLong(),
             channel.path("deferred_count").asLong(),
-            channel.path("requeue_count").asLong(),
-            channel.path("timeout_count").asLong(),
+            counters,
             channel.path("client_count").asLong(),
             channel.path("paused").asBoolean());
       }

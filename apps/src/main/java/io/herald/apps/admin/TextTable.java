@@ -57,12 +57,18 @@ public final class TextTable {
         value = words.stream().map(Object::toString).collect(Collectors.joining(","));
       }
       if (!component.getAccessor().isAnnotationPresent(JsonUnwrapped.class)) {
-        String title = component.getName().replaceFirst("^is(?=[A-Z])", "");
-        cells.put(title.replaceAll("(?<=.)(?=[A-Z])", " ").toUpperCase(Locale.ROOT), text(value));
+        cells.put(title(component.getName()), text(value));
+      } else if (value instanceof Map<?, ?> columns) {
+        columns.forEach((name, cell) -> cells.put(title(name.toString()), text(cell)));
       } else if (value != null) {
         addCells(value, cells);
       }
     }
+  }
+
+  private static String title(String name) {
+    String words = name.replaceFirst("^is(?=[A-Z])", "").replaceAll("_|(?<=.)(?=[A-Z])", " ");
+    return words.toUpperCase(Locale.ROOT);
   }
 
   private static boolean isOfWords(RecordComponent component) {

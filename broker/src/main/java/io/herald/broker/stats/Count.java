@@ -1,10 +1,15 @@
 package io.herald.broker.stats;
 
 import io.herald.broker.delivery.Proximity;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * All counters of topics, channels and clients. They start at zero when the node starts, unless
  * described otherwise.
+ *
+ * <p>A line with a label and a description is all that a channel's counter needs to be shown: see
+ * {@link #CHANNEL_COUNTERS}.
  */
 public enum Count {
   /** Messages that wait for delivery, or in a topic that is paused or has no channel. */
@@ -24,10 +29,8 @@ public enum Count {
   ZONE_LOCAL("zone_local_msg_count"),
   REGION_LOCAL("region_local_msg_count"),
   GLOBAL("global_msg_count"),
-  /** Put back by REQ. */
-  REQUEUED("requeue_count"),
-  /** Put back because they timed out. */
-  TIMED_OUT("timeout_count"),
+  REQUEUED("requeue_count", "requeued", "Messages put back by consumers (REQ)."),
+  TIMED_OUT("timeout_count", "timed_out", "Messages put back because no answer came in time."),
   /** Finished by consumers (FIN). */
   FINISHED("finish_count"),
   /** Dropped unfinished because the topic was full, since the channel was created. */
@@ -55,15 +58,41 @@ public enum Count {
   /** The number of messages that the client may hold (RDY). */
   READY("ready_count");
 
+  /**
+   * The counts with a label. Every output lists them for each channel: {@code /stats}, {@code
+   * /metrics}, statsd, {@code herald channel describe}, nsqadmin's API and the console. The others
+   * appear only where an output names them, mostly because nsqd's formats dictate their place.
+   */
+  public static final List<Count> CHANNEL_COUNTERS =
+      Stream.of(values()).filter(count -> !count.label.isEmpty()).toList();
+
   private final String field;
+  private final String label;
+  private final String description;
 
   Count(String field) {
+    this(field, "", "");
+  }
+
+  Count(String field, String label, String description) {
     this.field = field;
+    this.label = label;
+    this.description = description;
   }
 
   /** The name in {@code /stats?format=json} and for statsd: nsqd's, where it counts the same. */
   public String field() {
     return field;
+  }
+
+  /** The title in tables and in the console, and LABEL in {@code herald_channel_LABEL_messages}. */
+  public String label() {
+    return label;
+  }
+
+  /** The HELP text in {@code /metrics}. */
+  public String description() {
+    return description;
   }
 
   /** The counter of deliveries to consumers at this distance. */

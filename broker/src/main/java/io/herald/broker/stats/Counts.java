@@ -2,6 +2,7 @@ package io.herald.broker.stats;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.function.ToLongFunction;
 
 /**
  * One number for each {@link Count}, with one writer at a time and any number of readers. Writing
@@ -10,9 +11,18 @@ import java.lang.invoke.VarHandle;
 @SuppressWarnings("EnumOrdinal") // only an index in an array that is never stored
 public final class Counts {
   private static final VarHandle NUMBER = MethodHandles.arrayElementVarHandle(long[].class);
-  private static final int SIZE = Count.values().length;
+  private static final Count[] ALL = Count.values();
 
-  private final long[] numbers = new long[SIZE];
+  private final long[] numbers = new long[ALL.length];
+
+  /** Takes a snapshot of the numbers that {@code source} returns. */
+  public static Counts of(ToLongFunction<Count> source) {
+    Counts counts = new Counts();
+    for (Count count : ALL) {
+      counts.set(count, source.applyAsLong(count));
+    }
+    return counts;
+  }
 
   /** Adds {@code amount}. Only the writer may call this. */
   public void add(Count count, long amount) {
@@ -29,10 +39,11 @@ public final class Counts {
   }
 
   public Counts copy() {
-    Counts copy = new Counts();
-    for (Count count : Count.values()) {
-      copy.set(count, value(count));
-    }
-    return copy;
+    return of(this::value);
+  }
+
+  /** Combines the numbers of two channels or nodes into new counts. */
+  public Counts plus(Counts other) {
+    return of(count -> count.together(value(count), other.value(count)));
   }
 }

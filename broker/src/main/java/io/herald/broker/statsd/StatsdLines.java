@@ -83,7 +83,7 @@ final class StatsdLines {
     gauges(name, channel, DEPTH);
     gauge(name + "backend_depth", channel.backendDepth());
     gauges(name, channel, IN_FLIGHT, DEFERRED);
-    counters(name, channel, REQUEUED, TIMED_OUT);
+    CHANNEL_COUNTERS.forEach(count -> counters(name, channel, count));
     gauge(name + "clients", channel.clients().size());
     latency(name, channel.latency());
   }
@@ -113,8 +113,8 @@ final class StatsdLines {
     long added = 0;
     for (Counts part : of.parts()) {
       long value = now.computeIfAbsent(part, Counts::copy).value(count);
-      long told = before.containsKey(part) ? before.get(part).value(count) : 0;
-      added += value < told ? value : value - told;
+      long reported = before.containsKey(part) ? before.get(part).value(count) : 0;
+      added += value < reported ? value : value - reported;
     }
     return added;
   }

@@ -42,8 +42,7 @@ export function draw(page, answer) {
       ${entry('In flight', count(channel.in_flight))}
       ${entry('Deferred', count(channel.deferred))}
       ${entry('Oldest', age(channel.oldest_at))}
-      ${entry('Timed out', count(channel.timed_out))}
-      ${entry('Requeued', count(channel.requeued))}
+      ${[...answer.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
     </dl>
     ${isLegacy(answer) ? LEGACY : hour(answer.history, ['received', 'finished'], {count}, page.me.may_change ? seconds => pick(page, seconds) : undefined)}
     ${latencies(answer.latencies)}
@@ -54,6 +53,8 @@ export function draw(page, answer) {
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
     ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(answer.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab ? peek(page, answer, tab) : consumers(page, answer)}`;
 }
+
+const caption = label => label[0].toUpperCase() + label.slice(1).replaceAll('_', ' ');
 
 const latencies = list => list.length ? html`<dl class="facts">${list.map(each => html`<div>
   <dt>From publish to finish${list.length > 1 ? ` on ${nodeName(each.node)}` : ''}</dt>

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.DoubleStream;
+import java.util.stream.Stream;
 
 /**
  * The answer to one scrape.
@@ -109,7 +110,7 @@ public record MetricsPage(String contentType, Iterator<byte[]> pieces) {
           "herald_topic_paused", "1 if the topic is paused.", line -> line.topic.paused() ? 1 : 0),
     };
 
-    private static final Metric[] OF_CHANNELS = {
+    private static final Metric[] OF_CHANNELS_FIRST = {
       gauge(
           "herald_channel_depth",
           "Messages that wait for a consumer; neither in flight nor deferred.",
@@ -138,12 +139,17 @@ public record MetricsPage(String contentType, Iterator<byte[]> pieces) {
           MESSAGES),
       counter(
           "herald_channel_finished_messages", "Messages finished by consumers (FIN).", FINISHED),
-      counter(
-          "herald_channel_requeued_messages", "Messages put back by consumers (REQ).", REQUEUED),
-      counter(
-          "herald_channel_timed_out_messages",
-          "Messages put back because no answer came in time.",
-          TIMED_OUT),
+    };
+
+    private static final Metric[] OF_CHANNEL_COUNTERS =
+        CHANNEL_COUNTERS.stream()
+            .map(
+                each ->
+                    counter(
+                        "herald_channel_" + each.label() + "_messages", each.description(), each))
+            .toArray(Metric[]::new);
+
+    private static final Metric[] OF_CHANNELS_LAST = {
       counter(
           "herald_channel_dead_lettered_messages",
           "Messages moved to the dead-letter topic.",
@@ -166,7 +172,12 @@ public record MetricsPage(String contentType, Iterator<byte[]> pieces) {
           line -> line.channel.paused() ? 1 : 0),
     };
 
-    /** Only if the node says where it is. */
+    private static final Metric[] OF_CHANNELS =
+        Stream.of(OF_CHANNELS_FIRST, OF_CHANNEL_COUNTERS, OF_CHANNELS_LAST)
+            .flatMap(Arrays::stream)
+            .toArray(Metric[]::new);
+
+    /** Only if the node's zone or region is set. */
     private static final Metric[] OF_CHANNELS_BY_PROXIMITY = {
       counter(
           "herald_channel_zone_local_messages",
