@@ -25,8 +25,8 @@ import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
 import io.herald.http.server.Lazy;
 import io.herald.lookup.announce.Nsqlookupds;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,11 +95,11 @@ final class HttpEndpoints {
   /** Binds all addresses. If one fails, the end of the ActorSystem closes the others. */
   void bind(
       Broker broker,
-      Lookup registry,
+      LookupRegistry registry,
       Nsqlookupds lookupds,
       LoadedSettings loaded,
       Supplier<NodeInfo> node,
-      Supplier<Producer> self,
+      Supplier<ProducerInfo> self,
       NodeStatus status)
       throws Exception {
     HttpRuntime runtime = HttpRuntime.of(system);
@@ -142,7 +142,7 @@ final class HttpEndpoints {
   }
 
   private HttpSite lookups(
-      HttpRuntime runtime, HttpGate callers, Lookup registry, NodeStatus status) {
+      HttpRuntime runtime, HttpGate callers, LookupRegistry registry, NodeStatus status) {
     return new LookupRoutes(runtime, callers, registry, status).withTopics(nsqd);
   }
 

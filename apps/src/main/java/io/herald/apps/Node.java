@@ -31,8 +31,8 @@ import io.herald.http.NodeInfo;
 import io.herald.http.access.CallerFile;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.announce.Nsqlookupds;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.lookup.registry.RegistryRules;
 import io.herald.lookup.tcp.LookupListener;
@@ -144,7 +144,7 @@ final class Node {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
       cluster = ClusterView.join(system, settings, rules(settings));
-      Lookup lookup = cluster.lookup();
+      LookupRegistry lookup = cluster.lookup();
       lookupds =
           new Nsqlookupds(
               system,
@@ -185,7 +185,7 @@ final class Node {
       warmUp.goOn(settings.http(), http.http());
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
-      Producer self = self();
+      ProducerInfo self = self();
       if (self.tcpPort() > 0) { // consumers elsewhere cannot reach a unix socket
         lookup.announce(self);
         lookupds.announce(self);
@@ -294,7 +294,8 @@ final class Node {
    * The channels that a new topic has on other nodes, Herald's and nsqd's. With a shared store,
    * Herald's other nodes have the same topic.
    */
-  private CompletionStage<Set<ChannelName>> channelsElsewhere(Lookup lookup, TopicName topic) {
+  private CompletionStage<Set<ChannelName>> channelsElsewhere(
+      LookupRegistry lookup, TopicName topic) {
     Set<ChannelName> known = Set.of();
     if (!settings.store().store().isShared()) {
       known = lookup.channelsElsewhere(topic);
@@ -313,7 +314,7 @@ final class Node {
 
   /** Opens the port where nsqds register; {@code flag} is its setting. */
   static LookupListener.Bound listenLookup(
-      String flag, ActorSystem<?> system, Settings settings, Lookup lookup, int httpPort)
+      String flag, ActorSystem<?> system, Settings settings, LookupRegistry lookup, int httpPort)
       throws Exception {
     LookupListener.Identity identity =
         new LookupListener.Identity(
@@ -332,9 +333,9 @@ final class Node {
   }
 
   /** The address under which clients find this node; broadcast ports may differ from bound ones. */
-  private Producer self() {
+  private ProducerInfo self() {
     int tcpPort = orBound(settings.broker().broadcastTcpPort(), tcp.port());
-    return new Producer(
+    return new ProducerInfo(
         broadcast(tcpPort),
         Host.name(),
         settings.broker().broadcastAddress(),
@@ -346,7 +347,7 @@ final class Node {
   }
 
   /** Metric names contain the address under which the node announces itself. */
-  private Optional<StatsdPush> statsd(Producer self) {
+  private Optional<StatsdPush> statsd(ProducerInfo self) {
     return settings.statsd().isEnabled()
         ? Optional.of(
             StatsdPush.start(
@@ -425,7 +426,7 @@ final class Node {
    * Waits until the cluster runs all stored topics, which takes a while after a stop of all nodes.
    * A consumer whose topic is not found would ask again only after a minute.
    */
-  private void awaitListed(Lookup lookup) throws Exception {
+  private void awaitListed(LookupRegistry lookup) throws Exception {
     Set<String> missing = new HashSet<>();
     await("reading the stored topics", shutdown.unlessEnded(broker.storedTopics()))
         .forEach(topic -> missing.add(topic.value()));
@@ -532,7 +533,7 @@ final class Node {
   }
 
   /** Registers this node's topics and channels in the lookup registry and with nsqlookupds. */
-  record TopicAnnouncer(Lookup lookup, Nsqlookupds lookupds) implements TopicListener {
+  record TopicAnnouncer(LookupRegistry lookup, Nsqlookupds lookupds) implements TopicListener {
     private void register(Registration registration) {
       lookup.registerOwn(registration);
       lookupds.register(registration);

@@ -24,7 +24,7 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.tcp.LookupListener;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -79,7 +79,7 @@ final class PartServer {
   }
 
   private void lookUp() throws Exception {
-    Lookup lookup = cluster.lookup();
+    LookupRegistry lookup = cluster.lookup();
     HttpListener http =
         listen(
             settings.lookup().lookupHttpAddress(),

@@ -25,8 +25,8 @@ import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpPort;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import java.net.http.HttpClient;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -107,8 +107,8 @@ public final class ConsoleSite implements HttpSite {
       HttpGate gate,
       Settings settings,
       Broker broker,
-      Lookup registry,
-      Supplier<Producer> self,
+      LookupRegistry registry,
+      Supplier<ProducerInfo> self,
       Supplier<ClusterAnswer> cluster,
       HttpSite nsqd,
       HttpSite nsqlookupd,

@@ -17,7 +17,7 @@ import io.herald.http.answer.MemberAnswer;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.WholeAnswer;
 import java.io.IOException;
@@ -162,7 +162,7 @@ final class Nodes {
    * @param isStoreShared whether every Herald node can answer for the topics of all
    */
   record Place(
-      Optional<Supplier<Producer>> self,
+      Optional<Supplier<ProducerInfo>> self,
       HttpSite own,
       HttpSite lookups,
       Directory directory,
@@ -199,7 +199,7 @@ final class Nodes {
       }
       return others.stream().filter(Node::isHerald).findFirst().orElse(others.get(0));
     }
-    Producer own = place.self().get().get();
+    ProducerInfo own = place.self().get().get();
     String host = own.broadcastAddress();
     return new Node(
         name(host, own.httpPort()), host, own.httpPort(), HeraldVersion.NSQ_VERSION, true, true);
@@ -211,7 +211,7 @@ final class Nodes {
   }
 
   /** The name of a node that has registered. */
-  static String name(Producer node) {
+  static String name(ProducerInfo node) {
     return name(node.broadcastAddress(), node.httpPort());
   }
 
@@ -257,7 +257,7 @@ final class Nodes {
     }
     Set<String> heralds =
         place.cluster().get().members().stream().map(MemberAnswer::httpAddress).collect(toSet());
-    for (Producer node : place.directory().producers()) {
+    for (ProducerInfo node : place.directory().producers()) {
       String name = name(node);
       byName.putIfAbsent(
           name,

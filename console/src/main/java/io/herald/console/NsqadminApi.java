@@ -35,8 +35,8 @@ import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
 import io.herald.http.answer.MemberAnswer;
 import io.herald.http.route.QueryParameters;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -184,8 +184,8 @@ record NsqadminApi(
       Visitor visitor, Set<String> names, String query) {
     Map<String, String> hosts =
         place.directory().nodes().stream()
-            .map(Lookup.NodeAnswer::producer)
-            .collect(Collectors.toMap(Nodes::name, Producer::hostname, (one, same) -> one));
+            .map(LookupRegistry.NodeAnswer::producer)
+            .collect(Collectors.toMap(Nodes::name, ProducerInfo::hostname, (one, same) -> one));
     List<Node> asked = nodes.all().stream().filter(node -> names.contains(node.name())).toList();
     return nodes
         .gather(
@@ -229,7 +229,7 @@ record NsqadminApi(
   private List<ListedNode> listed(Visitor visitor) {
     var unused = unheard(); // fails if no nsqlookupd answers
     String self = lookupAddresses().stream().findFirst().orElse("");
-    List<Lookup.NodeAnswer> listed = place.directory().nodes();
+    List<LookupRegistry.NodeAnswer> listed = place.directory().nodes();
     Version newest =
         listed.stream()
             .map(each -> version(each.producer().version()))
@@ -238,7 +238,7 @@ record NsqadminApi(
     return listed.stream()
         .map(
             node -> {
-              Producer nsqd = node.producer();
+              ProducerInfo nsqd = node.producer();
               return new ListedNode(
                   List.of(self + "/" + nsqd.remoteAddress()),
                   nsqd.remoteAddress(),

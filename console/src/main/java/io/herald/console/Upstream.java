@@ -14,9 +14,9 @@ import io.herald.http.answer.HttpError;
 import io.herald.http.answer.MemberAnswer;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
-import io.herald.lookup.registry.Lookup.NodeAnswer;
-import io.herald.lookup.registry.Lookup.TopicAnswer;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry.NodeAnswer;
+import io.herald.lookup.registry.LookupRegistry.TopicAnswer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
 import java.net.http.HttpClient;
@@ -71,7 +71,7 @@ final class Upstream implements Directory, HttpSite {
   private record Known(
       NavigableMap<String, NodeAnswer> nodes,
       NavigableSet<String> topics,
-      List<Producer> silent,
+      List<ProducerInfo> silent,
       List<ClusterAnswer> clusters) {}
 
   Upstream(UpstreamSettings settings, Supplier<HttpClient> client, Executor executor) {
@@ -162,15 +162,15 @@ final class Upstream implements Directory, HttpSite {
   private static Known addSilent(Known known, Endpoint address) {
     synchronized (known) {
       known.silent.add(
-          new Producer(
+          new ProducerInfo(
               address.toString(), address.host(), address.host(), 0, address.port(), "", "", ""));
       return known;
     }
   }
 
-  private static Producer producer(JsonNode json) {
+  private static ProducerInfo producer(JsonNode json) {
     String host = json.path("broadcast_address").asText();
-    return new Producer(
+    return new ProducerInfo(
         json.path("remote_address").asText(host),
         json.path("hostname").asText(),
         host,
@@ -182,7 +182,7 @@ final class Upstream implements Directory, HttpSite {
   }
 
   /** Adds a node and its topics, as an nsqlookupd lists them or the node itself. */
-  private static Known add(Known known, Producer node, JsonNode listed) {
+  private static Known add(Known known, ProducerInfo node, JsonNode listed) {
     if (!ServerAddress.isValid(node.broadcastAddress(), node.httpPort())) {
       return known; // nobody can ask it
     }
@@ -301,7 +301,7 @@ final class Upstream implements Directory, HttpSite {
   }
 
   @Override
-  public List<Producer> producers() {
+  public List<ProducerInfo> producers() {
     Known known = newest;
     return Stream.concat(
             known.nodes.values().stream().map(NodeAnswer::producer), known.silent.stream())
@@ -330,7 +330,7 @@ final class Upstream implements Directory, HttpSite {
     return new ClusterAnswer("", "", leader, members);
   }
 
-  private static MemberAnswer member(String name, Producer node) {
+  private static MemberAnswer member(String name, ProducerInfo node) {
     String tcp = new Endpoint(node.broadcastAddress(), node.tcpPort()).toString();
     return new MemberAnswer(
         node.hostname(), "", "up", List.of(), true, "", tcp, name, "", "", -1, -1, -1);

@@ -24,8 +24,8 @@ import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,9 +38,9 @@ import java.util.function.Predicate;
 public final class LookupRoutes extends RouteTable {
   private static final String MISSING_TOPIC = "MISSING_ARG_TOPIC";
 
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
 
-  public LookupRoutes(HttpRuntime runtime, HttpGate gate, Lookup lookup, NodeStatus node) {
+  public LookupRoutes(HttpRuntime runtime, HttpGate gate, LookupRegistry lookup, NodeStatus node) {
     super(runtime, gate);
     this.lookup = lookup;
     addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
@@ -101,7 +101,7 @@ public final class LookupRoutes extends RouteTable {
 
   private Object find(Exchange exchange) {
     String topic = exchange.query().require("topic", MISSING_TOPIC);
-    Lookup.TopicAnswer answer =
+    LookupRegistry.TopicAnswer answer =
         (isToPublish(exchange) ? lookup.whereToPublish(topic) : lookup.whereToConsume(topic))
             .orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND"));
     return exchange.query().flag("metainfo", false) ? WithPartitions.of(answer) : answer;
@@ -112,9 +112,11 @@ public final class LookupRoutes extends RouteTable {
    * node for each partition; here every node that has the topic passes for one.
    */
   private record WithPartitions(
-      @JsonUnwrapped Lookup.TopicAnswer topic, Map<Integer, Producer> partitions, Meta meta) {
-    static WithPartitions of(Lookup.TopicAnswer topic) {
-      Map<Integer, Producer> partitions = new TreeMap<>();
+      @JsonUnwrapped LookupRegistry.TopicAnswer topic,
+      Map<Integer, ProducerInfo> partitions,
+      Meta meta) {
+    static WithPartitions of(LookupRegistry.TopicAnswer topic) {
+      Map<Integer, ProducerInfo> partitions = new TreeMap<>();
       topic.producers().forEach(producer -> partitions.put(partitions.size(), producer));
       return new WithPartitions(topic, partitions, new Meta(partitions.size(), true));
     }
@@ -133,8 +135,8 @@ public final class LookupRoutes extends RouteTable {
 
   /** A producer; nsqadmin requires both lists to have the same length. */
   private record Node(
-      @JsonUnwrapped Producer producer, List<Boolean> tombstones, List<String> topics) {
-    static Node of(Lookup.NodeAnswer node, Predicate<String> isShown) {
+      @JsonUnwrapped ProducerInfo producer, List<Boolean> tombstones, List<String> topics) {
+    static Node of(LookupRegistry.NodeAnswer node, Predicate<String> isShown) {
       List<Boolean> tombstones = new ArrayList<>();
       for (int i = 0; i < node.topics().size(); i++) {
         if (isShown.test(node.topics().get(i))) {
@@ -147,7 +149,7 @@ public final class LookupRoutes extends RouteTable {
 
   /** For everybody who is known, because publishers find the nodes here; with their own topics. */
   private Object nodes(Exchange exchange) {
-    List<Lookup.NodeAnswer> nodes =
+    List<LookupRegistry.NodeAnswer> nodes =
         isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
     Caller caller = exchange.caller().orElse(Caller.ANYBODY);
     Predicate<String> isShown = topic -> caller.may(Role.READ) && caller.mayUse(topic);
@@ -163,7 +165,7 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /** In alphabetical order, as Go writes a map. */
-  private static Map<String, Object> debug(Lookup.DebugAnswer row) {
+  private static Map<String, Object> debug(LookupRegistry.DebugAnswer row) {
     Map<String, Object> fields =
         HeraldJson.MAPPER.convertValue(
             row.producer(), new TypeReference<TreeMap<String, Object>>() {});

@@ -4,7 +4,7 @@
  *
  * <pre>
  * HttpServer ─► HttpSite: NsqdRoutes │ LookupRoutes ─► RouteTable ─► HttpGate ─► handler ─► Answer
- *     │                      │              └─► Lookup (registry)         └─► CallerFile, AuditLog
+ *     │                      │              └─► LookupRegistry            └─► CallerFile, AuditLog
  *     │                      └─► Broker (publish, actions, live counters)
  *     └─ per connection: HttpsStart ─► SocketStage ─► RequestFraming ─► Akka's HTTP ─► ConnectionGuard
  * </pre>

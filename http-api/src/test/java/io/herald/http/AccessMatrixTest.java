@@ -7,7 +7,7 @@ import io.herald.config.LogLevel;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.route.Access;
 import io.herald.http.route.RouteTable;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
@@ -141,7 +141,7 @@ class AccessMatrixTest {
   /** Publishers look for nodes there, and learn no names of topics from that. */
   @Test
   void nodesAreListedWithTheTopicsThatTheCallerMayRead() {
-    nsqlookupd.lookup.announce(new Producer("b1:1", "h1", "b1", 1, 2, "1.3.0", "", ""));
+    nsqlookupd.lookup.announce(new ProducerInfo("b1:1", "h1", "b1", 1, 2, "1.3.0", "", ""));
     nsqlookupd.lookup.registerOwn(Registration.of(new TopicName("own")));
     nsqlookupd.lookup.registerOwn(Registration.of(new TopicName("secret")));
     Await.until(

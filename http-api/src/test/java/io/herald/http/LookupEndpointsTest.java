@@ -3,8 +3,8 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.http.HttpProbe.Reply;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -22,7 +22,7 @@ class LookupEndpointsTest {
           + "\"version\":\"1.3.0\",\"topology_zone\":\"\",\"topology_region\":\"\"";
 
   private static TestLookup node;
-  private static Lookup lookup;
+  private static LookupRegistry lookup;
   private static HttpProbe http;
 
   @BeforeAll
@@ -30,7 +30,7 @@ class LookupEndpointsTest {
     node = TestLookup.start();
     lookup = node.lookup;
     http = node.probe();
-    lookup.announce(new Producer("b1:1", "h1", "b1", 1, 2, "1.3.0", "", ""));
+    lookup.announce(new ProducerInfo("b1:1", "h1", "b1", 1, 2, "1.3.0", "", ""));
     lookup.registerOwn(Registration.of(new TopicName("own"), new ChannelName("ch9")));
     await("/nodes", "\"topics\":[\"own\"]");
   }

@@ -16,7 +16,7 @@ import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /** nsqlookupd's HTTP on a free port, over a registry of one node. */
 final class TestLookup implements AutoCloseable, AfterAllCallback {
-  final Lookup lookup;
+  final LookupRegistry lookup;
   final LookupRoutes routes;
   final HttpListener listener;
   final FixedStatus status = new FixedStatus();
@@ -36,7 +36,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
     system = ActorSystem.create(Behaviors.empty(), "lookup-test", config());
     Cluster cluster = Cluster.get(system);
     cluster.manager().tell(Join.create(cluster.selfMember().address()));
-    lookup = Lookup.start(system, RegistryRules.DEFAULT);
+    lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
     try {
       gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), () -> 0);
     } catch (CallerFileException unusable) {

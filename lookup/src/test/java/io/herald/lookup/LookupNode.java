@@ -16,7 +16,7 @@ import akka.remote.testkit.ThrottleMode;
 import akka.remote.testkit.Unthrottled$;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
 import io.herald.testkit.Await;
 import java.time.Duration;
@@ -32,9 +32,9 @@ public final class LookupNode implements AutoCloseable {
   private static final Duration DEADLINE = Duration.ofSeconds(20);
 
   private final ActorSystem<Void> system;
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
 
-  private LookupNode(ActorSystem<Void> system, Lookup lookup) {
+  private LookupNode(ActorSystem<Void> system, LookupRegistry lookup) {
     this.system = system;
     this.lookup = lookup;
   }
@@ -62,7 +62,7 @@ public final class LookupNode implements AutoCloseable {
     return system;
   }
 
-  public Lookup lookup() {
+  public LookupRegistry lookup() {
     return lookup;
   }
 
@@ -103,7 +103,7 @@ public final class LookupNode implements AutoCloseable {
   }
 
   private static LookupNode joined(ActorSystem<Void> system, Address seed, RegistryRules rules) {
-    Lookup lookup = Lookup.start(system, rules);
+    LookupRegistry lookup = LookupRegistry.start(system, rules);
     Cluster.get(system).manager().tell(new JoinSeedNodes(List.of(seed)));
     Await.until(
         "the node is up",

@@ -203,7 +203,7 @@ public final class NsqConnection implements Closeable {
   /** As above with an engine of the caller's, who may have chosen protocols and ciphers. */
   public void upgradeTls(SSLEngine engine) throws IOException {
     engine.setUseClientMode(true);
-    TlsLayer layer = new TlsLayer(engine, reader.rest(), out);
+    TlsStreams layer = new TlsStreams(engine, reader.rest(), out);
     socket.setSoTimeout((int) readTimeout.toMillis());
     layer.handshake();
     upgrade(layer.input(), layer.output());

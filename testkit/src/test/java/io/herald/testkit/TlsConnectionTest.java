@@ -117,7 +117,7 @@ class TlsConnectionTest {
               SSLEngine engine = serverContext().createSSLEngine();
               engine.setUseClientMode(false);
               Dribble dribble = new Dribble(socket.getOutputStream(), bytes);
-              TlsLayer layer = new TlsLayer(engine, socket.getInputStream(), dribble);
+              TlsStreams layer = new TlsStreams(engine, socket.getInputStream(), dribble);
               layer.handshake();
               FakeBroker.respond(layer.output(), "OK");
               dribble.byteByByte = true;

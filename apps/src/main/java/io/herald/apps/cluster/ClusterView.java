@@ -10,7 +10,7 @@ import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
 import java.util.List;
 import java.util.Optional;
@@ -32,7 +32,7 @@ public interface ClusterView {
   }
 
   /** This node's lookup registry, which it exchanges with the others. */
-  Lookup lookup();
+  LookupRegistry lookup();
 
   /** Completes when the registry has what other nodes know; fails if they refuse this one. */
   CompletionStage<Done> learn();

@@ -14,7 +14,7 @@ import akka.cluster.typed.Subscribe;
 import io.herald.apps.cluster.ClusterView.NodeProfile;
 import io.herald.config.Endpoint;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,7 +49,7 @@ final class KnownMembers extends AbstractOnMessageBehavior<MemberEvent> {
         NodeActors.lasting(
             Behaviors.<MemberEvent>setup(context -> new KnownMembers(context, directory))),
         "herald-member-memory",
-        Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+        Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
   /** The other members when this node last ran; empty if the file is missing or unreadable. */

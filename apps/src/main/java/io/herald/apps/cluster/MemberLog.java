@@ -14,7 +14,7 @@ import akka.cluster.MemberStatus;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Subscribe;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,7 +31,7 @@ final class MemberLog {
     system.systemActorOf(
         NodeActors.lasting(create()),
         "herald-member-log",
-        Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+        Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
   private static Behavior<ClusterDomainEvent> create() {

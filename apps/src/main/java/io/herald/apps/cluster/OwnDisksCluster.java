@@ -14,7 +14,7 @@ import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
 import io.herald.lookup.registry.RegistryRules;
 import java.io.IOException;
@@ -42,7 +42,7 @@ final class OwnDisksCluster implements ClusterView {
 
   private final ActorSystem<?> system;
   private final Settings settings;
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
   private final NodeId self;
   private final ActorRef<Peers.Command> peers;
   private final CompletableFuture<Done> learned = new CompletableFuture<>();
@@ -54,7 +54,7 @@ final class OwnDisksCluster implements ClusterView {
     AkkaStartupLog.restoreErrors();
     this.system = system;
     this.settings = settings;
-    this.lookup = Lookup.startApart(system, rules);
+    this.lookup = LookupRegistry.startApart(system, rules);
     this.self = NodeId.of(system);
     this.profile = () -> NodeProfile.UNKNOWN;
     this.peers =
@@ -69,7 +69,7 @@ final class OwnDisksCluster implements ClusterView {
                     learned,
                     nodes -> others = List.copyOf(nodes))),
             Peers.NAME,
-            Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
     Peers.first(settings).forEach(this::probe);
     CoordinatedShutdown.get(system)
         .addTask(CoordinatedShutdown.PhaseClusterLeave(), "herald-farewell", this::leave);
@@ -95,7 +95,7 @@ final class OwnDisksCluster implements ClusterView {
   }
 
   @Override
-  public Lookup lookup() {
+  public LookupRegistry lookup() {
     return lookup;
   }
 

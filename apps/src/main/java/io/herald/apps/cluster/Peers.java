@@ -14,7 +14,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
 import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
@@ -131,7 +131,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   record Setup(
       NodeId self,
       Settings settings,
-      Lookup lookup,
+      LookupRegistry lookup,
       Supplier<ClusterView.NodeProfile> profile,
       CompletableFuture<Done> learned,
       Consumer<List<Listed>> publish) {}
@@ -453,7 +453,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private void send(Peer peer, long now) {
     if (peer.isBehind(setup.lookup().revision(), now)) {
       long since = peer.confirmed();
-      Lookup.Changes changes = setup.lookup().changesSince(since, PAGE_BYTES);
+      LookupRegistry.Changes changes = setup.lookup().changesSince(since, PAGE_BYTES);
       peer.sent(changes.upTo(), now);
       peer.actor().tell(new Page(setup.self(), since, changes.upTo(), changes.parts()));
     }

@@ -15,7 +15,7 @@ import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
 import io.herald.lookup.registry.RegistryRules;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ final class SharedStoreCluster implements ClusterView {
 
   private final ActorSystem<?> system;
   private final Cluster cluster;
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
   private final String name;
   private final Path directory;
   private volatile Optional<NodeNotes> profiles = Optional.empty();
@@ -54,7 +54,7 @@ final class SharedStoreCluster implements ClusterView {
     ClusterMembership.join(system, settings);
     this.system = system;
     this.cluster = Cluster.get(system);
-    this.lookup = Lookup.start(system, rules.withSharedStore());
+    this.lookup = LookupRegistry.start(system, rules.withSharedStore());
     this.name = settings.cluster().clusterName();
     this.directory = settings.node().dataPath();
     UniqueAddress self = cluster.selfMember().uniqueAddress();
@@ -62,11 +62,11 @@ final class SharedStoreCluster implements ClusterView {
         system,
         Peers.refusing(new NodeId(self.address().toString(), self.longUid())),
         Peers.NAME,
-        Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+        Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
   @Override
-  public Lookup lookup() {
+  public LookupRegistry lookup() {
     return lookup;
   }
 

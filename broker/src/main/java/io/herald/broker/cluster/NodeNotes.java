@@ -21,7 +21,7 @@ import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
 import akka.cluster.typed.Subscribe;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,7 +70,7 @@ public final class NodeNotes {
         system.systemActorOf(
             Teller.create(name, own, this),
             name,
-            Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
   /** The text of a node; empty if it has not arrived yet. */

@@ -24,8 +24,8 @@ import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.Endpoint;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.text.GoDuration;
@@ -86,7 +86,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
 
   private final TimerScheduler<Command> timers;
   private final Endpoint address;
-  private final Producer self;
+  private final ProducerInfo self;
   private final Nsqlookupds.Timing timing;
   private final Consumer<Optional<Endpoint>> httpAddress;
   private final RegistrationDiff registrations = new RegistrationDiff();
@@ -102,7 +102,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       Endpoint address,
-      Producer self,
+      ProducerInfo self,
       Collection<Registration> registrations,
       Nsqlookupds.Timing timing,
       Consumer<Optional<Endpoint>> httpAddress) {
@@ -123,7 +123,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
    */
   static Behavior<Command> create(
       Endpoint address,
-      Producer self,
+      ProducerInfo self,
       Collection<Registration> registrations,
       Nsqlookupds.Timing timing,
       Consumer<Optional<Endpoint>> httpAddress) {
@@ -186,7 +186,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
                 Flow.fromSinkAndSourceCoupledMat(
                     replies, Source.<ByteString>queue(1).via(end.flow()), Pair::create),
                 Keep.right())
-            .withAttributes(ActorAttributes.dispatcher(Lookup.DISPATCHER))
+            .withAttributes(ActorAttributes.dispatcher(LookupRegistry.DISPATCHER))
             .run(getContext().getSystem());
     getContext().pipeToSelf(running.first(), (done, failure) -> new Ended(number, reason(failure)));
     commands = running.second();

@@ -8,8 +8,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.Endpoint;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.name.ChannelName;
@@ -49,7 +49,7 @@ public final class Nsqlookupds {
   private final Map<Endpoint, Peer> peers = new LinkedHashMap<>();
   private final Set<Registration> registrations = new LinkedHashSet<>();
   private List<Endpoint> addresses;
-  private Optional<Producer> self = Optional.empty();
+  private Optional<ProducerInfo> self = Optional.empty();
   private int started;
 
   /**
@@ -110,7 +110,7 @@ public final class Nsqlookupds {
   }
 
   /** Registers this node, once its ports are bound. */
-  public synchronized void announce(Producer node) {
+  public synchronized void announce(ProducerInfo node) {
     self = Optional.of(node);
     connect();
   }
@@ -171,7 +171,7 @@ public final class Nsqlookupds {
                     timing,
                     peer::answersAt)),
             "herald-nsqlookupd-" + ++started,
-            Props.empty().withDispatcherFromConfig(Lookup.DISPATCHER));
+            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
     return peer;
   }
 

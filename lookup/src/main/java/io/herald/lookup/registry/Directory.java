@@ -1,7 +1,7 @@
 package io.herald.lookup.registry;
 
-import io.herald.lookup.registry.Lookup.NodeAnswer;
-import io.herald.lookup.registry.Lookup.TopicAnswer;
+import io.herald.lookup.registry.LookupRegistry.NodeAnswer;
+import io.herald.lookup.registry.LookupRegistry.TopicAnswer;
 import java.util.List;
 import java.util.Optional;
 
@@ -20,5 +20,5 @@ public interface Directory {
   List<NodeAnswer> nodes();
 
   /** All producers without their topics, which is faster if there are many. */
-  List<Producer> producers();
+  List<ProducerInfo> producers();
 }

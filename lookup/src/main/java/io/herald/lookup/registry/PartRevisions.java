@@ -11,18 +11,19 @@ import java.util.stream.IntStream;
  * The registry with the revision at which each part last changed, so that another node can be sent
  * just what it has not seen. Revisions count the changes of this node's copy. Immutable.
  */
-record PartRevisions(Parts parts, long[] changedAt, long latest) {
-  static final PartRevisions NONE = new PartRevisions(Parts.EMPTY, new long[Parts.COUNT], 0);
+record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
+  static final PartRevisions NONE =
+      new PartRevisions(RegistryParts.EMPTY, new long[RegistryParts.COUNT], 0);
 
   PartRevisions {
     changedAt = changedAt.clone();
   }
 
   /** The oldest changes after a revision, until they exceed {@code bytesMax}; at least one. */
-  Lookup.Changes since(long revision, int bytesMax) {
+  LookupRegistry.Changes since(long revision, int bytesMax) {
     Map<Integer, byte[]> changed = new LinkedHashMap<>();
     List<Integer> newer =
-        IntStream.range(0, Parts.COUNT)
+        IntStream.range(0, RegistryParts.COUNT)
             .filter(index -> changedAt[index] > revision)
             .boxed()
             .sorted(Comparator.comparingLong(index -> changedAt[index]))
@@ -31,19 +32,19 @@ record PartRevisions(Parts parts, long[] changedAt, long latest) {
     int bytes = 0;
     for (int index : newer) {
       if (bytes > bytesMax) {
-        return new Lookup.Changes(upTo, changed);
+        return new LookupRegistry.Changes(upTo, changed);
       }
       byte[] part = PartSerializer.bytes(parts.part(index));
       changed.put(index, part);
       bytes += part.length;
       upTo = changedAt[index];
     }
-    return new Lookup.Changes(latest, changed);
+    return new LookupRegistry.Changes(latest, changed);
   }
 
   /** All parts as changed at one revision, which must be higher than every earlier one. */
   static long[] allAt(long revision) {
-    long[] changedAt = new long[Parts.COUNT];
+    long[] changedAt = new long[RegistryParts.COUNT];
     Arrays.fill(changedAt, revision);
     return changedAt;
   }

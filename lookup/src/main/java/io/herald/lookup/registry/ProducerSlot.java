@@ -31,5 +31,5 @@ record ProducerSlot(long version, Map<Long, ProducerState> producers) {
    *     exactly
    * @param silent whether it has sent no PING for the inactive-producer timeout
    */
-  record ProducerState(Producer producer, long lastSeenMillis, boolean silent) {}
+  record ProducerState(ProducerInfo producer, long lastSeenMillis, boolean silent) {}
 }

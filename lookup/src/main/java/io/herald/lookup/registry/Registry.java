@@ -60,7 +60,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   /** Replaces the members of a registry that is not gossiped by the cluster. */
   record MembersAre(Set<NodeId> present, Set<NodeId> serving) implements Command {}
 
-  /** A part read from another node by {@link Lookup#learnAll}. */
+  /** A part read from another node by {@link LookupRegistry#learnAll}. */
   record PartRead(int index, RegistryPart part) implements Command {}
 
   private record PartChanged(Replicator.SubscribeResponse<ReplicatedPart> response)
@@ -85,9 +85,9 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private record Waiting(ActorRef<Applied> replyTo, Applied applied) {}
 
   /**
-   * What the actor shares with {@link Lookup}. A registry that the cluster does not gossip is
-   * exchanged by {@link Merge} and {@link MembersAre}, and restarts from the revisions that it last
-   * published.
+   * What the actor shares with {@link LookupRegistry}. A registry that the cluster does not gossip
+   * is exchanged by {@link Merge} and {@link MembersAre}, and restarts from the revisions that it
+   * last published.
    */
   record Setup(
       NodeId self,
@@ -101,7 +101,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private final Clock clock = Clock.systemUTC();
   private final Optional<PartWriter> writer; // empty if the cluster does not gossip the registry
   private final Replica replica;
-  private final Membership membership;
+  private final RegistryMembers membership;
   private final Map<Long, Instant> heard = new HashMap<>();
   private final List<Waiting> waiting = new ArrayList<>();
   private boolean flushIsDue;
@@ -124,7 +124,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private static Behavior<Command> subscribed(Supplier<Registry> registry) {
     return DistributedData.withReplicatorMessageAdapter(
         (ReplicatorMessageAdapter<Command, ReplicatedPart> adapter) -> {
-          for (int index = 0; index < Parts.COUNT; index++) {
+          for (int index = 0; index < RegistryParts.COUNT; index++) {
             adapter.subscribe(PartKey.of(index), PartChanged::new);
           }
           return registry.get();
@@ -142,7 +142,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
             : new Replica(setup.self(), rules.rowsMax(), earlier, earlier.latest() + 1);
     this.ticksPerTidying =
         Math.max(1, rules.settleAfter().dividedBy(TICK.multipliedBy(TIDYINGS_PER_SETTLING)));
-    this.membership = new Membership(setup.self(), clock.instant());
+    this.membership = new RegistryMembers(setup.self(), clock.instant());
     if (setup.isGossiped()) {
       ActorRef<Replicator.Command> replicator =
           DistributedData.get(context.getSystem()).replicator();

@@ -4,7 +4,7 @@ package io.herald.lookup.registry;
 public sealed interface RegistryChange {
 
   /** A producer has sent IDENTIFY, or this node's broker has bound its ports. */
-  record Connect(long serial, Producer producer) implements RegistryChange {}
+  record Connect(long serial, ProducerInfo producer) implements RegistryChange {}
 
   /** A producer disconnected. Removes its registrations; the topics and channels stay listed. */
   record Disconnect(long serial) implements RegistryChange {}

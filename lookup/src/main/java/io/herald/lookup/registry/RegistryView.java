@@ -26,8 +26,8 @@ import java.util.stream.Collectors;
  * first of these nodes in node order.
  */
 public final class RegistryView {
-  private final Parts parts;
-  private final Membership.Nodes nodes;
+  private final RegistryParts parts;
+  private final RegistryMembers.Nodes nodes;
   private final Map<Long, Instant> heard;
   private final Map<Registration, Long> ownDeletions;
   private final RegistryRules rules;
@@ -38,8 +38,8 @@ public final class RegistryView {
    * the stamps of the channels that its broker has deleted.
    */
   RegistryView(
-      Parts parts,
-      Membership.Nodes nodes,
+      RegistryParts parts,
+      RegistryMembers.Nodes nodes,
       Map<Long, Instant> heard,
       Map<Registration, Long> ownDeletions,
       RegistryRules rules) {
@@ -51,27 +51,27 @@ public final class RegistryView {
   }
 
   /** The producers that have a topic; empty if there is no such topic. */
-  public Optional<Lookup.TopicAnswer> lookup(String topic, Instant now) {
+  public Optional<LookupRegistry.TopicAnswer> lookup(String topic, Instant now) {
     return lookup(topic, now, id -> true, false);
   }
 
   /** {@code GET /lookup}, with a {@link #deputy} if there is one. */
-  Optional<Lookup.TopicAnswer> whereToConsume(String topic, Instant now) {
+  Optional<LookupRegistry.TopicAnswer> whereToConsume(String topic, Instant now) {
     return lookup(topic, now, id -> true, rules.everyNodeServes());
   }
 
   /** {@code GET /lookup?access=w}: leaves out producers of nodes that are down or stopping. */
-  Optional<Lookup.TopicAnswer> whereToPublish(String topic, Instant now) {
+  Optional<LookupRegistry.TopicAnswer> whereToPublish(String topic, Instant now) {
     return lookup(topic, now, id -> nodes.serving().contains(id.owner()), rules.everyNodeServes());
   }
 
-  private Optional<Lookup.TopicAnswer> lookup(
+  private Optional<LookupRegistry.TopicAnswer> lookup(
       String topic, Instant now, Predicate<ProducerId> isWanted, boolean withDeputy) {
     TopicRows rows = parts.topic(topic);
     if (!rows.isListed(TopicRows.TOPIC)) {
       return Optional.empty();
     }
-    NavigableMap<ProducerId, Producer> found = new TreeMap<>();
+    NavigableMap<ProducerId, ProducerInfo> found = new TreeMap<>();
     Map<ProducerId, Long> all = rows.producers(TopicRows.TOPIC, this::isPresent);
     all.forEach(
         (id, registered) -> {
@@ -84,8 +84,8 @@ public final class RegistryView {
     if (withDeputy) {
       deputy(all.keySet()).ifPresent(id -> found.put(id, producer(id)));
     }
-    List<Producer> producers = eachOnce(found).values().stream().toList();
-    return Optional.of(new Lookup.TopicAnswer(channels(topic), producers));
+    List<ProducerInfo> producers = eachOnce(found).values().stream().toList();
+    return Optional.of(new LookupRegistry.TopicAnswer(channels(topic), producers));
   }
 
   /**
@@ -161,12 +161,13 @@ public final class RegistryView {
   }
 
   /** The active producers, including tombstoned ones. */
-  List<Producer> producers(Instant now) {
+  List<ProducerInfo> producers(Instant now) {
     return List.copyOf(active(now, id -> true).values());
   }
 
-  private NavigableMap<ProducerId, Producer> active(Instant now, Predicate<ProducerId> isWanted) {
-    NavigableMap<ProducerId, Producer> active = new TreeMap<>();
+  private NavigableMap<ProducerId, ProducerInfo> active(
+      Instant now, Predicate<ProducerId> isWanted) {
+    NavigableMap<ProducerId, ProducerInfo> active = new TreeMap<>();
     presentProducers().stream()
         .filter(id -> isActive(id, now) && isWanted.test(id))
         .forEach(id -> active.put(id, producer(id)));
@@ -174,23 +175,23 @@ public final class RegistryView {
   }
 
   /** {@code GET /nodes}: the active producers, including tombstoned ones. */
-  public List<Lookup.NodeAnswer> nodes(Instant now) {
+  public List<LookupRegistry.NodeAnswer> nodes(Instant now) {
     return nodes(now, id -> true);
   }
 
   /** {@code GET /nodes?access=w}: without producers of nodes that are down or stopping. */
-  List<Lookup.NodeAnswer> nodesToPublish(Instant now) {
+  List<LookupRegistry.NodeAnswer> nodesToPublish(Instant now) {
     return nodes(now, id -> nodes.serving().contains(id.owner()));
   }
 
-  private List<Lookup.NodeAnswer> nodes(Instant now, Predicate<ProducerId> isWanted) {
-    List<Lookup.NodeAnswer> nodes = new ArrayList<>();
+  private List<LookupRegistry.NodeAnswer> nodes(Instant now, Predicate<ProducerId> isWanted) {
+    List<LookupRegistry.NodeAnswer> nodes = new ArrayList<>();
     active(now, isWanted)
         .forEach(
             (id, producer) -> {
               List<TopicIndex.Produced> topics = index().of(id);
               nodes.add(
-                  new Lookup.NodeAnswer(
+                  new LookupRegistry.NodeAnswer(
                       producer,
                       topics.stream().map(TopicIndex.Produced::topic).toList(),
                       topics.stream().map(topic -> isTombstoned(topic.tombstone(), now)).toList()));
@@ -199,11 +200,11 @@ public final class RegistryView {
   }
 
   /** {@code GET /debug}: each row that has producers, as {@code category:key:subkey}. */
-  public NavigableMap<String, List<Lookup.DebugAnswer>> debug(Instant now) {
-    NavigableMap<String, List<Lookup.DebugAnswer>> rows = new TreeMap<>();
+  public NavigableMap<String, List<LookupRegistry.DebugAnswer>> debug(Instant now) {
+    NavigableMap<String, List<LookupRegistry.DebugAnswer>> rows = new TreeMap<>();
     for (ProducerId id : presentProducers()) {
-      Lookup.DebugAnswer answer =
-          new Lookup.DebugAnswer(producer(id), lastUpdate(id, now), Optional.empty());
+      LookupRegistry.DebugAnswer answer =
+          new LookupRegistry.DebugAnswer(producer(id), lastUpdate(id, now), Optional.empty());
       rows.computeIfAbsent("client::", any -> new ArrayList<>()).add(answer);
     }
     for (RegistryPart part : parts.all()) {
@@ -215,17 +216,17 @@ public final class RegistryView {
   }
 
   private void debug(
-      String name, String row, Instant now, Map<String, List<Lookup.DebugAnswer>> rows) {
+      String name, String row, Instant now, Map<String, List<LookupRegistry.DebugAnswer>> rows) {
     TopicRows topic = parts.topic(name);
     String key = row.isEmpty() ? "topic:" + name + ":" : "channel:" + name + ":" + row;
-    List<Lookup.DebugAnswer> answers = new ArrayList<>();
+    List<LookupRegistry.DebugAnswer> answers = new ArrayList<>();
     new TreeMap<>(topic.producers(row, this::isPresent))
         .forEach(
             (id, registered) -> {
               TopicRows.Tombstone tombstone =
                   row.isEmpty() ? topic.tombstone(id, registered) : null;
               answers.add(
-                  new Lookup.DebugAnswer(
+                  new LookupRegistry.DebugAnswer(
                       producer(id),
                       lastUpdate(id, now),
                       Optional.ofNullable(tombstone)
@@ -255,10 +256,10 @@ public final class RegistryView {
    * Leaves out a second registration of the same broker: with another node, or with its own node,
    * as copied flags of nsqd may have it.
    */
-  private static NavigableMap<ProducerId, Producer> eachOnce(
-      NavigableMap<ProducerId, Producer> all) {
+  private static NavigableMap<ProducerId, ProducerInfo> eachOnce(
+      NavigableMap<ProducerId, ProducerInfo> all) {
     Map<String, ProducerId> firstIds = new HashMap<>();
-    NavigableMap<ProducerId, Producer> once = new TreeMap<>();
+    NavigableMap<ProducerId, ProducerInfo> once = new TreeMap<>();
     all.forEach(
         (id, producer) -> {
           ProducerId first = firstIds.putIfAbsent(producer.clientAddress(), id);
@@ -270,7 +271,7 @@ public final class RegistryView {
     return once;
   }
 
-  private Producer producer(ProducerId id) {
+  private ProducerInfo producer(ProducerId id) {
     return parts.producer(id).producer();
   }
 
@@ -311,7 +312,7 @@ public final class RegistryView {
     /** A topic that a producer has registered; the tombstone may be null. */
     record Produced(String topic, TopicRows.Tombstone tombstone) {}
 
-    static TopicIndex of(Parts parts) {
+    static TopicIndex of(RegistryParts parts) {
       Map<String, TopicRows> listed = new HashMap<>();
       for (RegistryPart part : parts.all()) {
         part.topics()

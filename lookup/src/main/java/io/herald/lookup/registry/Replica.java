@@ -22,7 +22,7 @@ final class Replica {
   private final NodeId self;
   private final Map<Integer, RegistryPart> written = new HashMap<>();
   private final OwnDeletions ownDeletions = new OwnDeletions();
-  private Parts parts;
+  private RegistryParts parts;
   private Set<NodeId> members = Set.of();
   private final int rowsMax;
   private final long[] changedAt;
@@ -47,7 +47,7 @@ final class Replica {
     return new PartRevisions(parts, changedAt, revision);
   }
 
-  Parts parts() {
+  RegistryParts parts() {
     return parts;
   }
 
@@ -126,7 +126,7 @@ final class Replica {
 
   private List<Integer> settle(UnaryOperator<RegistryPart> settling) {
     List<Integer> changed = new ArrayList<>();
-    for (int index = 0; index < Parts.COUNT; index++) {
+    for (int index = 0; index < RegistryParts.COUNT; index++) {
       RegistryPart settled = settling.apply(parts.part(index));
       if (!settled.equals(parts.part(index))) {
         replace(index, settled);
@@ -167,14 +167,14 @@ final class Replica {
 
   /** Writes a producer's state, which also tells the other nodes about its last PING. */
   boolean write(long serial, ProducerSlot.ProducerState state, Instant now) {
-    int index = Parts.index(id(serial));
+    int index = RegistryParts.index(id(serial));
     ProducerSlot slot = parts.part(index).slot(self);
     write(index, slot.with(serial, state, stamp(index, slot.version(), now)));
     return true;
   }
 
   private boolean disconnect(long serial, Instant now) {
-    int index = Parts.index(id(serial));
+    int index = RegistryParts.index(id(serial));
     ProducerSlot slot = parts.part(index).slot(self);
     if (!slot.producers().containsKey(serial)) {
       return false;
@@ -296,7 +296,7 @@ final class Replica {
 
   private TopicChange change(String topic, Instant now) {
     TopicRows rows = parts.topic(topic);
-    return new TopicChange(rows, stamp(Parts.index(topic), rows.latest(), now));
+    return new TopicChange(rows, stamp(RegistryParts.index(topic), rows.latest(), now));
   }
 
   private long stamp(int index, long latest, Instant now) {
@@ -307,7 +307,7 @@ final class Replica {
   private void write(String topic, TopicChange change) {
     TopicRows rows = change.written();
     if (!rows.isEmpty()) {
-      write(Parts.index(topic), RegistryPart.change(topic, rows));
+      write(RegistryParts.index(topic), RegistryPart.change(topic, rows));
     }
   }
 
@@ -341,7 +341,7 @@ final class Replica {
     }
 
     /** Drops rows that are no longer listed or have been listed again. */
-    void tidy(Parts parts) {
+    void tidy(RegistryParts parts) {
       stamps
           .entrySet()
           .removeIf(

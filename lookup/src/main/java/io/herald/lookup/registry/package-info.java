@@ -2,10 +2,10 @@
  * The lookup registry: which nsqd produces which topic, as in nsqlookupd, but replicated to all
  * nodes.
  *
- * <p>{@link io.herald.lookup.registry.Lookup} is the entry point. A change takes this path:
+ * <p>{@link io.herald.lookup.registry.LookupRegistry} is the entry point. A change takes this path:
  *
  * <pre>
- *   Lookup -> Registry (actor) -> Replica: applies the change, collects the changed parts
+ *   LookupRegistry -> Registry (actor) -> Replica: applies the change, collects the changed parts
  *                 |   when the mailbox is empty:
  *                 |-> publishes a RegistryView, which HTTP threads read directly
  *                 |-> Replicator: one update per changed part -> gossip of deltas -> other nodes

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -33,7 +33,7 @@ final class IdentifyBody {
       if (!json.isObject()) {
         return new LookupCommand.Refused(LookupError.BODY_UNDECODED);
       }
-      Producer producer = producer(json);
+      ProducerInfo producer = producer(json);
       boolean complete =
           !producer.broadcastAddress().isEmpty()
               && producer.tcpPort() != 0
@@ -73,8 +73,8 @@ final class IdentifyBody {
     }
   }
 
-  private static Producer producer(JsonNode json) {
-    return new Producer(
+  private static ProducerInfo producer(JsonNode json) {
+    return new ProducerInfo(
         "",
         text(json, "hostname"),
         text(json, "broadcast_address"),

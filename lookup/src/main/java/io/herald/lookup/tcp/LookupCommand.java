@@ -1,13 +1,13 @@
 package io.herald.lookup.tcp;
 
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 
 /** A command that an nsqd sends to port 4160 (nsqlookupd's TCP protocol V1). */
 public sealed interface LookupCommand {
 
   /** IDENTIFY; the producer's remote address is still empty. */
-  record Identify(Producer producer) implements LookupCommand {}
+  record Identify(ProducerInfo producer) implements LookupCommand {}
 
   /** REGISTER topic [channel]. */
   record Register(Registration registration) implements LookupCommand {}

@@ -1,6 +1,6 @@
 package io.herald.lookup.tcp;
 
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.RegistryChange;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -51,8 +51,8 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
     return new Answer(replies.toByteArray(), false);
   }
 
-  private Producer named(Producer producer) {
-    return new Producer(
+  private ProducerInfo named(ProducerInfo producer) {
+    return new ProducerInfo(
         remoteAddress,
         producer.hostname(),
         producer.broadcastAddress(),

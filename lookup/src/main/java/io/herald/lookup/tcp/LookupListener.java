@@ -15,7 +15,7 @@ import akka.stream.javadsl.Source;
 import akka.stream.javadsl.Tcp;
 import akka.util.ByteString;
 import io.herald.config.ClientMemory;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -35,10 +35,11 @@ public final class LookupListener {
   private static final int PIECE_BYTES = 4 << 10;
   private static final Duration WARM_UP_MAX = Duration.ofSeconds(5);
   private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
-  private static final Attributes DISPATCHER = ActorAttributes.dispatcher(Lookup.DISPATCHER);
+  private static final Attributes DISPATCHER =
+      ActorAttributes.dispatcher(LookupRegistry.DISPATCHER);
 
   private final ActorSystem<?> system;
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
   private final Identity identity;
   private final Limits limits;
   private final SharedKillSwitch connections = KillSwitches.shared("lookup-connections");
@@ -46,7 +47,8 @@ public final class LookupListener {
   private final Newcomers newcomers = new Newcomers();
   private long nextWarningNanos = System.nanoTime(); // only the stream of connections uses it
 
-  private LookupListener(ActorSystem<?> system, Lookup lookup, Identity identity, Limits limits) {
+  private LookupListener(
+      ActorSystem<?> system, LookupRegistry lookup, Identity identity, Limits limits) {
     this.system = system;
     this.lookup = lookup;
     this.identity = identity;
@@ -73,7 +75,7 @@ public final class LookupListener {
       ActorSystem<?> system,
       String host,
       int port,
-      Lookup lookup,
+      LookupRegistry lookup,
       Identity identity,
       Limits limits) {
     return new LookupListener(system, lookup, identity, limits).bind(host, port);

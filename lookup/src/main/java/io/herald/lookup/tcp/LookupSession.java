@@ -12,7 +12,7 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
-import io.herald.lookup.registry.Lookup;
+import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryChange;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -45,7 +45,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
   private final Inlet<ByteString> in = Inlet.create("commands");
   private final Outlet<ByteString> out = Outlet.create("replies");
   private final FlowShape<ByteString, ByteString> shape = FlowShape.of(in, out);
-  private final Lookup lookup;
+  private final LookupRegistry lookup;
   private final LookupExchange exchange;
   private final Duration idleMax;
   private final Newcomers newcomers;
@@ -53,7 +53,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
   /** {@code newcomers} has the connection until it has sent IDENTIFY; {@code ended} runs once. */
   LookupSession(
-      Lookup lookup,
+      LookupRegistry lookup,
       LookupExchange exchange,
       Duration idleMax,
       Newcomers newcomers,

@@ -7,8 +7,8 @@ import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.config.Endpoint;
 import io.herald.lookup.LookupNode;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.protocol.name.ChannelName;
@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 @Order(1)
 class NsqlookupdsTest {
   private static final TopicName TOPIC = new TopicName("topic");
-  private static final Producer SELF =
-      new Producer("node.example:4150", "box", "node.example", 4150, 4151, "1.3.0", "", "");
+  private static final ProducerInfo SELF =
+      new ProducerInfo("node.example:4150", "box", "node.example", 4150, 4151, "1.3.0", "", "");
   private static final Nsqlookupds.Timing TIMING =
       new Nsqlookupds.Timing(
           Duration.ofMillis(50),
@@ -40,7 +40,7 @@ class NsqlookupdsTest {
           Duration.ofSeconds(20));
 
   private final LookupNode lookupd = LookupNode.alone();
-  private final Lookup lookup = lookupd.lookup();
+  private final LookupRegistry lookup = lookupd.lookup();
   private String broadcastAddress = "127.0.0.1";
   private HttpServer http;
   private int port;
@@ -88,7 +88,7 @@ class NsqlookupdsTest {
     lookupds.register(Registration.of(new TopicName("late")));
     awaitProducers("topic", 1);
     awaitProducers("late", 1);
-    Producer producer = lookup.lookup("topic").orElseThrow().producers().get(0);
+    ProducerInfo producer = lookup.lookup("topic").orElseThrow().producers().get(0);
     assertThat(producer.broadcastAddress()).isEqualTo("node.example");
     assertThat(producer.hostname()).isEqualTo("box");
     assertThat(producer.tcpPort()).isEqualTo(4150);

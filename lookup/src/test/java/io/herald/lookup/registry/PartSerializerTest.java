@@ -78,7 +78,7 @@ class PartSerializerTest {
   }
 
   private static ReplicatedPart example() {
-    Producer producer = new Producer("r", "h", "b", 4150, 4151, "v", "z", "g");
+    ProducerInfo producer = new ProducerInfo("r", "h", "b", 4150, 4151, "v", "z", "g");
     TopicRows topic =
         new TopicRows(
             Map.of("", new TopicRows.RowLife(16, 3)),
@@ -94,7 +94,7 @@ class PartSerializerTest {
     replica.members(Set.of(NODE));
     Instant now = Instant.ofEpochMilli(1_000);
     for (long serial = 1; serial <= 20; serial++) {
-      Producer producer = new Producer("r" + serial, "h", "b", 1, 2, "v", "", "");
+      ProducerInfo producer = new ProducerInfo("r" + serial, "h", "b", 1, 2, "v", "", "");
       replica.apply(new RegistryChange.Connect(serial, producer), now);
       for (int topic = 0; topic < 100; topic++) {
         Registration registration = new Registration("topic" + topic, "ch" + serial % 3);

@@ -19,10 +19,10 @@ final class PlainRegistrationDb {
 
   private static final class Peer {
     private final long id;
-    private final Producer info;
+    private final ProducerInfo info;
     private Instant lastUpdate;
 
-    Peer(long id, Producer info, Instant lastUpdate) {
+    Peer(long id, ProducerInfo info, Instant lastUpdate) {
       this.id = id;
       this.info = info;
       this.lastUpdate = lastUpdate;
@@ -52,7 +52,7 @@ final class PlainRegistrationDb {
     this.rules = rules;
   }
 
-  void identify(long id, Producer info, Instant now) {
+  void identify(long id, ProducerInfo info, Instant now) {
     Peer peer = new Peer(id, info, now);
     peers.put(id, peer);
     add(CLIENTS, peer);
@@ -115,18 +115,18 @@ final class PlainRegistrationDb {
     }
   }
 
-  Optional<Lookup.TopicAnswer> lookup(String topic, Instant now) {
+  Optional<LookupRegistry.TopicAnswer> lookup(String topic, Instant now) {
     Row row = new Row("topic", topic, "");
     if (!rows.containsKey(row)) {
       return Optional.empty();
     }
-    List<Producer> producers =
+    List<ProducerInfo> producers =
         entries(row).stream()
             .filter(entry -> isActive(entry, now))
             .filter(entry -> !entry.isTombstoned(rules.tombstoneLifetime(), now))
             .map(entry -> entry.peer.info)
             .toList();
-    return Optional.of(new Lookup.TopicAnswer(channels(topic), producers));
+    return Optional.of(new LookupRegistry.TopicAnswer(channels(topic), producers));
   }
 
   List<String> topics() {
@@ -141,8 +141,8 @@ final class PlainRegistrationDb {
     return channelRows(topic).stream().map(Row::subKey).sorted().toList();
   }
 
-  List<Lookup.NodeAnswer> nodes(Instant now) {
-    List<Lookup.NodeAnswer> nodes = new ArrayList<>();
+  List<LookupRegistry.NodeAnswer> nodes(Instant now) {
+    List<LookupRegistry.NodeAnswer> nodes = new ArrayList<>();
     for (Entry client : entries(CLIENTS)) {
       if (!isActive(client, now)) {
         continue;
@@ -156,19 +156,19 @@ final class PlainRegistrationDb {
             }
           });
       nodes.add(
-          new Lookup.NodeAnswer(
+          new LookupRegistry.NodeAnswer(
               client.peer.info, List.copyOf(topics.keySet()), List.copyOf(topics.values())));
     }
     return nodes;
   }
 
-  Map<String, List<Lookup.DebugAnswer>> debug() {
-    Map<String, List<Lookup.DebugAnswer>> debug = new LinkedHashMap<>();
+  Map<String, List<LookupRegistry.DebugAnswer>> debug() {
+    Map<String, List<LookupRegistry.DebugAnswer>> debug = new LinkedHashMap<>();
     for (Row row : rows.keySet()) {
-      List<Lookup.DebugAnswer> answers = new ArrayList<>();
+      List<LookupRegistry.DebugAnswer> answers = new ArrayList<>();
       for (Entry entry : entries(row)) {
         answers.add(
-            new Lookup.DebugAnswer(
+            new LookupRegistry.DebugAnswer(
                 entry.peer.info, entry.peer.lastUpdate, Optional.ofNullable(entry.tombstonedAt)));
       }
       if (!answers.isEmpty()) {

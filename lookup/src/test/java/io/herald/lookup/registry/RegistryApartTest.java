@@ -22,8 +22,8 @@ class RegistryApartTest {
   static void start() {
     one = LookupNode.alone();
     two = LookupNode.joining(one);
-    one.lookup().announce(new Producer("one:4150", "h", "one", 4150, 4151, "1.3.0", "", ""));
-    two.lookup().announce(new Producer("two:4150", "h", "two", 4150, 4151, "1.3.0", "", ""));
+    one.lookup().announce(new ProducerInfo("one:4150", "h", "one", 4150, 4151, "1.3.0", "", ""));
+    two.lookup().announce(new ProducerInfo("two:4150", "h", "two", 4150, 4151, "1.3.0", "", ""));
     Await.until(
         "each node knows both",
         () -> one.lookup().nodes().size() == 2 && two.lookup().nodes().size() == 2);
@@ -174,7 +174,7 @@ class RegistryApartTest {
     return node.lookup().whereToPublish(topic).map(RegistryApartTest::hosts).orElse(List.of());
   }
 
-  private static List<String> hosts(Lookup.TopicAnswer answer) {
-    return answer.producers().stream().map(Producer::broadcastAddress).toList();
+  private static List<String> hosts(LookupRegistry.TopicAnswer answer) {
+    return answer.producers().stream().map(ProducerInfo::broadcastAddress).toList();
   }
 }

@@ -135,7 +135,7 @@ class RegistryClusterTest {
     connect(leaving, "10.0.0.6", "leaving");
     leaving
         .lookup()
-        .announce(new Producer("10.0.0.7:4150", "h", "10.0.0.7", 4150, 4151, "1.3.0", "", ""));
+        .announce(new ProducerInfo("10.0.0.7:4150", "h", "10.0.0.7", 4150, 4151, "1.3.0", "", ""));
     leaving.lookup().registerOwn(Registration.of(new TopicName("leaving"), new ChannelName("own")));
     Await.until(
         "node one knows both producers", () -> producersAt(one, "leaving"), count -> count == 2);
@@ -183,7 +183,8 @@ class RegistryClusterTest {
 
   private static long connect(LookupNode node, String host, String topic) {
     long serial = node.lookup().nextSerial();
-    Producer producer = new Producer(host + ":" + serial, "h", host, 4150, 4151, "1.3.0", "", "");
+    ProducerInfo producer =
+        new ProducerInfo(host + ":" + serial, "h", host, 4150, 4151, "1.3.0", "", "");
     outcome(
         node.lookup()
             .apply(

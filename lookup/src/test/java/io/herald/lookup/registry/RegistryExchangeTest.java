@@ -23,7 +23,7 @@ class RegistryExchangeTest {
     NodeId self = new NodeId(name, 1);
     Replica replica = new Replica(self, 100_000);
     replica.members(Set.of(new NodeId("one", 1), new NodeId("two", 1)));
-    Producer producer = new Producer(name + ":1", name, name, 1, 2, "1.3.0", "", "");
+    ProducerInfo producer = new ProducerInfo(name + ":1", name, name, 1, 2, "1.3.0", "", "");
     replica.apply(new RegistryChange.Connect(ProducerId.OWN_BROKER, producer), START);
     return replica;
   }
@@ -37,7 +37,7 @@ class RegistryExchangeTest {
   private static long exchange(Replica from, Replica to, long since) throws IOException {
     long merged = since;
     while (merged < from.revisions().latest()) {
-      Lookup.Changes page = from.revisions().since(merged, PAGE_BYTES);
+      LookupRegistry.Changes page = from.revisions().since(merged, PAGE_BYTES);
       assertThat(page.upTo()).isGreaterThan(merged);
       for (Map.Entry<Integer, byte[]> part : page.parts().entrySet()) {
         to.merge(part.getKey(), PartSerializer.part(part.getValue()));

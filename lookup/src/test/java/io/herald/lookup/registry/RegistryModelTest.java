@@ -72,8 +72,8 @@ class RegistryModelTest {
 
   private String connect(int host) {
     long serial = ++serials;
-    Producer producer =
-        new Producer("10.0.0.9:" + serial, "h", "host" + host, 4150, 4151, "1.3.0", "", "");
+    ProducerInfo producer =
+        new ProducerInfo("10.0.0.9:" + serial, "h", "host" + host, 4150, 4151, "1.3.0", "", "");
     plain.identify(serial, producer, now);
     connected.add(serial);
     heard.put(serial, now);
@@ -120,7 +120,7 @@ class RegistryModelTest {
     RegistryView view =
         new RegistryView(
             replica.parts(),
-            Membership.Nodes.only(SELF),
+            RegistryMembers.Nodes.only(SELF),
             Map.copyOf(heard),
             Map.of(),
             RegistryRules.DEFAULT);

@@ -45,7 +45,7 @@ class RegistrySettlingTest {
   @Test
   void aSilentProducerIsHiddenAtTheOtherNodeTooAndAPingBringsItBack() {
     long serial = one.lookup().nextSerial();
-    Producer producer = new Producer("r:1", "h", "quiet", 4150, 4151, "1.3.0", "", "");
+    ProducerInfo producer = new ProducerInfo("r:1", "h", "quiet", 4150, 4151, "1.3.0", "", "");
     one.lookup()
         .tell(
             List.of(
@@ -89,7 +89,7 @@ class RegistrySettlingTest {
 
   /** Whether the node's replicator has any data of a topic, even if only a removal marker. */
   private static boolean isKept(LookupNode node, String topic) {
-    PartKey key = PartKey.of(Parts.index(topic));
+    PartKey key = PartKey.of(RegistryParts.index(topic));
     Replicator.GetResponse<ReplicatedPart> response =
         outcome(
             AskPattern.ask(

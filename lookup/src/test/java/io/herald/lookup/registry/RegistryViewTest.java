@@ -58,7 +58,7 @@ class RegistryViewTest {
     exchange();
     Instant muchLater = START.plus(Duration.ofDays(1));
     assertThat(hosts("t", muchLater)).containsExactly("host");
-    Producer producer = there.parts().producer(new ProducerId(THERE, 1)).producer();
+    ProducerInfo producer = there.parts().producer(new ProducerId(THERE, 1)).producer();
     there.write(1, new ProducerSlot.ProducerState(producer, START.toEpochMilli(), true), muchLater);
     exchange();
     assertThat(hosts("t", muchLater)).isEmpty();
@@ -85,7 +85,7 @@ class RegistryViewTest {
     assertThat(view().nodes(START)).hasSize(1);
     Instant later = START.plus(RULES.inactiveProducerTimeout()).plusSeconds(1);
     assertThat(view().lookup("t", later).orElseThrow().producers())
-        .extracting(Producer::remoteAddress)
+        .extracting(ProducerInfo::remoteAddress)
         .containsExactly("b:1");
   }
 
@@ -163,7 +163,7 @@ class RegistryViewTest {
 
   private List<String> publishHosts(String topic) {
     return view().whereToPublish(topic, START).orElseThrow().producers().stream()
-        .map(Producer::broadcastAddress)
+        .map(ProducerInfo::broadcastAddress)
         .toList();
   }
 
@@ -252,14 +252,14 @@ class RegistryViewTest {
     return addresses(view().whereToConsume(topic, now));
   }
 
-  private static List<String> addresses(Optional<Lookup.TopicAnswer> answer) {
-    return answer.orElseThrow().producers().stream().map(Producer::broadcastAddress).toList();
+  private static List<String> addresses(Optional<LookupRegistry.TopicAnswer> answer) {
+    return answer.orElseThrow().producers().stream().map(ProducerInfo::broadcastAddress).toList();
   }
 
   private RegistryView view() {
     return new RegistryView(
         here.parts(),
-        new Membership.Nodes(HERE, members, serving),
+        new RegistryMembers.Nodes(HERE, members, serving),
         Map.copyOf(heard),
         here.ownDeletions(),
         rules);
@@ -271,8 +271,8 @@ class RegistryViewTest {
     apply(replica, new RegistryChange.Register(serial, new Registration(topic, "")));
   }
 
-  private static Producer producer(String remote, String host) {
-    return new Producer(remote, "h", host, 4150, 4151, "1.3.0", "", "");
+  private static ProducerInfo producer(String remote, String host) {
+    return new ProducerInfo(remote, "h", host, 4150, 4151, "1.3.0", "", "");
   }
 
   private static boolean apply(Replica replica, RegistryChange change) {

@@ -58,7 +58,7 @@ class ReplicaSimulationTest {
 
   private void deleteAllAndSettle(Random random, long seed) {
     Replica stale = new Replica(nodes.get(2), 1_000);
-    for (int index = 0; index < Parts.COUNT; index++) {
+    for (int index = 0; index < RegistryParts.COUNT; index++) {
       stale.merge(index, replicas.get(2).parts().part(index));
     }
     TOPICS.forEach(topic -> replicas.get(0).apply(new RegistryChange.DeleteTopic(topic), now));
@@ -96,8 +96,8 @@ class ReplicaSimulationTest {
       replicas.add(replica);
       for (int producer = 0; producer < 2; producer++) {
         long serial = ++serials;
-        Producer who =
-            new Producer("r" + serial, "h", "host" + serial, 4150, 4151, "1.3.0", "", "");
+        ProducerInfo who =
+            new ProducerInfo("r" + serial, "h", "host" + serial, 4150, 4151, "1.3.0", "", "");
         replica.apply(new RegistryChange.Connect(serial, who), now);
       }
     }
@@ -151,7 +151,7 @@ class ReplicaSimulationTest {
   }
 
   private static void meet(Replica left, Replica right) {
-    for (int index = 0; index < Parts.COUNT; index++) {
+    for (int index = 0; index < RegistryParts.COUNT; index++) {
       RegistryPart lefts = left.parts().part(index);
       left.merge(index, right.parts().part(index));
       right.merge(index, lefts);
@@ -161,7 +161,7 @@ class ReplicaSimulationTest {
   private RegistryView view(int at) {
     return new RegistryView(
         replicas.get(at).parts(),
-        new Membership.Nodes(nodes.get(at), Set.copyOf(nodes), Set.copyOf(nodes)),
+        new RegistryMembers.Nodes(nodes.get(at), Set.copyOf(nodes), Set.copyOf(nodes)),
         Map.of(),
         Map.of(),
         RegistryRules.DEFAULT);

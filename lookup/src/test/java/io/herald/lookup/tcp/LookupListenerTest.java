@@ -4,8 +4,8 @@ import static io.herald.lookup.LookupNode.outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.lookup.LookupNode;
-import io.herald.lookup.registry.Lookup;
-import io.herald.lookup.registry.Producer;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.ProducerInfo;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -28,7 +28,7 @@ class LookupListenerTest {
       new LookupListener.Identity("lookup.example", "box", 4161, "1.3.0");
 
   private static LookupNode node;
-  private static Lookup lookup;
+  private static LookupRegistry lookup;
   private static LookupListener.Bound listener;
 
   @BeforeAll
@@ -61,14 +61,15 @@ class LookupListenerTest {
       assertThat(peer.ask("REGISTER bare")).isEqualTo("OK");
       assertThat(peer.ask("PING")).isEqualTo("OK");
 
-      Producer producer = new Producer(peer.localAddress(), "h", "b", 1, 2, "1.3.0", "z", "r");
+      ProducerInfo producer =
+          new ProducerInfo(peer.localAddress(), "h", "b", 1, 2, "1.3.0", "z", "r");
       assertThat(lookup.lookup("topic"))
-          .contains(new Lookup.TopicAnswer(List.of("channel"), List.of(producer)));
+          .contains(new LookupRegistry.TopicAnswer(List.of("channel"), List.of(producer)));
       assertThat(peer.ask("UNREGISTER topic channel")).isEqualTo("OK");
       assertThat(lookup.debug()).doesNotContainKey("channel:topic:channel");
       assertThat(peer.ask("UNREGISTER topic")).isEqualTo("OK");
       assertThat(lookup.lookup("topic"))
-          .contains(new Lookup.TopicAnswer(List.of("channel"), List.of()));
+          .contains(new LookupRegistry.TopicAnswer(List.of("channel"), List.of()));
     }
     Await.until(
         "the topic has no producers",
@@ -105,7 +106,7 @@ class LookupListenerTest {
         nodes -> nodes.stream().noneMatch(LookupListenerTest::isBreach));
   }
 
-  private static boolean isBreach(Lookup.NodeAnswer answer) {
+  private static boolean isBreach(LookupRegistry.NodeAnswer answer) {
     return answer.producer().broadcastAddress().equals("breach");
   }
 
@@ -204,7 +205,7 @@ class LookupListenerTest {
   private static Instant lastUpdate(String host) {
     return lookup.debug().get("client::").stream()
         .filter(answer -> answer.producer().broadcastAddress().equals(host))
-        .map(Lookup.DebugAnswer::lastUpdate)
+        .map(LookupRegistry.DebugAnswer::lastUpdate)
         .findAny()
         .orElseThrow();
   }

@@ -73,7 +73,7 @@ final class Proposal implements Message {
         return CompletableFuture.completedFuture(leases.run(change.position(1), sender, number));
       }
       String id = StoreChange.persistenceId(change);
-      String lease = Subject.of(id).lease();
+      String lease = TopicOrPartition.of(id).lease();
       boolean isPurge = StoreChange.isPurge(change);
       if (!leases.mayWrite(lease, sender, number, isPurge)) {
         throw new IllegalStateException("another node owns " + id + " now, or has deleted it");

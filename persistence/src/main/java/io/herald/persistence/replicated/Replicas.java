@@ -764,7 +764,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
    */
   @Override
   public int partOf(String key) {
-    return Subject.of(key).group(groups.size());
+    return TopicOrPartition.of(key).group(groups.size());
   }
 
   @Override

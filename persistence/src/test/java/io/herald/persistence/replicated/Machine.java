@@ -114,7 +114,7 @@ herald.embedded-store.durability = process
         .exceptionallyCompose(
             refusal ->
                 refusal.toString().contains("another node owns")
-                    ? fence(Subject.of(id).lease())
+                    ? fence(TopicOrPartition.of(id).lease())
                         .thenCompose(owned -> writer.write(id, sequenceNr, event))
                     : CompletableFuture.failedFuture(refusal));
   }

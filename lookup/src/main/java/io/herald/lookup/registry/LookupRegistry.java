@@ -37,7 +37,7 @@ import java.util.stream.StreamSupport;
  * this node's copy directly, without a message to an actor. A change completes when this node can
  * read it, and reaches the other nodes by gossip.
  */
-public final class Lookup implements Directory {
+public final class LookupRegistry implements Directory {
   /** The dispatcher of the registry and port 4160, separate from the broker's event loops. */
   public static final String DISPATCHER = "herald.lookup-dispatcher";
 
@@ -54,7 +54,7 @@ public final class Lookup implements Directory {
   private final Clock clock = Clock.systemUTC();
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
 
-  private Lookup(
+  private LookupRegistry(
       ActorSystem<?> system,
       ActorRef<Registry.Command> registry,
       AtomicReference<RegistryView> newest,
@@ -66,7 +66,7 @@ public final class Lookup implements Directory {
   }
 
   /** Starts this node's registry. Call once per actor system, which must be part of a cluster. */
-  public static Lookup start(ActorSystem<?> system, RegistryRules rules) {
+  public static LookupRegistry start(ActorSystem<?> system, RegistryRules rules) {
     return start(system, rules, true);
   }
 
@@ -74,15 +74,17 @@ public final class Lookup implements Directory {
    * Starts the registry of a node that exchanges it with others by {@link #changesSince}, {@link
    * #merge} and {@link #members}, not by the cluster's gossip.
    */
-  public static Lookup startApart(ActorSystem<?> system, RegistryRules rules) {
+  public static LookupRegistry startApart(ActorSystem<?> system, RegistryRules rules) {
     return start(system, rules, false);
   }
 
-  private static Lookup start(ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
+  private static LookupRegistry start(
+      ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
     NodeId self = NodeId.of(system);
     AtomicReference<RegistryView> newest =
         new AtomicReference<>(
-            new RegistryView(Parts.EMPTY, Membership.Nodes.only(self), Map.of(), Map.of(), rules));
+            new RegistryView(
+                RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), Map.of(), rules));
     AtomicReference<PartRevisions> revisions = new AtomicReference<>(PartRevisions.NONE);
     ActorRef<Registry.Command> registry =
         NodeActors.start(
@@ -90,7 +92,7 @@ public final class Lookup implements Directory {
             Registry.create(new Registry.Setup(self, rules, newest, revisions, isGossiped)),
             "herald-registry",
             Props.empty().withDispatcherFromConfig(DISPATCHER));
-    return new Lookup(system, registry, newest, revisions);
+    return new LookupRegistry(system, registry, newest, revisions);
   }
 
   /**
@@ -102,7 +104,7 @@ public final class Lookup implements Directory {
         .thenCompose(
             counted ->
                 CompletableFuture.allOf(
-                    IntStream.range(0, Parts.COUNT)
+                    IntStream.range(0, RegistryParts.COUNT)
                         .mapToObj(this::learn)
                         .toArray(CompletableFuture<?>[]::new)))
         .thenCompose(read -> apply(List.of())) // completes when all parts can be read
@@ -170,7 +172,7 @@ public final class Lookup implements Directory {
   }
 
   /** Announces this node's broker, once its ports are bound; before, its topics are not listed. */
-  public void announce(Producer self) {
+  public void announce(ProducerInfo self) {
     tell(List.of(new RegistryChange.Connect(ProducerId.OWN_BROKER, self)));
   }
 
@@ -249,7 +251,7 @@ public final class Lookup implements Directory {
 
   /** The producers of {@link #nodes}, without their topics, which take long if there are many. */
   @Override
-  public List<Producer> producers() {
+  public List<ProducerInfo> producers() {
     return newest.get().producers(clock.instant());
   }
 
@@ -324,12 +326,12 @@ public final class Lookup implements Directory {
   public record Changes(long upTo, Map<Integer, byte[]> parts) {}
 
   /** The answer to {@code GET /lookup?topic=}; producers are active and not tombstoned. */
-  public record TopicAnswer(List<String> channels, List<Producer> producers) {}
+  public record TopicAnswer(List<String> channels, List<ProducerInfo> producers) {}
 
   /**
    * One producer of {@code GET /nodes}: its topics, and for each whether it is tombstoned there.
    */
-  public record NodeAnswer(Producer producer, List<String> topics, List<Boolean> tombstones) {}
+  public record NodeAnswer(ProducerInfo producer, List<String> topics, List<Boolean> tombstones) {}
 
   /**
    * One producer in one row of {@code GET /debug}; the id is the producer's remote address.
@@ -338,7 +340,8 @@ public final class Lookup implements Directory {
    * @param lastUpdate time of the last PING; approximate for producers connected to another node
    * @param tombstonedAt when it was tombstoned in this row, even if the tombstone has expired
    */
-  public record DebugAnswer(Producer producer, Instant lastUpdate, Optional<Instant> tombstonedAt) {
+  public record DebugAnswer(
+      ProducerInfo producer, Instant lastUpdate, Optional<Instant> tombstonedAt) {
     /** Go's zero time in nanoseconds, which nsqlookupd prints for a time that was never set. */
     private static final long GO_ZERO_TIME_NANOS = -6795364578871345152L;
 

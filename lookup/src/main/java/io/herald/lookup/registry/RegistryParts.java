@@ -4,15 +4,15 @@ import java.util.Arrays;
 import java.util.List;
 
 /** The whole registry, cut into {@link #COUNT} parts by hash. Immutable. */
-final class Parts {
+final class RegistryParts {
   /** The number of parts. It must never change, because all nodes derive the keys from it. */
   static final int COUNT = 1024;
 
-  static final Parts EMPTY = new Parts(emptyParts());
+  static final RegistryParts EMPTY = new RegistryParts(emptyParts());
 
   private final RegistryPart[] parts;
 
-  private Parts(RegistryPart[] parts) {
+  private RegistryParts(RegistryPart[] parts) {
     this.parts = parts;
   }
 
@@ -45,10 +45,10 @@ final class Parts {
     return Arrays.asList(parts);
   }
 
-  Parts with(int index, RegistryPart part) {
+  RegistryParts with(int index, RegistryPart part) {
     RegistryPart[] changed = parts.clone();
     changed[index] = part;
-    return new Parts(changed);
+    return new RegistryParts(changed);
   }
 
   TopicRows topic(String name) {

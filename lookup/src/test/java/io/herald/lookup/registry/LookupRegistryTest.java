@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** The facade of a single node's registry, with real Distributed Data. */
-class LookupTest {
+class LookupRegistryTest {
   private static LookupNode node;
 
   @BeforeAll
@@ -29,13 +29,13 @@ class LookupTest {
   @Test
   void theOwnBrokersTopicsAreFoundOnceItIsAnnounced() {
     try (LookupNode fresh = LookupNode.alone()) {
-      Lookup lookup = fresh.lookup();
+      LookupRegistry lookup = fresh.lookup();
       lookup.registerOwn(Registration.of(new TopicName("orders"), new ChannelName("billing")));
       Await.until("the topic is known", lookup::topics, topics -> topics.contains("orders"));
       assertThat(lookup.lookup("orders").orElseThrow().producers()).isEmpty();
 
       lookup.announce(
-          new Producer("10.1.2.3:4150", "box", "10.1.2.3", 4150, 4151, "1.3.0", "", ""));
+          new ProducerInfo("10.1.2.3:4150", "box", "10.1.2.3", 4150, 4151, "1.3.0", "", ""));
       Await.until("a node is known", lookup::nodes, nodes -> !nodes.isEmpty());
       assertThat(lookup.lookup("orders"))
           .hasValueSatisfying(
@@ -43,7 +43,7 @@ class LookupTest {
                 assertThat(answer.channels()).containsExactly("billing");
                 assertThat(answer.producers())
                     .containsExactly(
-                        new Producer(
+                        new ProducerInfo(
                             "10.1.2.3:4150", "box", "10.1.2.3", 4150, 4151, "1.3.0", "", ""));
               });
       assertThat(lookup.nodes().get(0).topics()).containsExactly("orders");
@@ -60,10 +60,11 @@ class LookupTest {
 
   @Test
   void aCreatedChannelCanBeReadWhenTheStageCompletes() {
-    Lookup lookup = node.lookup();
+    LookupRegistry lookup = node.lookup();
     assertThat(outcome(lookup.createChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).containsExactly("x");
-    assertThat(lookup.lookup("c1")).contains(new Lookup.TopicAnswer(List.of("x"), List.of()));
+    assertThat(lookup.lookup("c1"))
+        .contains(new LookupRegistry.TopicAnswer(List.of("x"), List.of()));
 
     assertThat(outcome(lookup.deleteChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).isEmpty();
@@ -72,7 +73,7 @@ class LookupTest {
 
   @Test
   void aDeletedTopicIsNotFoundUntilItsProducerRegistersItAgain() {
-    Lookup lookup = node.lookup();
+    LookupRegistry lookup = node.lookup();
     long serial = lookup.nextSerial();
     connect(lookup, serial, "d1");
     outcome(lookup.deleteTopic("d1"));
@@ -85,7 +86,7 @@ class LookupTest {
 
   @Test
   void aTombstoneHidesAProducerFromLookupAndFlagsItInNodes() {
-    Lookup lookup = node.lookup();
+    LookupRegistry lookup = node.lookup();
     connect(lookup, lookup.nextSerial(), "t1");
     outcome(lookup.tombstone("t1", "host-t1:4151"));
     assertThat(lookup.lookup("t1").orElseThrow().producers()).isEmpty();
@@ -93,7 +94,7 @@ class LookupTest {
         .filteredOn(answer -> answer.producer().broadcastAddress().equals("host-t1"))
         .singleElement()
         .satisfies(answer -> assertThat(answer.tombstones()).containsExactly(true));
-    Lookup.DebugAnswer debug = lookup.debug().get("topic:t1:").get(0);
+    LookupRegistry.DebugAnswer debug = lookup.debug().get("topic:t1:").get(0);
     assertThat(debug.tombstonedAt()).isPresent();
     assertThat(lookup.debug().get("client::").get(0).tombstonedAtNanos())
         .as("what Go prints for no time")
@@ -102,7 +103,7 @@ class LookupTest {
 
   @Test
   void fiveThousandTopicsRegisteredAtOnceAreThereSoon() {
-    Lookup lookup = node.lookup();
+    LookupRegistry lookup = node.lookup();
     for (int i = 0; i < 5_000; i++) {
       lookup.registerOwn(Registration.of(new TopicName("bulk" + i), new ChannelName("ch")));
     }
@@ -112,7 +113,7 @@ class LookupTest {
 
   @Test
   void afterAFailureTheRegistryHasAllThatItHad() {
-    Lookup lookup = node.lookup();
+    LookupRegistry lookup = node.lookup();
     long serial = lookup.nextSerial();
     connect(lookup, serial, "lasting");
     lookup.tell(null); // what no caller does: the actor fails on it
@@ -125,9 +126,9 @@ class LookupTest {
     assertThat(lookup.lookup("lasting").orElseThrow().producers()).isEmpty();
   }
 
-  private static void connect(Lookup lookup, long serial, String topic) {
-    Producer producer =
-        new Producer("9.9.9.9:" + serial, "h", "host-" + topic, 4150, 4151, "1.3.0", "", "");
+  private static void connect(LookupRegistry lookup, long serial, String topic) {
+    ProducerInfo producer =
+        new ProducerInfo("9.9.9.9:" + serial, "h", "host-" + topic, 4150, 4151, "1.3.0", "", "");
     outcome(
         lookup.apply(
             List.of(

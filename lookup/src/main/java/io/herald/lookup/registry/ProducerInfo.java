@@ -9,7 +9,7 @@ import io.herald.config.Endpoint;
  * @param remoteAddress {@code host:port} its connection came from; also its id in {@code /debug}
  * @param version a semantic version, as nsqadmin expects
  */
-public record Producer(
+public record ProducerInfo(
     String remoteAddress,
     String hostname,
     String broadcastAddress,

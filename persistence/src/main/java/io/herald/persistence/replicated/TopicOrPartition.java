@@ -5,24 +5,25 @@ package io.herald.persistence.replicated;
  *
  * @param partition {@link #NONE} for the topic itself
  */
-record Subject(String topic, int partition) {
+record TopicOrPartition(String topic, int partition) {
   private static final int NONE = -1;
   private static final String TOPIC = "topic|";
   private static final String PARTITION = "partition|";
 
   /** From {@code topic|orders}, {@code partition|orders/0} or {@code segment|orders|1f|0|7}. */
-  static Subject of(String key) {
+  static TopicOrPartition of(String key) {
     int name = key.indexOf('|') + 1;
     if (key.startsWith(TOPIC)) {
-      return new Subject(key.substring(name), NONE);
+      return new TopicOrPartition(key.substring(name), NONE);
     } else if (key.startsWith(PARTITION)) {
       int slash = key.indexOf('/', name);
-      return new Subject(key.substring(name, slash), Integer.parseInt(key.substring(slash + 1)));
+      return new TopicOrPartition(
+          key.substring(name, slash), Integer.parseInt(key.substring(slash + 1)));
     }
     int life = key.indexOf('|', name) + 1;
     int partition = key.indexOf('|', life) + 1;
     int end = key.indexOf('|', partition);
-    return new Subject(
+    return new TopicOrPartition(
         key.substring(name, life - 1),
         Integer.parseInt(key, partition, end < 0 ? key.length() : end, 10));
   }

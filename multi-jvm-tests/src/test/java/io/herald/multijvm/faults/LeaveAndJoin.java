@@ -4,7 +4,7 @@ import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 
 /** A node leaves, the others go on without it for a while, and it comes back. */
-record Membership(ClusterShape shape) implements Fault {
+record LeaveAndJoin(ClusterShape shape) implements Fault {
   @Override
   public String name() {
     return "19 leaving and joining";

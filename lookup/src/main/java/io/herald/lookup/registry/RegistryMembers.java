@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /** The members of the cluster, and the time of their last change. */
-final class Membership {
+final class RegistryMembers {
   private final NodeId self;
   private final Set<NodeId> members = new HashSet<>();
   private final Set<NodeId> up = new HashSet<>();
@@ -20,7 +20,7 @@ final class Membership {
   private Instant lastChange;
 
   /** A node serves publishers from its start; a cluster that has not let it in yet says so. */
-  Membership(NodeId self, Instant now) {
+  RegistryMembers(NodeId self, Instant now) {
     this.self = self;
     this.up.add(self);
     this.lastChange = now;

@@ -16,7 +16,7 @@ import javax.net.ssl.SSLException;
  * things: a read that times out in mid-record must lose nothing, and tests put streams of their own
  * beneath. One thread may write while another reads.
  */
-final class TlsLayer {
+final class TlsStreams {
   private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
   private final SSLEngine engine;
@@ -26,7 +26,7 @@ final class TlsLayer {
   private final ByteBuffer outgoing;
   private ByteBuffer plain; // unwrapped: between position and limit
 
-  TlsLayer(SSLEngine engine, InputStream in, OutputStream out) {
+  TlsStreams(SSLEngine engine, InputStream in, OutputStream out) {
     this.engine = engine;
     this.in = in;
     this.out = out;
