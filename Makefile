@@ -1,4 +1,4 @@
-.PHONY: fast check run bench house pictures site
+.PHONY: fast check run bench house path pictures site
 
 # The rules: every test without actors, sockets or waiting
 fast:
@@ -20,6 +20,16 @@ house:
 	  find $$module -name '*.java' -exec cat {} + | wc -l | tr '\n' ' '; \
 	  echo "lines in $$(find $$module -name '*.java' | wc -l) files: $${module%%/*}"; \
 	done
+
+# The source files that one PUB, its delivery and its FIN run through, by coverage; after ./herald build
+JACOCO = 0.8.13
+path:
+	@rm -rf target/path
+	@for jar in agent:$(JACOCO):jar:runtime core:$(JACOCO); do \
+	  ./mvnw -q -N dependency:copy -Dartifact=org.jacoco:org.jacoco.$$jar -DoutputDirectory=target/path || exit; \
+	done
+	@java -cp target/path/org.jacoco.core-$(JACOCO).jar benchmarks/src/path/FilesOnPath.java \
+	  target/path/org.jacoco.agent-$(JACOCO)-runtime.jar target/path/data
 
 # Pictures of the console for the documentation, from a node with some traffic; takes six minutes
 pictures:
