@@ -50,7 +50,6 @@ public final class FilesOnPath {
         Socket consumer = connect()) {
       send(consumer, "SUB consumed channel\nRDY 1\n");
       receive(consumer);
-      Map<String, Set<Probe>> paths = new TreeMap<>();
       for (int round = 0; round < ROUNDS; round++) {
         send(producer, "PUB stored\n\0\0\0\1x");
         receive(producer);
