@@ -42,7 +42,7 @@ final class BatchSource {
 
   private long readableTo;
   private boolean isAsking;
-  private long question; // answers to an older request are ignored
+  private long request; // replies to an older request are ignored
   private HistoryReader.Reading reading;
 
   /** End of the segment being read. Messages that it should contain but does not are lost. */
@@ -76,6 +76,7 @@ final class BatchSource {
   long makeReadable(long offset, long foreignCount) {
     long added = Math.max(0, offset - readableTo - foreignCount);
     readableTo = offset;
+    discardReadDeferrals();
     return added;
   }
 
@@ -92,7 +93,7 @@ final class BatchSource {
   }
 
   int unreadDeferred() {
-    return deferred.count(ledger.readOffset(), NodeClock.millis());
+    return hasUnread() ? deferred.count(ledger.readOffset(), NodeClock.millis()) : 0;
   }
 
   /** The same messages with their due times. */
@@ -112,7 +113,7 @@ final class BatchSource {
 
   /** When the next of them is due, in milliseconds since 1970; Long.MAX_VALUE if there is none. */
   long nextDueMillis() {
-    return deferred.nextDueMillis();
+    return hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
   }
 
   OffsetRanges foreign() {
@@ -121,6 +122,11 @@ final class BatchSource {
 
   boolean hasUnread() {
     return ledger.readOffset() < readableTo;
+  }
+
+  /** Whether every message has been read, and no batch is left in memory. */
+  boolean isExhausted() {
+    return !hasUnread() && batches.isEmpty();
   }
 
   /**
@@ -145,8 +151,13 @@ final class BatchSource {
   void clear() {
     batches.clear();
     stopReading();
-    question++;
+    request++;
     isAsking = false;
+    discardReadDeferrals();
+  }
+
+  private void discardReadDeferrals() {
+    deferred.discard(ledger.readOffset(), NodeClock.millis());
   }
 
   /** The batch with the next unread message, or null. Skips messages for other channels. */
@@ -165,6 +176,7 @@ final class BatchSource {
         return batch;
       }
     }
+    discardReadDeferrals();
     return null;
   }
 
@@ -198,7 +210,7 @@ final class BatchSource {
     }
     isAsking = true;
     if (reading == null) {
-      long asked = ++question;
+      long asked = ++request;
       context.read(ledger.readOffset(), AHEAD_BYTES, reply -> onAnswer(asked, reply));
     } else {
       HistoryReader.Reading from = reading;
@@ -207,7 +219,7 @@ final class BatchSource {
   }
 
   private void onAnswer(long asked, ReadReply reply) {
-    if (asked != question) {
+    if (asked != request) {
       return;
     }
     isAsking = false;

@@ -73,7 +73,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   public interface Command {}
 
-  /** Subscribes a connection, which gets an answer. */
+  /** Subscribes a connection, and replies to it. */
   public record Subscribe(Subscriber consumer) implements Command {}
 
   /** Removes a closed connection and requeues its messages in flight. */
@@ -190,7 +190,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   private final String region;
   private final ChannelLedger ledger;
   private final Delivery delivery;
-  private final Burial burial;
+  private final DeadLetterPublisher deadLetters;
   private final TimelineRecorder timeline;
   private final Requests requests = new Requests();
   private final Queue<Ask> asked = new ArrayDeque<>(); // some have no answer yet
@@ -218,7 +218,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     this.ledger = new ChannelLedger(limits, opened, new SplittableRandom());
     this.delivery =
         new Delivery(parts, ledger, opening.foreign, opening.deferred, opened.replayedTo(), stats);
-    this.burial = new Burial(parts, ledger);
+    this.deadLetters = new DeadLetterPublisher(parts, ledger);
     this.timeline = new TimelineRecorder(parts, ledger, delivery);
     stats.paused(opened.paused());
   }
@@ -275,7 +275,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private long newestForeignCount; // messages for other channels among those added since
     private long droppedTo;
     private boolean isDraining;
-    private String trouble; // why the last attempt to load the cursor has failed, or null
+    private String loadFailure; // of the last attempt to load the cursor, or null
 
     Opening(ChannelContext parts, StashBuffer<Command> early, Configured config, Counter progress) {
       super(parts.actor());
@@ -330,7 +330,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       } else if (command instanceof ChannelCursor.Answered answered) {
         CursorState opened = cursor.answered(answered);
         if (opened == null && parts.shared().store().store() == StoreSettings.Kind.EMBEDDED) {
-          noteTrouble(answered.reply()); // Cassandra will be back by itself
+          onLoadFailed(answered.reply()); // with Cassandra, requests wait until it recovers
         }
         return opened == null ? this : open(opened);
       } else if (command instanceof Configured configured) {
@@ -351,8 +351,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       } else if (command instanceof Drain drain) {
         isDraining = true; // if the channel still opens, it must not deliver
         drain.replyTo().tell(Done.getInstance()); // there is no progress to store
-      } else if (command instanceof Ask && trouble != null) {
-        refuse(command, Disconnect.INSTANCE, trouble);
+      } else if (command instanceof Ask && loadFailure != null) {
+        refuse(command, Disconnect.INSTANCE, loadFailure);
       } else if (early.isFull()) {
         refuse(command, Disconnect.INSTANCE, "is starting and has too many requests");
       } else {
@@ -362,11 +362,11 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     /** Refuses all requests from now on, with the reason. Consumers continue to wait. */
-    private void noteTrouble(EventKeeper.Reply<CursorState> reply) {
+    private void onLoadFailed(EventKeeper.Reply<CursorState> reply) {
       if (reply instanceof EventKeeper.Unreadable<CursorState> unreadable) {
-        trouble = "cannot be read: " + unreadable.reason();
+        loadFailure = "cannot be read: " + unreadable.reason();
       } else if (reply instanceof EventKeeper.NotKept) {
-        trouble = "cannot store its progress";
+        loadFailure = "cannot store its progress";
       } else {
         return;
       }
@@ -441,7 +441,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     } else if (command == Tick.INSTANCE) {
       tickAtMillis = Long.MAX_VALUE;
       ledger.expire(NodeClock.millis());
-      delivery.expired();
+      delivery.publishConsumerStats();
     } else if (command instanceof Resumed resumed) {
       resumed.next().run();
     } else if (command instanceof ReadableTo readable) {
@@ -488,19 +488,20 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     ask.task().handle(requests, ask.asker());
   }
 
-  /** Delivers all messages that it can and sets the timer; called after every event. */
+  /** Delivers what it can, updates the counters and sets the timers; called after every event. */
   private void proceed() {
     delivery.hold(!cursor.mayDeliver());
     delivery.dispatch();
-    burial.proceed();
+    if (ledger.hasDeadLetters()) {
+      deadLetters.publishNext();
+    }
     delivery.publishStats();
-    planTick();
-    cursor.plan(ledger);
-    timeline.plan();
+    scheduleTick();
+    cursor.scheduleFlush(ledger);
   }
 
   /** Sets the timer for the next deadline, or none if there is no deadline. */
-  private void planTick() {
+  private void scheduleTick() {
     long wakeAt = delivery.nextWakeMillis();
     if (wakeAt < tickAtMillis) {
       tickAtMillis = wakeAt;
@@ -512,7 +513,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   private void configure(Configured config) {
     ledger.limitAttempts(config.channel().maxAttempts().orElse(0));
-    burial.configure(config.channel().deadLetterTopic());
+    deadLetters.configure(config.channel().deadLetterTopic());
     delivery.configure(config.channel());
     delivery.ttl(config.topic().ttl());
     timeline.trace(config.channel().traceOneIn().orElse(config.topic().traceOneIn()));
@@ -603,10 +604,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   // ---- stopping on this node
 
   /** Stops delivery and answers when the progress is stored. */
-  private void end(Phase why, ActorRef<Done> replyTo) {
-    phase = why;
+  private void end(Phase next, ActorRef<Done> replyTo) {
+    phase = next;
     ledger.pause(true);
-    burial.stop();
+    deadLetters.stop();
     timeline.flush();
     cursor.drain(ledger, () -> replyTo.tell(Done.getInstance()));
   }
@@ -721,7 +722,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       long to = Math.min(upTo, delivery.batches.readableTo());
       ledger.empty(to);
       delivery.batches.clear();
-      delivery.expired(); // /stats shows at once that no messages are in flight
+      delivery.publishConsumerStats(); // /stats shows at once that no messages are in flight
       delivery.publishStats();
       cursor.empty(to, done);
     }

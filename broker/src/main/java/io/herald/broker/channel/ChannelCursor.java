@@ -48,7 +48,7 @@ final class ChannelCursor {
   /** If progress cannot be stored for so long, the partition may be about to move. */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private static final String NOT_OURS = "this node may not own the partition any more; try again";
+  private static final String NOT_OWNER = "this node may not own the partition any more; try again";
 
   private final ActorContext<Channel.Command> context;
   private final TimerScheduler<Channel.Command> timers;
@@ -65,7 +65,7 @@ final class ChannelCursor {
   private long tail;
   private boolean isFlushing;
   private long unstoredSince; // while flushes fail or take long; 0 = the last one has succeeded
-  private boolean isPlanned;
+  private boolean isFlushScheduled;
   private boolean isSeeking;
 
   ChannelCursor(
@@ -158,15 +158,15 @@ final class ChannelCursor {
   }
 
   /** Schedules a flush if something has changed and none is scheduled. */
-  void plan(ChannelLedger ledger) {
-    if (!isPlanned && !isFlushing && !isSeeking && ledger.hasChanges()) {
-      isPlanned = true;
+  void scheduleFlush(ChannelLedger ledger) {
+    if (!isFlushScheduled && !isFlushing && !isSeeking && ledger.hasChanges()) {
+      isFlushScheduled = true;
       timers.startSingleTimer(FlushTick.INSTANCE, interval);
     }
   }
 
   void flush(ChannelLedger ledger) {
-    isPlanned = false;
+    isFlushScheduled = false;
     boolean isBusy = isFlushing || isSeeking;
     CursorAdvanced delta = isBusy || !ownership.isValid() ? null : ledger.delta();
     if (delta == null) {
@@ -229,7 +229,7 @@ final class ChannelCursor {
 
   /** The error to answer if this node may have lost the partition; else empty. */
   Optional<StatusReply<Done>> refusal() {
-    return ownership.isValid() ? Optional.empty() : Optional.of(StatusReply.error(NOT_OURS));
+    return ownership.isValid() ? Optional.empty() : Optional.of(StatusReply.error(NOT_OWNER));
   }
 
   void setPaused(boolean paused, Consumer<StatusReply<Done>> done) {

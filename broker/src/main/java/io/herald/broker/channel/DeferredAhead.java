@@ -66,6 +66,12 @@ final class DeferredAhead {
 
   /** Number of messages from {@code readOffset} on that are not due yet. Discards earlier ones. */
   int count(long readOffset, long nowMillis) {
+    discard(readOffset, nowMillis);
+    return parts.isEmpty() ? count : count - countBefore(parts.peekFirst(), readOffset, nowMillis);
+  }
+
+  /** Discards the messages that are due, and the parts that end before {@code readOffset}. */
+  void discard(long readOffset, long nowMillis) {
     while (!wakes.isEmpty() && wakes.peek().dueMillis() <= nowMillis) {
       Part due = wakes.poll().part();
       if (due.count > 0) {
@@ -79,7 +85,7 @@ final class DeferredAhead {
     while (!parts.isEmpty() && parts.peekFirst().deferrals.offset(0) < readOffset) {
       Part first = parts.peekFirst();
       if (first.deferrals.offset(first.deferrals.size() - 1) >= readOffset) {
-        return count - countBefore(first, readOffset, nowMillis);
+        return;
       }
       parts.removeFirst();
       emptyParts -= first.count == 0 ? 1 : 0;
@@ -89,7 +95,6 @@ final class DeferredAhead {
     if (wakes.size() > 2 * parts.size() + 16) {
       wakes.removeIf(wake -> wake.part().count == 0);
     }
-    return count;
   }
 
   /** The messages that {@link #count} counts. */

@@ -46,20 +46,20 @@ import java.util.function.LongConsumer;
 final class Delivery {
   private static final int REDELIVERIES_MAX = 256; // in one round
   private static final long COUNTERS_LATE_MILLIS = 500;
-  private static final long HELD_MILLIS = 100; // between two looks
+  private static final long HELD_MILLIS = 100; // between two checks while delivery is suspended
   private static final int IN_FLIGHT_BYTES = 64; // heap for each message that a client holds
   private static final int IN_FLIGHT_BYTES_SHORT = 10_000 * IN_FLIGHT_BYTES;
 
   /**
-   * Deliveries after which a message becomes a dead letter if its consumer says why it has failed,
+   * Deliveries after which a message becomes a dead letter if its consumer gives a reason in REQ,
    * unless the channel has a limit of its own.
    */
   private static final int FAILURES_MAX = 10;
 
   private static final int NO_LIMIT = Integer.MAX_VALUE;
 
-  /** How long a consumer may be away before nobody counts as wanting its messages. */
-  private static final long AWAY_MILLIS = 60_000;
+  /** How long a consumer may be disconnected before its messages count as unwanted. */
+  private static final long RECONNECT_MILLIS = 60_000;
 
   private final int partition; // its index
   private final ChannelName name;
@@ -73,7 +73,7 @@ final class Delivery {
   private final OldestMessage oldest;
   final BatchSource batches;
   private final MessageFetch redeliveries;
-  private final ExpiryClock clock = new ExpiryClock();
+  private final ExpiryClock expiry = new ExpiryClock();
   private final Map<Long, Outbox> outboxes = new HashMap<>();
   private final Set<Outbox> touched = new LinkedHashSet<>();
   private final ConsumerFilters filters = new ConsumerFilters();
@@ -100,7 +100,7 @@ final class Delivery {
 
   private long replayedTo; // see CursorState
 
-  private int deliveredCount; // of that, in this round
+  private int deliveredCount; // in the current offer
   private long walkedOffset;
   private int walkedPosition;
 
@@ -128,7 +128,7 @@ final class Delivery {
   /**
    * Adds a consumer.
    *
-   * @param delivered counts those to all consumers that are as near as this one
+   * @param delivered counts the deliveries to all consumers of the same proximity
    */
   void add(Subscriber consumer, LongConsumer delivered) {
     outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
@@ -160,10 +160,10 @@ final class Delivery {
         finishUnwanted);
   }
 
-  /** When messages that nobody wants are finished from; Long.MAX_VALUE = never, or they are. */
+  /** When to start finishing unwanted messages; Long.MAX_VALUE = never, or already started. */
   private long finishUnwantedFromMillis() {
     return finishesUnwanted && !isFinishingUnwanted && filters.isAny()
-        ? filteredSinceMillis + AWAY_MILLIS
+        ? filteredSinceMillis + RECONNECT_MILLIS
         : Long.MAX_VALUE;
   }
 
@@ -187,7 +187,7 @@ final class Delivery {
       listening.remove(gone);
     }
     if (ledger.consumerCount() == 0) {
-      batches.clear(); // nobody may come for a long time
+      batches.clear(); // the next consumer may not subscribe for a long time
     }
   }
 
@@ -218,7 +218,7 @@ final class Delivery {
     stats.add(MESSAGES, batches.tailAdvanced(advanced));
   }
 
-  /** Sets the first readable offset after recovery. Only a new channel counts what is there. */
+  /** Sets the first readable offset after recovery. Only a new channel counts the backlog. */
   void recoveredTo(long offset, boolean isNew) {
     long added = batches.makeReadable(offset, 0);
     stats.add(MESSAGES, isNew ? added : 0);
@@ -232,12 +232,12 @@ final class Delivery {
   /** Sets the maximum age of delivered messages; zero = unlimited. */
   void ttl(Duration ttl) {
     ledger.ttl(ttl.toMillis());
-    clock.ttl(ttl);
+    expiry.ttl(ttl);
   }
 
   /**
-   * Delivers nothing for now, or goes on. If the node is short of memory, it only goes on if
-   * clients hold few of the channel's messages.
+   * Suspends or resumes delivery. While the node is short of memory, delivery stays suspended
+   * unless few of the channel's messages are in flight.
    */
   void hold(boolean held) {
     ClientMemory memory = ClientMemory.ofThisProcess();
@@ -257,7 +257,7 @@ final class Delivery {
     ledger.allow((int) Math.min(messages, messagesPerSecond.left(now)));
   }
 
-  /** When more of what waits may be delivered. */
+  /** When the rate limits or a suspension next allow a delivery. */
   private long nextAllowedMillis() {
     if (depth() == 0) {
       return Long.MAX_VALUE;
@@ -269,16 +269,20 @@ final class Delivery {
 
   /** Time of the next check for messages that are due, timed out or expired. */
   long nextWakeMillis() {
+    long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
+    next = Math.min(next, finishUnwantedFromMillis());
+    return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
+  }
+
+  private long nextBacklogCheckMillis() {
     long unreadDue = batches.nextDueMillis(); // only counters change, so a second late is fine
     long countersDue =
         unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
-    long next = Math.min(ledger.nextWakeMillis(), Math.min(countersDue, oldest.nextWakeMillis()));
-    next = Math.min(next, Math.min(nextAllowedMillis(), finishUnwantedFromMillis()));
-    boolean isLookedAt = // paused: nothing to do
-        ledger.isPaused() || (ledger.capacity() > 0 && !filters.isAny());
-    return isLookedAt
+    long next = Math.min(countersDue, nextAllowedMillis());
+    boolean expiresOnDelivery = ledger.capacity() > 0 && !filters.isAny();
+    return ledger.isPaused() || expiresOnDelivery
         ? next
-        : Math.min(next, clock.nextMillis(batches.hasUnread(), ledger.waitingCount() > 0));
+        : Math.min(next, expiry.nextMillis(batches.hasUnread(), ledger.waitingCount() > 0));
   }
 
   /** Drops all readable messages below {@code upTo}; returns how many were unfinished. */
@@ -300,42 +304,57 @@ final class Delivery {
     replayedTo = Math.max(replayedTo, readTo);
     batches.clear();
     offered = null;
-    expired();
+    publishConsumerStats();
     publishStats(); // the caller may read them immediately
   }
 
   /** Delivers messages to all consumers that are ready. */
   void dispatch() {
     long now = NodeClock.millis();
+    if (now >= finishUnwantedFromMillis()) {
+      applyFilters(true);
+    }
+    if (!isCaughtUp()) {
+      offerBacklog(now);
+    }
+    send();
+    confirmReadyCounts();
+  }
+
+  /**
+   * Whether every message has been delivered. Then rate limits, filters, expiry and redelivery have
+   * nothing to work on.
+   */
+  private boolean isCaughtUp() {
+    return batches.isExhausted() && ledger.isAllInFlight();
+  }
+
+  /** Offers redeliveries and unread messages to the ledger, and requests the next batch. */
+  private void offerBacklog(long now) {
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
-    }
-    if (now >= finishUnwantedFromMillis()) {
-      applyFilters(true);
     }
     limitRate(now, 1);
     redeliver(now);
     for (MessageBatch batch = batches.next(); batch != null; batch = batches.next()) {
       int count = (int) (Math.min(batch.endOffset(), batches.readableTo()) - ledger.readOffset());
       if (offer(batch, count, now) < count) {
-        clock.firstUnread(batch.publishedMillis(), now);
+        expiry.firstUnread(batch.publishedMillis(), now);
         break;
       }
-      clock.unreadMoved();
+      expiry.unreadMoved();
     }
     redeliver(now); // new messages may not have needed all capacity
-    boolean isAgeWanted = batches.hasUnread() && !ledger.isPaused() && clock.isTimeForUnread(now);
+    boolean isAgeWanted = batches.hasUnread() && !ledger.isPaused() && expiry.isTimeForUnread(now);
     if (isAgeWanted) {
-      clock.askedForUnread(now);
+      expiry.askedForUnread(now);
     }
     batches.readAhead(isAgeWanted);
-    send();
-    answer();
   }
 
   /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
-  private void answer() {
+  private void confirmReadyCounts() {
     if (asking.isEmpty() && listening.isEmpty()) {
       return;
     }
@@ -352,9 +371,9 @@ final class Delivery {
     }
     asking.clear();
     if (moreWaits) {
-      List<Outbox> told = listening.stream().filter(this::waitsFor).toList();
-      told.forEach(outbox -> outbox.tell(new MoreWaits(partition)));
-      told.forEach(listening::remove);
+      List<Outbox> notified = listening.stream().filter(this::waitsFor).toList();
+      notified.forEach(outbox -> outbox.tell(new MoreWaits(partition)));
+      notified.forEach(listening::remove);
     }
   }
 
@@ -405,7 +424,7 @@ final class Delivery {
     deliveredCount += count;
     int to = walkedOffset == offered.endOffset() ? offered.to() : offered.skip(from, count);
     walkedPosition = to;
-    give(consumer, new FrameSlice(offered.bytes(), from, to, count), firstOffset, offered);
+    addToOutbox(consumer, new FrameSlice(offered.bytes(), from, to, count), firstOffset, offered);
   }
 
   /**
@@ -414,12 +433,12 @@ final class Delivery {
    * expired.
    */
   private void redeliver(long now) {
-    if (redeliveries.isBusy() || ledger.redeliverable(now) == 0) {
+    if (ledger.isAllInFlight() || redeliveries.isBusy() || ledger.redeliverable(now) == 0) {
       return;
     }
     boolean mayExpire = ledger.capacity() == 0 || filters.isAny();
-    if (mayExpire && clock.isTimeForWaiting(now)) {
-      clock.lookedAtWaiting(now);
+    if (mayExpire && expiry.isTimeForWaiting(now)) {
+      expiry.checkedWaiting(now);
       redeliveries.begin(ledger.takeOldest(REDELIVERIES_MAX));
     } else {
       redeliveries.begin(ledger.takeRedeliveries(REDELIVERIES_MAX, batches.hasUnread(), now));
@@ -444,9 +463,9 @@ final class Delivery {
               batch.bornMillis(offset),
               now,
               (consumer, delivered, attempts) ->
-                  give(consumer, frame(batch, position, attempts), offset, batch));
+                  addToOutbox(consumer, frame(batch, position, attempts), offset, batch));
       if (outcome == Redelivery.EXPIRED) {
-        clock.foundExpired();
+        expiry.foundExpired();
       }
     }
 
@@ -469,7 +488,7 @@ final class Delivery {
     return new FrameSlice(copy, 0, copy.length, 1);
   }
 
-  private void give(long consumer, FrameSlice slice, long firstOffset, MessageBatch batch) {
+  private void addToOutbox(long consumer, FrameSlice slice, long firstOffset, MessageBatch batch) {
     Outbox outbox = outboxes.get(consumer);
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
@@ -525,7 +544,7 @@ final class Delivery {
     }
   }
 
-  /** Settles a message of a client without a connection; returns false if it has no such one. */
+  /** Settles a message of a client without a connection; returns false if it does not hold it. */
   boolean settlePolled(long consumer, byte kind, long offset, long argument) {
     Outbox holder = outboxes.get(consumer);
     if (holder == null || !holder.consumer.isPolled()) {
@@ -621,8 +640,8 @@ final class Delivery {
     return Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset));
   }
 
-  /** Updates the counters of consumers whose messages have timed out. */
-  void expired() {
+  /** Updates the in-flight counts of all consumers, for example after timeouts. */
+  void publishConsumerStats() {
     outboxes.values().forEach(this::publish);
   }
 
@@ -656,7 +675,7 @@ final class Delivery {
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
     private boolean held;
-    private long told;
+    private long sentCount;
     private long settlements;
 
     Outbox(Subscriber consumer, int partition, LongConsumer delivered) {
@@ -696,7 +715,7 @@ final class Delivery {
 
     /** Sends the consumer a message whose loss must be detected. */
     void tell(ConnectionMessage message) {
-      told++;
+      sentCount++;
       consumer.connection().tell(message);
     }
 
@@ -708,7 +727,7 @@ final class Delivery {
      * Returns whether all commands of the consumer have arrived, and how many messages it was sent.
      */
     Channel.Checked check(long settlementsSent) {
-      return new Channel.Checked(told, settlements == settlementsSent);
+      return new Channel.Checked(sentCount, settlements == settlementsSent);
     }
 
     void written(long bytes) {
@@ -717,7 +736,8 @@ final class Delivery {
 
     /** Whether too many bytes wait for its socket. Delivery resumes at half the limit. */
     boolean isOverfull() {
-      int most = Subscriber.unwrittenBytesMax();
+      boolean isShort = ClientMemory.ofThisProcess().isShort();
+      int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
       held = unwrittenBytes > (held ? most / 2 : most);
       return held;
     }

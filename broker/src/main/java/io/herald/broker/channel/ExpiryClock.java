@@ -46,7 +46,7 @@ final class ExpiryClock {
     return ttlMillis > 0 && nowMillis >= nextWaitingMillis;
   }
 
-  void lookedAtWaiting(long nowMillis) {
+  void checkedWaiting(long nowMillis) {
     nextWaitingMillis =
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }

@@ -24,7 +24,7 @@ final class MessageFetch {
     /** The message cannot be read at the moment. */
     void unreadable(long offset);
 
-    default void over() {} // the channel continues after each event anyway
+    default void roundEnded() {} // the channel continues after each event anyway
   }
 
   private final ChannelContext context;
@@ -62,7 +62,7 @@ final class MessageFetch {
       context.read(offsets[next], 0, this::onAnswer);
     } else {
       isBusy = false;
-      taker.over();
+      taker.roundEnded();
     }
   }
 

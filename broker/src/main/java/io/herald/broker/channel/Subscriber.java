@@ -3,7 +3,6 @@ package io.herald.broker.channel;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.stats.ClientStats;
-import io.herald.config.ClientMemory;
 import io.herald.protocol.message.Headers;
 
 /**
@@ -21,18 +20,14 @@ public record Subscriber(
     Headers.Layout headers,
     HeaderFilter filter,
     boolean isPolled) {
-  /** Bytes of messages that may wait to be written to a connection; then it gets no more. */
+  /** Bytes of messages that may wait to be written to a connection; then delivery stops. */
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
   /** The same while the node is short of memory. */
-  private static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
+  static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
 
-  /** After so many written bytes, a connection tells the channel, which may have stopped. */
-  public static final int WRITTEN_BYTES_TOLD = UNWRITTEN_BYTES_SHORT / 2;
-
-  static int unwrittenBytesMax() {
-    return ClientMemory.ofThisProcess().isShort() ? UNWRITTEN_BYTES_SHORT : UNWRITTEN_BYTES_MAX;
-  }
+  /** After so many written bytes, a connection reports to the channel, which may have stopped. */
+  public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
   /** Percentage of the messages to deliver; 0 = all. */
   int sampleRate() {

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * absent.
  */
 final class TimelineRecorder implements MessageObserver {
-  /** The newest entries that are kept, for each channel and partition. */
+  /** The newest entries that are retained, for each channel and partition. */
   private static final int ENTRIES_MAX = 10_000;
 
   private static final int ENTRIES_PER_EVENT_MAX = 5_000;
@@ -42,7 +42,7 @@ final class TimelineRecorder implements MessageObserver {
   private final List<Runnable> waiting = new ArrayList<>();
   private KeptState<TimelineAppended, Timeline> kept; // null until tracing is switched on
   private int oneIn; // 0 = tracing is off
-  private boolean isPlanned;
+  private boolean isFlushScheduled;
 
   TimelineRecorder(ChannelContext context, ChannelLedger ledger, Delivery delivery) {
     this.context = context;
@@ -99,6 +99,7 @@ final class TimelineRecorder implements MessageObserver {
     if (pending.size() > ENTRIES_MAX) {
       pending.removeFirst();
     }
+    scheduleFlush();
   }
 
   private boolean isTraced(long offset) {
@@ -106,14 +107,15 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   /** Schedules a flush if there are new entries and none is scheduled. */
-  void plan() {
-    if (!isPlanned && !pending.isEmpty() && !kept.isWriting()) {
-      isPlanned = true;
+  private void scheduleFlush() {
+    if (!isFlushScheduled && !pending.isEmpty() && !kept.isWriting()) {
+      isFlushScheduled = true;
       Channel.Resumed flush =
           new Channel.Resumed(
               () -> {
-                isPlanned = false;
+                isFlushScheduled = false;
                 flush();
+                scheduleFlush();
               });
       context
           .timers()
@@ -125,6 +127,7 @@ final class TimelineRecorder implements MessageObserver {
     kept.replied(reply);
     waiting.forEach(Runnable::run);
     waiting.clear();
+    scheduleFlush();
   }
 
   /** Stores the new entries, if the store is available. */

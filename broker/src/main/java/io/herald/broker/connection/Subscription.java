@@ -270,7 +270,7 @@ public final class Subscription {
   void written() {
     accountWritten();
     for (Link link : links) {
-      if (link != null && link.writtenBytes > Subscriber.WRITTEN_BYTES_TOLD) {
+      if (link != null && link.writtenBytes > Subscriber.WRITTEN_BYTES_PER_REPORT) {
         sendSettlement(link);
       }
     }

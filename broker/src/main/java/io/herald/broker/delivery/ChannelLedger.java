@@ -2,6 +2,8 @@ package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
@@ -74,13 +76,13 @@ public final class ChannelLedger {
   }
 
   final Limits limits;
-  final UnfinishedMessages messages; // the view looks into these, too
+  final UnfinishedMessages messages; // LedgerView and LedgerBooks read these, too
   final Redeliveries redeliveries;
   final CursorChanges changes;
   final Dispatcher dispatcher;
   final InFlightWindow window;
   final NewMessages newMessages;
-  final Burials burials;
+  final PendingDeadLetters deadLetters;
   private long unwanted; // when they were fetched
 
   /**
@@ -91,9 +93,9 @@ public final class ChannelLedger {
     this.limits = limits;
     messages = new UnfinishedMessages(recovered.ackFloor());
     changes = new CursorChanges(messages, recovered);
-    burials = new Burials(messages, changes);
+    deadLetters = new PendingDeadLetters(messages, changes);
     dispatcher = new Dispatcher(random.nextLong());
-    redeliveries = new Redeliveries(messages, burials, dispatcher);
+    redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
     window = new InFlightWindow(this);
     window.pause(recovered.paused());
     newMessages = new NewMessages(this, recovered);
@@ -264,7 +266,7 @@ public final class ChannelLedger {
   }
 
   /**
-   * Looks at a fetched message as if it were new, because a power cut can destroy what the channel
+   * Checks a fetched message as if it were new, because a power cut can destroy what the channel
    * knew about it. Defers it if it is not due yet, and skips it if it is for another channel.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
@@ -281,7 +283,6 @@ public final class ChannelLedger {
     } else if (dueMillis <= nowMillis || messages.attempts(slot) > 0) {
       return true;
     }
-    redeliveries.fetched();
     redeliveries.deferAnew(offset, dueMillis);
     changes.changed(offset);
     return false;
@@ -305,9 +306,8 @@ public final class ChannelLedger {
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
     }
-    if (burials.isSpent(slots.attempts[index])) {
-      redeliveries.fetched();
-      burials.add(offset, slots, index, BurialReason.NOT_FINISHED);
+    if (deadLetters.isSpent(slots.attempts[index])) {
+      deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
       return Redelivery.SPENT;
     }
     boolean isFirstDelivery = slots.attempts[index] == 0;
@@ -345,21 +345,19 @@ public final class ChannelLedger {
     if (messages.state(slot) != FETCHING) {
       return false;
     }
-    redeliveries.fetched();
     messages.finish(slot);
     changes.finished(offset);
     return true;
   }
 
   /** The messages that have reached the limit of attempts. */
-  public Burials burials() {
-    return burials;
+  public PendingDeadLetters deadLetters() {
+    return deadLetters;
   }
 
-  /** Defers a message that was taken from {@link #burials}, and forgets its attempts. */
+  /** Defers a message that was taken from {@link #deadLetters}, and forgets its attempts. */
   public void beginAnew(long offset, long dueMillis) {
-    if (burials.isUnderWay(offset)) {
-      burials.dropped();
+    if (deadLetters.isUnderWay(offset)) {
       redeliveries.deferAnew(offset, dueMillis);
       changes.changed(offset);
     }
@@ -390,7 +388,7 @@ public final class ChannelLedger {
         : redeliveries.drop(offset, changes);
   }
 
-  // ---- what clients answer
+  // ---- FIN, REQ and TOUCH
 
   /** Handles FIN; returns false if this consumer does not hold the message. */
   public boolean finish(long consumer, long offset) {
@@ -408,8 +406,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Handles REQ of a consumer that says why it has failed. In an ordered topic everything waits for
-   * this message, so it comes again after a second at most, and after twice as long each further
+   * Handles REQ with a reason for the failure. In an ordered topic everything waits for this
+   * message, so it is redelivered after a second at most, and after twice as long each further
    * time.
    *
    * @param attemptsMax number of deliveries after which the message becomes a dead letter, in
@@ -421,7 +419,7 @@ public final class ChannelLedger {
     boolean isDone =
         window.requeue(consumer, offset, delayMillis, attemptsMax, !why.isEmpty(), nowMillis);
     if (isDone && !why.isEmpty()) {
-      burials.because(offset, why);
+      deadLetters.because(offset, why);
     }
     return isDone;
   }
@@ -447,13 +445,15 @@ public final class ChannelLedger {
    * soon, because redeliveries may use capacity that new messages could not use.
    */
   public long nextWakeMillis() {
-    if (redeliveries.hasUnusedCapacity(capacity())) {
+    if (isAllInFlight()) {
+      return window.nextWakeMillis();
+    } else if (redeliveries.hasUnusedCapacity(capacity())) {
       return 0;
     }
     return Math.min(window.nextWakeMillis(), redeliveries.deferred.nextDueMillis());
   }
 
-  // ---- what is dropped, and what survives
+  // ---- empty, seek and flush
 
   /** Drops all messages below {@code upTo}, in any state; later FINs for them fail. */
   public void empty(long upTo) {
@@ -516,7 +516,7 @@ public final class ChannelLedger {
     changes.failed();
   }
 
-  // ---- looking at it
+  // ---- tracing and inspection
 
   /** Sets the observer for tracing; null removes it. */
   public void observer(MessageObserver observer) {
@@ -544,7 +544,7 @@ public final class ChannelLedger {
    * Scans the unfinished messages if the first one is deferred.
    */
   public long oldestDue() {
-    return redeliveries.deferred() == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
+    return messages.count(DEFERRED) == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
   }
 
   public boolean isPaused() {
@@ -558,11 +558,21 @@ public final class ChannelLedger {
 
   /** Messages waiting for redelivery, including those being fetched. */
   public int waitingCount() {
-    return redeliveries.waiting() + redeliveries.fetching();
+    return messages.count(WAITING) + messages.count(FETCHING);
   }
 
   public int deferredCount() {
-    return redeliveries.deferred();
+    return messages.count(DEFERRED);
+  }
+
+  /** Whether consumers hold all unfinished messages: none is waiting, deferred or a dead letter. */
+  public boolean isAllInFlight() {
+    return window.count() == messages.count();
+  }
+
+  /** Whether messages wait to be published to the dead-letter topic. */
+  public boolean hasDeadLetters() {
+    return messages.count(SPENT) > 0;
   }
 
   public int inFlightCount() {

@@ -86,7 +86,7 @@ final class CursorChanges {
     observe(what, from, to, MessageObserver.NOBODY, 0);
   }
 
-  /** Tells the observer, if there is one, what has happened to all these messages. */
+  /** Reports an event of all these messages to the observer, if there is one. */
   void observe(MessageEvent what, long from, long to, long consumer, int attempts) {
     if (observer != null) {
       for (long offset = from; offset < to; offset++) {
@@ -378,13 +378,19 @@ final class CursorChanges {
    */
   static final class RetiredOffsets {
     OffsetTally known; // all except the new ones
+    private long knownCount; // cached, because the channel publishes it after every event
     private OffsetRanges unstored = OffsetRanges.EMPTY; // their flush has failed
     private long[] starts = new long[1];
     private long[] ends = new long[1];
     private int fresh;
 
     RetiredOffsets(OffsetTally recovered) {
-      known = recovered;
+      known(recovered);
+    }
+
+    private void known(OffsetTally tally) {
+      known = tally;
+      knownCount = tally.count();
     }
 
     /** Adds a range; each offset must be added only once. */
@@ -402,9 +408,12 @@ final class CursorChanges {
     }
 
     OffsetRanges drain(long floor) {
+      if (!hasUnstored()) {
+        return OffsetRanges.EMPTY;
+      }
       OffsetRanges ranges = freshRanges();
       fresh = 0;
-      known = known.with(ranges, floor);
+      known(known.with(ranges, floor));
       OffsetRanges all = unstored.union(ranges);
       unstored = OffsetRanges.EMPTY;
       return all;
@@ -421,7 +430,7 @@ final class CursorChanges {
       for (int i = 0; i < kept.rangeCount(); i++) {
         add(kept.start(i), kept.end(i));
       }
-      known = known.below(offset);
+      known(known.below(offset));
       unstored = unstored.within(Long.MIN_VALUE, offset);
     }
 
@@ -430,7 +439,7 @@ final class CursorChanges {
     }
 
     long count() {
-      long count = known.count();
+      long count = knownCount;
       for (int i = 0; i < fresh; i++) {
         count += ends[i] - starts[i];
       }

@@ -1,6 +1,5 @@
 package io.herald.broker.delivery;
 
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BURYING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
@@ -10,8 +9,8 @@ import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.timeline.MessageEvent;
 
 /**
- * The messages that consumers hold, and how many more they may get now. Messages leave when they
- * are finished, requeued or timed out, or when their consumer disconnects.
+ * The messages that consumers hold, and how many more they may receive now. Messages leave when
+ * they are finished, requeued or timed out, or when their consumer disconnects.
  *
  * <p>There is no timer or heap for timeouts. The window knows the earliest possible deadline, and
  * scans the unfinished messages only after it has passed.
@@ -25,7 +24,7 @@ final class InFlightWindow {
   private final Limits limits;
   private final UnfinishedMessages messages;
   private final Redeliveries redeliveries;
-  private final Burials burials;
+  private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
   private final CursorChanges changes;
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
@@ -41,18 +40,13 @@ final class InFlightWindow {
     this.limits = ledger.limits;
     this.messages = ledger.messages;
     this.redeliveries = ledger.redeliveries;
-    this.burials = ledger.burials;
+    this.deadLetters = ledger.deadLetters;
     this.dispatcher = ledger.dispatcher;
     this.changes = ledger.changes;
   }
 
   int count() {
-    return messages.count()
-        - redeliveries.waiting()
-        - redeliveries.fetching()
-        - redeliveries.deferred()
-        - burials.waiting()
-        - burials.underWay();
+    return messages.count(IN_FLIGHT);
   }
 
   boolean isPaused() {
@@ -75,9 +69,9 @@ final class InFlightWindow {
 
   /** How many messages could be delivered now, in addition to those being fetched. */
   int capacity() {
-    long free = Math.min(dispatcher.spare(), allowance) - redeliveries.fetching();
+    long free = Math.min(dispatcher.spare(), allowance) - messages.count(FETCHING);
     if (limits.isOrdered()) {
-      free = Math.min(free, 1 - count() - redeliveries.fetching());
+      free = Math.min(free, 1 - count() - messages.count(FETCHING));
     }
     return paused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
   }
@@ -101,14 +95,11 @@ final class InFlightWindow {
    * attempts.
    */
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
-    MessageSlots slots = messages.slots(slot);
-    int i = UnfinishedMessages.index(slot);
-    int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, slots.attempts[i] + 1);
+    int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
     long deadline = now + consumer.msgTimeoutMillis;
-    slots.fill(i, i + 1, IN_FLIGHT, attempts, consumer.slot, deadline, now);
+    messages.replace(slot, IN_FLIGHT, attempts, consumer.slot, deadline, now);
     use(1);
     deadlineBound = Math.min(deadlineBound, deadline);
-    redeliveries.fetched();
     changes.changed(offset);
     observe(MessageEvent.DELIVERED, offset, consumer.id, attempts);
     return attempts;
@@ -144,13 +135,13 @@ final class InFlightWindow {
       delay = Math.min(delay, ORDERED_DELAY_MILLIS << doublings);
     }
     if (slots.attempts[i] >= attemptsMax) {
-      released(offset, slots, i, BurialReason.REQUEUED);
-      burials.add(offset, slots, i, BurialReason.REQUEUED);
-    } else if (delay <= 0 || burials.isSpent(slots.attempts[i])) {
-      release(offset, slots, i, BurialReason.REQUEUED, now);
-    } else if (redeliveries.deferred() < limits.maxDeferred()) {
-      released(offset, slots, i, BurialReason.REQUEUED);
-      slots.state[i] = DEFERRED;
+      released(offset, slots, i, DeadLetterReason.REQUEUED);
+      deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
+    } else if (delay <= 0 || deadLetters.isSpent(slots.attempts[i])) {
+      release(offset, slots, i, DeadLetterReason.REQUEUED, now);
+    } else if (messages.count(DEFERRED) < limits.maxDeferred()) {
+      released(offset, slots, i, DeadLetterReason.REQUEUED);
+      messages.state(slot, DEFERRED);
       slots.time[i] = now + delay;
       redeliveries.defer(offset, now + delay);
       changes.changed(offset);
@@ -190,7 +181,7 @@ final class InFlightWindow {
           }
           if (slots.time[i] <= now) {
             timeouts++;
-            release(offset, slots, i, BurialReason.TIMED_OUT, now);
+            release(offset, slots, i, DeadLetterReason.TIMED_OUT, now);
           } else {
             deadlineBound = Math.min(deadlineBound, slots.time[i]);
           }
@@ -211,7 +202,7 @@ final class InFlightWindow {
     messages.forEach(
         (offset, slots, i) -> {
           if (slots.state[i] == IN_FLIGHT && slots.consumer[i] == consumer.slot) {
-            release(offset, slots, i, BurialReason.LEFT, slots.delivered[i]);
+            release(offset, slots, i, DeadLetterReason.LEFT, slots.delivered[i]);
           }
         });
   }
@@ -219,7 +210,7 @@ final class InFlightWindow {
   void dropBelow(long upTo) {
     finishBelow(upTo);
     redeliveries.removeBelow(upTo);
-    burials.removeBelow(upTo);
+    deadLetters.removeBelow(upTo);
     messages.skipTo(upTo);
   }
 
@@ -227,7 +218,7 @@ final class InFlightWindow {
   void restartAt(long offset) {
     finishBelow(Long.MAX_VALUE);
     redeliveries.clear();
-    burials.removeBelow(Long.MAX_VALUE);
+    deadLetters.removeBelow(Long.MAX_VALUE);
     messages.restartAt(offset);
     deadlineBound = Long.MAX_VALUE;
   }
@@ -240,10 +231,6 @@ final class InFlightWindow {
           }
           if (slots.state[i] == IN_FLIGHT) {
             dispatcher.released(dispatcher.at(slots.consumer[i]));
-          } else if (slots.state[i] == FETCHING) {
-            redeliveries.fetched();
-          } else if (slots.state[i] == BURYING) {
-            burials.dropped();
           }
           messages.finish(messages.find(offset));
         });
@@ -259,13 +246,14 @@ final class InFlightWindow {
     return holder.id == consumer ? holder : null;
   }
 
-  private void release(long offset, MessageSlots slots, int i, BurialReason reason, long since) {
+  private void release(
+      long offset, MessageSlots slots, int i, DeadLetterReason reason, long since) {
     released(offset, slots, i, reason);
     slots.delivered[i] = since;
     redeliveries.requeue(offset, slots, i, reason);
   }
 
-  private void released(long offset, MessageSlots slots, int i, BurialReason reason) {
+  private void released(long offset, MessageSlots slots, int i, DeadLetterReason reason) {
     ConsumerShare holder = dispatcher.at(slots.consumer[i]);
     observe(eventOf(reason), offset, holder.id, slots.attempts[i]);
     dispatcher.released(holder);
@@ -273,7 +261,7 @@ final class InFlightWindow {
     redeliveries.notFinished(slots.attempts[i]);
   }
 
-  private static MessageEvent eventOf(BurialReason reason) {
+  private static MessageEvent eventOf(DeadLetterReason reason) {
     return switch (reason) {
       case TIMED_OUT -> MessageEvent.TIMED_OUT;
       case REQUEUED -> MessageEvent.REQUEUED;

@@ -114,10 +114,10 @@ public record LedgerBooks(
       compare("waiting", waits, ledger.redeliveries.firstWaiting(Integer.MAX_VALUE));
       compare("deferred", later, ledger.redeliveries.deferred.all());
       OffsetRanges toBury = spent.build();
-      compare("to be buried", toBury, ledger.burials.first(Integer.MAX_VALUE));
-      compare("being buried", burying, ledger.burials.underWay());
+      compare("to be buried", toBury, ledger.deadLetters.first(Integer.MAX_VALUE));
+      compare("being buried", burying, ledger.deadLetters.underWay());
       compare("unfinished", all.offsetCount(), ledger.messages.count());
-      compare("being fetched", fetching, ledger.redeliveries.fetching());
+      compare("being fetched", fetching, ledger.messages.count(FETCHING));
       compare("in flight", inFlight, ledger.window.count());
       for (int slot = 0; slot < held.length; slot++) {
         ConsumerShare consumer = ledger.dispatcher.at(slot);

@@ -60,7 +60,7 @@ public final class LedgerView {
    * ones in order. Unread messages follow from {@link ChannelLedger#readOffset} on.
    */
   public long[] waiting(int max) {
-    int fetchingMax = Math.min(max, ledger.redeliveries.fetching());
+    int fetchingMax = Math.min(max, messages.count(MessageSlots.FETCHING));
     long[] fetching = messages.first(fetchingMax, MessageSlots.FETCHING);
     long[] requeued = ledger.redeliveries.firstWaiting(max - fetching.length);
     long[] both = Arrays.copyOf(fetching, fetching.length + requeued.length);

@@ -120,12 +120,12 @@ final class NewMessages implements Dispatcher.Allotment {
     return limits.isOrdered() ? messages.count() > 0 : redeliveries.isFull();
   }
 
-  /** A message that was published for later: not yet due, or not so long that it is too old. */
+  /** Takes a message published as deferred that is not due yet, or is due and not expired. */
   private boolean takeDeferred(long offset, long due) {
     if (due <= now) {
       return dispatcher.share(offset, 1, window.capacity(), this) == 1;
     }
-    if (redeliveries.deferred() >= limits.maxDeferred()) {
+    if (messages.count(DEFERRED) >= limits.maxDeferred()) {
       return false;
     }
     messages.append(1, DEFERRED, 0, -1, due, 0);

@@ -2,6 +2,7 @@ package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
@@ -41,31 +42,29 @@ final class Redeliveries {
   static final long PATIENCE_MILLIS = 600_000;
   static final long[] NOTHING = {};
 
-  /** How many messages may wait here or for their burial before no more new ones are delivered. */
+  /** With this many waiting messages and dead letters, no new messages are delivered. */
   static final int WAITING_MAX = 1_000_000;
 
-  /** Waiting messages in order, and apart from them those that consumers' filters keep out. */
+  /** Waiting messages in order, and separately those that consumers' filters exclude. */
   private static final class Line {
     final RequeuedQueue queue = new RequeuedQueue();
     final SetAside aside = new SetAside();
   }
 
   private final UnfinishedMessages messages;
-  private final Burials burials;
+  private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
   private final Line untried = new Line(); // never delivered, because deferred or set aside
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
-  private int fetching;
   private long owed; // deliveries to others before the next message that has failed
   private long readMillis; // when the newest message that was offered was published
   private boolean isTurnOfNew; // while consumers filter
-  private boolean
-      newStuck; // whether new messages could not use the capacity when they were last offered
+  private boolean newStuck; // new messages could not use the capacity at the last offer
 
-  Redeliveries(UnfinishedMessages messages, Burials burials, Dispatcher dispatcher) {
+  Redeliveries(UnfinishedMessages messages, PendingDeadLetters deadLetters, Dispatcher dispatcher) {
     this.messages = messages;
-    this.burials = burials;
+    this.deadLetters = deadLetters;
     this.dispatcher = dispatcher;
   }
 
@@ -91,11 +90,11 @@ final class Redeliveries {
   }
 
   int waiting() {
-    return queued() + untried.aside.size() + failed.aside.size();
+    return messages.count(WAITING);
   }
 
   boolean isFull() {
-    return waiting() + burials.waiting() >= WAITING_MAX;
+    return waiting() + messages.count(SPENT) >= WAITING_MAX;
   }
 
   private int queued() {
@@ -110,7 +109,7 @@ final class Redeliveries {
     return waiting() < SetAside.MAX;
   }
 
-  /** Keeps a waiting message for consumers that want it. */
+  /** Reserves a waiting message for consumers that want it. */
   void setAside(long offset, long passed) {
     line(offset).aside.add(offset, passed);
   }
@@ -130,14 +129,6 @@ final class Redeliveries {
     }
   }
 
-  int deferred() {
-    return deferred.size();
-  }
-
-  int fetching() {
-    return fetching;
-  }
-
   /** The first waiting offsets, without removing them. */
   long[] firstWaiting(int max) {
     return Stream.of(
@@ -151,14 +142,14 @@ final class Redeliveries {
   }
 
   /**
-   * Adds a message to the end of the queue or, if it has reached the limit of attempts, to the
-   * burials.
+   * Adds a message to the end of the queue or, if it has reached the limit of attempts, to the dead
+   * letters.
    */
-  void requeue(long offset, MessageSlots slots, int index, BurialReason reason) {
-    if (burials.isSpent(slots.attempts[index])) {
-      burials.add(offset, slots, index, reason);
+  void requeue(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
+    if (deadLetters.isSpent(slots.attempts[index])) {
+      deadLetters.add(offset, slots, index, reason);
     } else {
-      slots.state[index] = WAITING;
+      messages.state(slots, index, WAITING);
       line(offset).queue.addLast(offset);
     }
   }
@@ -190,19 +181,22 @@ final class Redeliveries {
   }
 
   /**
-   * Sets the limit of attempts; 0 = none. Waiting messages that have reached it become burials, and
-   * burials that are below it are delivered again.
+   * Sets the limit of attempts; 0 = none. Waiting messages that have reached it become dead
+   * letters, and pending dead letters that are below it are delivered again.
    */
   void limitAttempts(int max) {
-    burials.attemptsMax(max);
+    deadLetters.attemptsMax(max);
     reconsider();
     for (int left = failed.queue.size(); left > 0; left--) {
       long offset = failed.queue.removeFirst();
       int slot = messages.find(offset);
       requeue(
-          offset, messages.slots(slot), UnfinishedMessages.index(slot), BurialReason.NOT_FINISHED);
+          offset,
+          messages.slots(slot),
+          UnfinishedMessages.index(slot),
+          DeadLetterReason.NOT_FINISHED);
     }
-    for (long offset : burials.takeUnspent()) {
+    for (long offset : deadLetters.takeUnspent()) {
       messages.state(messages.find(offset), WAITING);
       failed.queue.addLast(offset);
     }
@@ -210,9 +204,7 @@ final class Redeliveries {
 
   /** Defers a message as if it were new. */
   void deferAnew(long offset, long due) {
-    int slot = messages.find(offset);
-    int i = UnfinishedMessages.index(slot);
-    messages.slots(slot).fill(i, i + 1, DEFERRED, 0, -1, due, 0);
+    messages.replace(messages.find(offset), DEFERRED, 0, -1, due, 0);
     defer(offset, due);
   }
 
@@ -223,7 +215,7 @@ final class Redeliveries {
       long offset = deferred.removeFirst();
       int slot = messages.find(offset);
       MessageSlots slots = messages.slots(slot);
-      requeue(offset, slots, UnfinishedMessages.index(slot), BurialReason.NOT_FINISHED);
+      requeue(offset, slots, UnfinishedMessages.index(slot), DeadLetterReason.NOT_FINISHED);
       promoted++;
     }
     return promoted;
@@ -330,7 +322,6 @@ final class Redeliveries {
     for (long offset : taken) {
       messages.state(messages.find(offset), FETCHING);
     }
-    fetching += taken.length;
     return taken;
   }
 
@@ -360,20 +351,13 @@ final class Redeliveries {
     return fetching(oldest);
   }
 
-  /** A fetched message was delivered, dropped or skipped. */
-  void fetched() {
-    fetching--;
-  }
-
   void putBack(long offset, int slot) {
-    fetching--;
     messages.state(slot, WAITING);
     line(offset).queue.addFirst(offset);
   }
 
   /** Like {@link #putBack}, for a message that no consumer with capacity wants. */
   void putAside(long offset, int slot, long passed) {
-    fetching--;
     messages.state(slot, WAITING);
     line(offset).aside.add(offset, passed);
   }

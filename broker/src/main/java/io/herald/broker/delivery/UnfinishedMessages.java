@@ -3,7 +3,7 @@ package io.herald.broker.delivery;
 import java.util.Arrays;
 
 /**
- * All messages that were read but not finished, in flight or waiting.
+ * All messages that were read but not finished, and how many are in each state.
  *
  * <p>Recent messages are in a ring buffer that is indexed by offset, so a FIN needs only arithmetic
  * and an array access. The buffer doubles up to {@value #RING_MAX} slots if it is well filled.
@@ -25,6 +25,7 @@ final class UnfinishedMessages {
   static final int RING_MAX = 1 << 18;
 
   private final Stragglers stragglers = new Stragglers();
+  private final int[] counts = new int[MessageSlots.STATES];
   private MessageSlots ring = new MessageSlots(RING_MIN);
   private int mask = RING_MIN - 1;
   private long ringBase;
@@ -44,6 +45,11 @@ final class UnfinishedMessages {
 
   int count() {
     return unfinishedInRing + stragglers.unfinished();
+  }
+
+  /** The number of messages in a state other than FINISHED. */
+  int count(byte state) {
+    return counts[state];
   }
 
   /** The smallest unfinished offset, or the end if there is none. */
@@ -83,7 +89,20 @@ final class UnfinishedMessages {
   }
 
   void state(int slot, byte newState) {
-    slots(slot).state[index(slot)] = newState;
+    state(slots(slot), index(slot), newState);
+  }
+
+  /** Moves an unfinished message to another state, other than FINISHED. */
+  void state(MessageSlots slots, int index, byte newState) {
+    counts[slots.state[index]]--;
+    counts[newState]++;
+    slots.state[index] = newState;
+  }
+
+  /** Replaces all data of an unfinished message. */
+  void replace(int slot, byte state, int attempts, int consumer, long time, long now) {
+    state(slot, state);
+    slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now);
   }
 
   int attempts(int slot) {
@@ -91,6 +110,7 @@ final class UnfinishedMessages {
   }
 
   void finish(int slot) {
+    counts[state(slot)]--;
     if (slot >= 0) {
       ring.state[slot] = MessageSlots.FINISHED;
       unfinishedInRing--;
@@ -101,6 +121,7 @@ final class UnfinishedMessages {
 
   /** Adds {@code count} messages with the same data at the end. */
   void append(int count, byte state, int attempts, int consumer, long time, long now) {
+    counts[state] += state == MessageSlots.FINISHED ? 0 : count;
     int left = count;
     while (left > 0) {
       int piece = Math.min(makeRoom(left), left);
@@ -122,6 +143,7 @@ final class UnfinishedMessages {
   void appendRecovered(long offset, byte state, int attempts, long due) {
     int index = stragglers.appendEmpty(offset);
     stragglers.slots().fill(index, index + 1, state, attempts, -1, due, 0);
+    counts[state]++;
     skipTo(offset + 1);
   }
 
@@ -246,10 +268,11 @@ final class UnfinishedMessages {
     static final byte WAITING = 2;
     static final byte FETCHING = 3;
     static final byte DEFERRED = 4;
-    static final byte SPENT = 5;
-    static final byte BURYING = 6;
+    static final byte SPENT = 5; // has reached the limit of attempts
+    static final byte BURYING = 6; // is being published to the dead-letter topic
+    private static final int STATES = 7;
 
-    final byte[] state;
+    final byte[] state; // only UnfinishedMessages writes it, and counts the change
     final char[] attempts; // number of deliveries
     final int[] consumer; // in flight: slot of its consumer; spent: code of the reason
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0

@@ -286,7 +286,7 @@ class ChannelLedgerModelTest {
       model.move(model.unfinished.get(offset), null);
       model.remembered.expired.add(offset);
     } else if (result == Redelivery.SPENT) {
-      model.toSpent(model.unfinished.get(offset), BurialReason.NOT_FINISHED);
+      model.toSpent(model.unfinished.get(offset), DeadLetterReason.NOT_FINISHED);
     } else if (result == Redelivery.PUT_BACK) {
       model.putBack(offset);
       assertThat(sampling || model.capacity() == 0).as("%d is put back", offset).isTrue();
@@ -298,13 +298,13 @@ class ChannelLedgerModelTest {
   }
 
   private void bury() {
-    Burials burials = ledger.burials();
+    PendingDeadLetters deadLetters = ledger.deadLetters();
     if (random.nextBoolean()) {
-      long[] taken = burials.take(random.nextInt(100));
+      long[] taken = deadLetters.take(random.nextInt(100));
       model.takeToBury(taken);
       for (long offset : taken) {
-        assertThat(burials.reason(offset)).isEqualTo(model.unfinished.get(offset).reason);
-        assertThat(burials.attempts(offset)).isEqualTo(model.unfinished.get(offset).attempts);
+        assertThat(deadLetters.reason(offset)).isEqualTo(model.unfinished.get(offset).reason);
+        assertThat(deadLetters.attempts(offset)).isEqualTo(model.unfinished.get(offset).attempts);
         toBury.add(offset);
       }
     }
@@ -314,13 +314,13 @@ class ChannelLedgerModelTest {
   }
 
   private void bury(long offset) {
-    Burials burials = ledger.burials();
+    PendingDeadLetters deadLetters = ledger.deadLetters();
     step.append(" bury ").append(offset);
     boolean expected = model.isBurying(offset);
-    assertThat(burials.isUnderWay(offset)).isEqualTo(expected);
+    assertThat(deadLetters.isUnderWay(offset)).isEqualTo(expected);
     int dice = random.nextInt(10);
     if (dice == 0) {
-      burials.giveBack(offset);
+      deadLetters.giveBack(offset);
       if (expected) {
         model.buryLater(offset);
       }
@@ -334,7 +334,7 @@ class ChannelLedgerModelTest {
       }
       return;
     }
-    boolean done = dice == 1 ? burials.lose(offset) : burials.buried(offset);
+    boolean done = dice == 1 ? deadLetters.lose(offset) : deadLetters.published(offset);
     assertThat(done).as("%d is buried", offset).isEqualTo(expected);
     if (expected) {
       model.move(model.unfinished.get(offset), null);
@@ -540,8 +540,8 @@ class ChannelLedgerModelTest {
     assertThat(ledger.inFlightCount()).isEqualTo(model.count(Where.IN_FLIGHT));
     assertThat(ledger.droppedCount()).isEqualTo(model.remembered.dropped);
     assertThat(ledger.deferredCount()).isEqualTo(model.count(Where.DEFERRED));
-    assertThat(ledger.burials().waiting()).isEqualTo(model.spent.size());
-    assertThat(ledger.burials().underWay()).isEqualTo(model.count(Where.BURYING));
+    assertThat(ledger.deadLetters().waiting()).isEqualTo(model.spent.size());
+    assertThat(ledger.deadLetters().underWay()).isEqualTo(model.count(Where.BURYING));
     assertThat(ledger.deadLetteredCount()).isEqualTo(model.remembered.dead.size());
     assertThat(ledger.expiredCount()).isEqualTo(model.remembered.expired.size());
     assertThat(ledger.skippedCount()).isEqualTo(model.remembered.skipped.size());

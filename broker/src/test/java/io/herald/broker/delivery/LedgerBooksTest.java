@@ -62,7 +62,7 @@ class LedgerBooksTest extends LedgerByHand {
     messages.append(3, MessageSlots.WAITING, 1, -1, 0, 0);
     for (int offset : new int[] {0, 2}) {
       int slot = messages.find(offset);
-      redeliveries.requeue(offset, messages.slots(slot), slot, BurialReason.REQUEUED);
+      redeliveries.requeue(offset, messages.slots(slot), slot, DeadLetterReason.REQUEUED);
     }
     assertThat(differences())
         .contains(new Difference("waiting, but not queued", OffsetRanges.of(1, 2)));

@@ -38,7 +38,7 @@ final class NaiveChannel {
     long consumer;
     long deadline;
     long deliveredAt;
-    BurialReason reason;
+    DeadLetterReason reason;
 
     Message(long offset) {
       this.offset = offset;
@@ -347,11 +347,11 @@ final class NaiveChannel {
     }
     Message message = unfinished.get(offset);
     if (message.attempts >= attemptsMaxNow) {
-      toSpent(message, BurialReason.REQUEUED);
+      toSpent(message, DeadLetterReason.REQUEUED);
       return true;
     }
     if (delay == 0 || isSpent(message)) {
-      toQueue(message, BurialReason.REQUEUED);
+      toQueue(message, DeadLetterReason.REQUEUED);
       return true;
     }
     if (count(Where.DEFERRED) >= limits.maxDeferred()) {
@@ -379,7 +379,7 @@ final class NaiveChannel {
     int freed = promote();
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.deadline <= now) {
-        toQueue(message, BurialReason.TIMED_OUT);
+        toQueue(message, DeadLetterReason.TIMED_OUT);
         timeouts++;
         freed++;
       }
@@ -398,11 +398,11 @@ final class NaiveChannel {
       }
     }
     due.sort(Comparator.comparingLong((Message m) -> m.due).thenComparingLong(m -> m.offset));
-    due.forEach(message -> toQueue(message, BurialReason.NOT_FINISHED));
+    due.forEach(message -> toQueue(message, DeadLetterReason.NOT_FINISHED));
     return due.size();
   }
 
-  private void toQueue(Message message, BurialReason reason) {
+  private void toQueue(Message message, DeadLetterReason reason) {
     if (isSpent(message)) {
       toSpent(message, reason);
     } else {
@@ -411,7 +411,7 @@ final class NaiveChannel {
     }
   }
 
-  void toSpent(Message message, BurialReason reason) {
+  void toSpent(Message message, DeadLetterReason reason) {
     message.reason = reason;
     move(message, Where.SPENT);
     spent.addLast(message.offset);
@@ -421,7 +421,7 @@ final class NaiveChannel {
     attemptsMax = max;
     for (long offset : List.copyOf(queue)) {
       queue.remove(offset);
-      toQueue(unfinished.get(offset), BurialReason.NOT_FINISHED);
+      toQueue(unfinished.get(offset), DeadLetterReason.NOT_FINISHED);
     }
     for (long offset : List.copyOf(spent)) {
       if (!isSpent(unfinished.get(offset))) {
@@ -544,7 +544,7 @@ final class NaiveChannel {
     int held = consumers.get(consumer).inFlight;
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
-        toQueue(message, BurialReason.LEFT);
+        toQueue(message, DeadLetterReason.LEFT);
       }
     }
     consumers.remove(consumer);
@@ -646,7 +646,7 @@ final class NaiveChannel {
       if (message.due > 0) {
         move(message, Where.DEFERRED);
       } else {
-        toQueue(message, BurialReason.NOT_FINISHED);
+        toQueue(message, DeadLetterReason.NOT_FINISHED);
       }
     }
   }

@@ -2,9 +2,9 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.delivery.Burials;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.delivery.StoredCursor;
@@ -314,17 +314,17 @@ final class PlayedChannel {
   }
 
   private void bury() {
-    Burials burials = ledger.burials();
-    for (long offset : burials.take(random.nextInt(20))) {
-      assertThat(burials.attempts(offset)).isGreaterThanOrEqualTo(settings.attemptsMax());
+    PendingDeadLetters deadLetters = ledger.deadLetters();
+    for (long offset : deadLetters.take(random.nextInt(20))) {
+      assertThat(deadLetters.attempts(offset)).isGreaterThanOrEqualTo(settings.attemptsMax());
       assertThat(known.get((int) offset)).as("%d was delivered", offset).isTrue();
       toBury.add(offset);
     }
     int count = random.nextInt(toBury.size() + 1);
     for (long offset : toBury.subList(0, count)) {
       if (random.nextInt(10) == 0) {
-        burials.giveBack(offset);
-      } else if (burials.buried(offset)) {
+        deadLetters.giveBack(offset);
+      } else if (deadLetters.published(offset)) {
         done.set((int) offset);
         inFlight.remove(offset);
         buried++;

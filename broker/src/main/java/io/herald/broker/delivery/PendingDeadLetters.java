@@ -17,18 +17,17 @@ import java.util.Map;
  * to it.
  */
 @SuppressWarnings("EnumOrdinal") // reasons are only in memory
-public final class Burials {
+public final class PendingDeadLetters {
   private static final int WHY_MAX = 1_000; // characters
   private static final int WHYS_MAX = 1_000;
 
   private final UnfinishedMessages messages;
   private final CursorChanges changes;
   private final RequeuedQueue queue = new RequeuedQueue();
-  private final Map<Long, String> whys = new LinkedHashMap<>(); // what consumers say, by offset
+  private final Map<Long, String> whys = new LinkedHashMap<>(); // reasons from REQ, by offset
   private int attemptsMax; // 0 = no limit
-  private int underWay;
 
-  Burials(UnfinishedMessages messages, CursorChanges changes) {
+  PendingDeadLetters(UnfinishedMessages messages, CursorChanges changes) {
     this.messages = messages;
     this.changes = changes;
   }
@@ -42,14 +41,14 @@ public final class Burials {
   }
 
   /** Adds a message that was not delivered successfully. */
-  void add(long offset, MessageSlots slots, int index, BurialReason reason) {
-    slots.state[index] = SPENT;
+  void add(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
+    messages.state(slots, index, SPENT);
     slots.consumer[index] = reason.ordinal();
     queue.addLast(offset);
     whys.remove(offset);
   }
 
-  /** Notes what a consumer says about a message, if it waits to be published. */
+  /** Records the consumer's reason for a failure, if the message waits to be published. */
   void because(long offset, String why) {
     if (messages.state(messages.find(offset)) == SPENT) {
       whys.put(offset, why.length() > WHY_MAX ? why.substring(0, WHY_MAX) + "…" : why);
@@ -66,12 +65,12 @@ public final class Burials {
 
   /** Messages that are being published to the dead-letter topic. */
   public int underWay() {
-    return underWay;
+    return messages.count(BURYING);
   }
 
   /**
    * Takes up to {@code max} messages for publishing. Report the outcome of each with {@link
-   * #buried}, {@link #giveBack}, {@link #lose} or {@link ChannelLedger#beginAnew}.
+   * #published}, {@link #giveBack}, {@link #lose} or {@link ChannelLedger#beginAnew}.
    */
   public long[] take(int max) {
     long[] taken = new long[Math.min(Math.max(0, max), queue.size())];
@@ -79,7 +78,6 @@ public final class Burials {
       taken[i] = queue.removeFirst();
       messages.state(messages.find(taken[i]), BURYING);
     }
-    underWay += taken.length;
     return taken;
   }
 
@@ -93,18 +91,18 @@ public final class Burials {
   }
 
   /** Why the last attempt of a message in this queue failed. */
-  public BurialReason reason(long offset) {
+  public DeadLetterReason reason(long offset) {
     int slot = messages.find(offset);
-    return BurialReason.values()[messages.slots(slot).consumer[UnfinishedMessages.index(slot)]];
+    return DeadLetterReason.values()[messages.slots(slot).consumer[UnfinishedMessages.index(slot)]];
   }
 
-  /** The same for people, with what the consumer has said. */
+  /** The same as text: the consumer's reason, if it gave one. */
   public String why(long offset) {
     return whys.getOrDefault(offset, reason(offset).words);
   }
 
   /** Finishes a message that the dead-letter topic has stored. */
-  public boolean buried(long offset) {
+  public boolean published(long offset) {
     if (!lose(offset)) {
       return false;
     }
@@ -117,7 +115,6 @@ public final class Burials {
     if (!isUnderWay(offset)) {
       return false;
     }
-    underWay--;
     whys.remove(offset);
     messages.finish(messages.find(offset));
     changes.finished(offset);
@@ -128,7 +125,6 @@ public final class Burials {
   public void giveBack(long offset) {
     int slot = messages.find(offset);
     if (messages.state(slot) == BURYING) {
-      underWay--;
       messages.state(slot, SPENT);
       queue.addFirst(offset);
     }
@@ -156,10 +152,5 @@ public final class Burials {
 
   void removeBelow(long floor) {
     queue.removeBelow(floor);
-  }
-
-  /** A message that was taken is no longer to be published. */
-  void dropped() {
-    underWay--;
   }
 }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Messages that are delivered no more: attempts used up, too old, or cancelled. */
 @Tag("fast")
-class LedgerBurialTest extends LedgerByHand {
+class LedgerDeadLetterTest extends LedgerByHand {
   private static final long MINUTE = 60_000;
 
   private void deliverAndRequeue(int times) {
@@ -31,10 +31,10 @@ class LedgerBurialTest extends LedgerByHand {
     assertThat(ledger.requeue(1, 0, MINUTE, NOW)).isTrue();
     assertThat(ledger.view().at(0)).isEqualTo(new MessageState(Place.BURYING, 2, 0, 0, 0));
     assertThat(ledger.redeliverable(NOW + MINUTE)).isZero();
-    assertThat(ledger.burials().take(9)).containsExactly(0);
-    assertThat(ledger.burials().reason(0)).isEqualTo(BurialReason.REQUEUED);
+    assertThat(ledger.deadLetters().take(9)).containsExactly(0);
+    assertThat(ledger.deadLetters().reason(0)).isEqualTo(DeadLetterReason.REQUEUED);
     assertThat(ledger.ackFloor()).as("until the dead-letter topic has it").isZero();
-    assertThat(ledger.burials().buried(0)).isTrue();
+    assertThat(ledger.deadLetters().published(0)).isTrue();
     assertThat(ledger.ackFloor()).isEqualTo(1);
     assertThat(ledger.view().at(0).place()).isEqualTo(Place.DEAD_LETTERED);
   }
@@ -47,16 +47,16 @@ class LedgerBurialTest extends LedgerByHand {
     ledger.requeue(1, 0, 0, NOW);
     deliverAndRequeue(1);
     CursorState stored = flushed(CursorState.START);
-    ledger.burials().buried(ledger.burials().take(1)[0]);
+    ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
-    assertThat(ledger.burials().take(1)).containsExactly(0);
-    assertThat(ledger.burials().reason(0)).isEqualTo(BurialReason.NOT_FINISHED);
-    ledger.burials().buried(0);
+    assertThat(ledger.deadLetters().take(1)).containsExactly(0);
+    assertThat(ledger.deadLetters().reason(0)).isEqualTo(DeadLetterReason.NOT_FINISHED);
+    ledger.deadLetters().published(0);
     stored = flushed(stored);
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
-    assertThat(ledger.burials().waiting()).isZero();
+    assertThat(ledger.deadLetters().waiting()).isZero();
     assertThat(ledger.deadLetteredCount()).isEqualTo(1);
   }
 
@@ -67,7 +67,7 @@ class LedgerBurialTest extends LedgerByHand {
     offer(Redeliveries.WAITING_MAX);
     assertThat(ledger.expire(NOW + TIMEOUT)).isEqualTo(Redeliveries.WAITING_MAX);
     assertThat(offer(1)).isZero();
-    ledger.burials().buried(ledger.burials().take(1)[0]);
+    ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
     assertThat(offer(1)).isEqualTo(1);
   }
 
@@ -77,7 +77,7 @@ class LedgerBurialTest extends LedgerByHand {
     consumer(1, 1);
     offer(1);
     ledger.expire(NOW + TIMEOUT);
-    assertThat(ledger.burials().waiting()).isEqualTo(1);
+    assertThat(ledger.deadLetters().waiting()).isEqualTo(1);
     ledger.limitAttempts(2);
     redeliverAll(NOW + TIMEOUT);
     assertThat(delivered).containsExactly("1:0+1", "1:0 x2");

@@ -4,8 +4,8 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
-import io.herald.broker.delivery.Burials;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.loop.NodeClock;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionAnswers;
@@ -36,35 +36,35 @@ import java.util.function.Function;
  * increasing delay, without loss. After a crash between the two steps, the dead letter is published
  * twice. Runs in its {@link Channel}.
  */
-final class Burial implements MessageFetch.Taker {
+final class DeadLetterPublisher implements MessageFetch.Taker {
   private static final int MESSAGES_MAX = 64;
   private static final int BYTES_MAX = 1 << 20; // plus one message
   private static final Duration PAUSE_MIN = Duration.ofMillis(500);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(30);
-  private static final Duration KEPT_FOR = Duration.ofHours(1); // before it is tried again
-  private static final Duration PUBLISH_PATIENCE = Duration.ofSeconds(30);
+  private static final Duration CIRCULAR_DELAY = Duration.ofHours(1); // before it is tried again
+  private static final Duration PUBLISH_TIMEOUT = Duration.ofSeconds(30);
 
   private final ChannelContext context;
   private final ChannelSpec spec;
   private final ChannelLedger ledger;
-  private final Burials burials;
+  private final PendingDeadLetters deadLetters;
   private final MessageFetch fetch;
   private TopicName deadLetterTopic;
   private Duration pause = Duration.ZERO; // delay after the last failure
   private boolean isPublishing;
   private boolean isStopped;
-  private boolean hasKept; // a message that has failed too often
+  private boolean hasLoggedCircle;
 
   private final List<byte[]> letters = new ArrayList<>();
-  private Headers.Builder headers = new Headers.Builder(); // dead letters have the same
+  private Headers.Builder headers = new Headers.Builder(); // copied from the messages
   private long[] offsets = new long[0]; // of the dead letters
   private int bytes;
 
-  Burial(ChannelContext context, ChannelLedger ledger) {
+  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
     this.context = context;
     this.spec = context.spec();
     this.ledger = ledger;
-    this.burials = ledger.burials();
+    this.deadLetters = ledger.deadLetters();
     this.fetch = new MessageFetch(context, this);
     configure("");
   }
@@ -79,25 +79,25 @@ final class Burial implements MessageFetch.Taker {
     isStopped = true;
   }
 
-  /** Starts a round if there are dead messages. */
-  void proceed() {
-    if (isStopped || isPublishing || fetch.isBusy() || burials.waiting() == 0) {
+  /** Starts a round, unless one is in progress or has just failed. */
+  void publishNext() {
+    if (isStopped || isPublishing || fetch.isBusy()) {
       return;
     }
     letters.clear();
     headers = new Headers.Builder();
     offsets = new long[0];
     bytes = 0;
-    fetch.begin(burials.take(MESSAGES_MAX));
+    fetch.begin(deadLetters.take(MESSAGES_MAX));
   }
 
   @Override
   public void take(long offset, MessageBatch batch, int position) {
-    if (!burials.isUnderWay(offset)) {
+    if (!deadLetters.isUnderWay(offset)) {
       return;
     }
     if (bytes >= BYTES_MAX) {
-      burials.giveBack(offset);
+      deadLetters.giveBack(offset);
       return;
     }
     byte[] frames = batch.bytes();
@@ -108,12 +108,12 @@ final class Burial implements MessageFetch.Taker {
             spec.name().value(),
             MessageFrame.id(frames, position),
             MessageFrame.timestampNanos(frames, position),
-            burials.attempts(offset),
-            burials.why(offset),
+            deadLetters.attempts(offset),
+            deadLetters.why(offset),
             Instant.ofEpochMilli(NodeClock.millis()),
             Arrays.copyOfRange(frames, bodyAt, MessageFrame.next(frames, position)));
     if (letter.rounds() > DeadLetter.ROUNDS_MAX) {
-      keep(offset, letter);
+      deferCircular(offset, letter);
       return;
     }
     String json = batch.metadata().headers().of(offset);
@@ -124,10 +124,10 @@ final class Burial implements MessageFetch.Taker {
     offsets[offsets.length - 1] = offset;
   }
 
-  /** Leaves a dead letter where it is, because the dead-letter topics may form a circle. */
-  private void keep(long offset, DeadLetter letter) {
-    if (!hasKept) {
-      hasKept = true;
+  /** Leaves a dead letter in this channel, because the dead-letter topics may form a circle. */
+  private void deferCircular(long offset, DeadLetter letter) {
+    if (!hasLoggedCircle) {
+      hasLoggedCircle = true;
       context
           .log()
           .warn(
@@ -140,21 +140,21 @@ final class Burial implements MessageFetch.Taker {
               letter.first().orElse(letter).topic(),
               letter.first().orElse(letter).channel());
     }
-    ledger.beginAnew(offset, NodeClock.millis() + KEPT_FOR.toMillis());
+    ledger.beginAnew(offset, NodeClock.millis() + CIRCULAR_DELAY.toMillis());
   }
 
   @Override
   public void lost(long offset) {
-    burials.lose(offset);
+    deadLetters.lose(offset);
   }
 
   @Override
   public void unreadable(long offset) {
-    burials.giveBack(offset);
+    deadLetters.giveBack(offset);
   }
 
   @Override
-  public void over() {
+  public void roundEnded() {
     if (letters.isEmpty()) {
       return;
     }
@@ -194,7 +194,7 @@ final class Burial implements MessageFetch.Taker {
     return AskPattern.askWithStatus(
         context.shared().directory().topics(),
         message::apply,
-        PUBLISH_PATIENCE,
+        PUBLISH_TIMEOUT,
         context.actor().getSystem().scheduler());
   }
 
@@ -205,7 +205,7 @@ final class Burial implements MessageFetch.Taker {
       }
       pause = Duration.ZERO;
       isPublishing = false;
-      Arrays.stream(offsets).forEach(burials::buried);
+      Arrays.stream(offsets).forEach(deadLetters::published);
       return;
     }
     if (pause.isZero()) {
@@ -219,7 +219,7 @@ final class Burial implements MessageFetch.Taker {
               failure.getMessage());
     }
     for (int n = offsets.length - 1; n >= 0; n--) {
-      burials.giveBack(offsets[n]); // each goes before the others: the first in the end
+      deadLetters.giveBack(offsets[n]); // each is put first, so this restores their order
     }
     pause = pause.isZero() ? PAUSE_MIN : min(pause.multipliedBy(2), PAUSE_MAX);
     context.after(pause, () -> isPublishing = false);

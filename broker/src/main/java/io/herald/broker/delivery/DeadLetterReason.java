@@ -1,7 +1,7 @@
 package io.herald.broker.delivery;
 
 /** Why the last attempt to deliver a message failed, before it became a dead letter. */
-public enum BurialReason {
+public enum DeadLetterReason {
   TIMED_OUT("timed out"),
   REQUEUED("requeued"),
   LEFT("consumer left"),
@@ -11,7 +11,7 @@ public enum BurialReason {
   /** The text in dead letters. */
   final String words;
 
-  BurialReason(String words) {
+  DeadLetterReason(String words) {
     this.words = words;
   }
 }

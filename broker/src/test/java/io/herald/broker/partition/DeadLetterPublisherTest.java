@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A channel of a real partition buries a message, and the test plays the dead-letter topic. */
-class BurialTest {
+class DeadLetterPublisherTest {
   @TempDir private Path directory;
 
   @Test
