@@ -365,7 +365,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private void onLoadFailed(EventKeeper.Reply<CursorState> reply) {
       if (reply instanceof EventKeeper.Unreadable<CursorState> unreadable) {
         loadFailure = "cannot be read: " + unreadable.reason();
-      } else if (reply instanceof EventKeeper.NotKept) {
+      } else if (reply instanceof EventKeeper.PersistFailed) {
         loadFailure = "cannot store its progress";
       } else {
         return;

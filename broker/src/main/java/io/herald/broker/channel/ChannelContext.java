@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 
 /**
- * What all parts of a {@link Channel} share. They run in its actor, and continue there.
+ * What all parts of a {@link Channel} share. They run in its actor, and so do their callbacks.
  *
  * @param ownership of the partition; without it, stored changes are void
  * @param history reads messages that have left the partition's memory

@@ -18,13 +18,13 @@ public final class ClientTrouble {
   private ClientTrouble() {}
 
   /** Reports a client that has been disconnected. */
-  static void tell(ClientStats client, String why) {
+  static void log(ClientStats client, String why) {
     String agent = client.identity().userAgent();
-    tell(client.remoteAddress() + (agent.isEmpty() ? "" : " (" + agent + ")"), why);
+    log(client.remoteAddress() + (agent.isEmpty() ? "" : " (" + agent + ")"), why);
   }
 
   /** Reports a client of which only the address is known. */
-  public static void tell(String client, String why) {
+  public static void log(String client, String why) {
     String ending = LIMIT.ending(System.nanoTime());
     if (ending != null) {
       LOG.warn("client {} disconnected: {}{}", Printable.of(client), Printable.of(why), ending);

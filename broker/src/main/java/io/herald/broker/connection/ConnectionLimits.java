@@ -73,7 +73,7 @@ public final class ConnectionLimits {
   private Optional<Reason> refused(InetAddress address, Reason reason, int limit) {
     counters.refuse(reason);
     String which = reason == Reason.TOTAL ? "are open" : "from this address are open";
-    ClientTrouble.tell(
+    ClientTrouble.log(
         NetUtil.toAddressString(address), limit + " connections " + which + ", which is the limit");
     return Optional.of(reason);
   }

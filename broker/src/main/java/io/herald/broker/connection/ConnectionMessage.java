@@ -52,7 +52,7 @@ public sealed interface ConnectionMessage {
     }
 
     /**
-     * The partition takes no appends: it is moving, or its topic was deleted. Nothing is stored.
+     * The partition accepts no appends: it is moving, or its topic was deleted. Nothing is stored.
      */
     record TopicGone(long token) implements AppendReply {}
   }

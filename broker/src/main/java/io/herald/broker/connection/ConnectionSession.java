@@ -65,7 +65,7 @@ final class ConnectionSession {
   private static final byte[] HEARTBEAT = FrameEncoder.response("_heartbeat_");
   private static final byte[] CLOSE_WAIT = FrameEncoder.response("CLOSE_WAIT");
 
-  /** A client with so many replies that it has not read is not read, either. */
+  /** With more bytes of unsent replies, the socket is not read. */
   private static final int REPLY_BYTES_MAX = 64 << 10;
 
   private final ConnectionContext context;
@@ -75,7 +75,7 @@ final class ConnectionSession {
   private final Consumer<ActorRef<?>> watch;
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
-  private final Intake intake;
+  private final PublishReservation reservation;
   private final Publishing publishing;
   private final Authentication authentication;
 
@@ -89,10 +89,10 @@ final class ConnectionSession {
 
   private boolean isOtherProtocol;
 
-  private boolean hasCommanded; // whether the client has sent a whole command
+  private boolean hasReceivedCommand; // a complete one
 
-  /** What has not arrived whole is another command than the one that {@link #intake} knows. */
-  private boolean isNext;
+  /** Whether a command was completed since {@link #reservation} was last updated. */
+  private boolean isReservationStale;
 
   private Closing closing = Closing.NOT_YET;
 
@@ -126,7 +126,7 @@ final class ConnectionSession {
     this.self = self;
     this.watch = watch;
     this.decoder = new CommandDecoder(context.limits());
-    this.intake = new Intake(context.connections().memory());
+    this.reservation = new PublishReservation(context.connections().memory());
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
         new Authentication(context, self, outbound, stats, remoteIp, () -> commonName);
@@ -144,14 +144,14 @@ final class ConnectionSession {
   /** Whether more bytes may be read from the socket. */
   boolean wantsInput() {
     return takesCommands()
-        && intake.hasRoom()
+        && reservation.hasRoom()
         && !publishing.isFull()
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
   /** The memory that this client has filled, apart from a long publish that is arriving. */
   long heldBytes() {
-    return (intake.needsTurn() ? 0 : decoder.bufferedBytes())
+    return (reservation.needsTurn() ? 0 : decoder.bufferedBytes())
         + publishing.unansweredBytes()
         + outbound.messageBytes()
         + outbound.replyBytes();
@@ -192,15 +192,15 @@ final class ConnectionSession {
   }
 
   void ended() {
-    intake.end();
+    reservation.end();
     authentication.ended();
     if (subscription != null) {
       subscription.ended();
     }
   }
 
-  boolean hasCommanded() {
-    return hasCommanded;
+  boolean hasReceivedCommand() {
+    return hasReceivedCommand;
   }
 
   /** Whether TLS or compression is to be added as soon as {@link #outbound} is empty. */
@@ -208,7 +208,7 @@ final class ConnectionSession {
     return upgrade != null && !outbound.owesReply();
   }
 
-  /** The TLS or compression to add. Input goes on afterwards. */
+  /** The TLS or compression to add. Input resumes afterwards. */
   SocketFlow.Upgrade takeUpgrade() {
     SocketFlow.Upgrade taken = upgrade;
     upgrade = null;
@@ -216,7 +216,7 @@ final class ConnectionSession {
   }
 
   /** Sends a heartbeat, which the client must answer. */
-  void beat() {
+  void heartbeat() {
     if (upgrade != null) {
       return; // a frame here would reach the client in the middle of its handshake
     }
@@ -239,7 +239,7 @@ final class ConnectionSession {
     return subscription != null && phase == SessionPhase.CONNECTED;
   }
 
-  /** Executes the commands that have arrived whole. */
+  /** Executes all complete commands. */
   private void execute() {
     try {
       while (takesCommands()) {
@@ -247,8 +247,8 @@ final class ConnectionSession {
         if (command == null) {
           break;
         }
-        hasCommanded = true;
-        isNext = true;
+        hasReceivedCommand = true;
+        isReservationStale = true;
         requireTls(command);
         execute(command);
       }
@@ -256,25 +256,25 @@ final class ConnectionSession {
       if (takesCommands()) { // else it may still hold a long one
         expect(decoder.unfinished());
       }
-    } catch (ProtocolException breach) {
+    } catch (ProtocolException violation) {
       publishing.send(); // executes the commands before the invalid one
-      refuse(breach);
+      refuse(violation);
     }
     sendSettlements();
     decoder.retain();
     sendReplies();
   }
 
-  /** Refuses strangers before they have sent a long publish. */
+  /** Reserves memory for an incomplete publish; refuses unauthenticated clients before its body. */
   private void expect(Unfinished publish) throws ProtocolException {
     if (publish != null) {
       authentication.requireAuth(publish.command());
     }
-    if (isNext) {
-      isNext = false;
-      intake.end();
+    if (isReservationStale) {
+      isReservationStale = false;
+      reservation.end();
     }
-    intake.expect(publish, !hasCommanded);
+    reservation.expect(publish, !hasReceivedCommand);
   }
 
   private void execute(ClientCommand command) throws ProtocolException {
@@ -370,7 +370,7 @@ final class ConnectionSession {
 
   private void notSecured(Throwable cause) {
     context.stats().connectionCounters().refuse(Reason.HANDSHAKE);
-    ClientTrouble.tell(stats, HandshakeFailure.describe(cause));
+    ClientTrouble.log(stats, HandshakeFailure.describe(cause));
   }
 
   private void subscribe(Sub sub) throws ProtocolException {
@@ -410,7 +410,7 @@ final class ConnectionSession {
     }
   }
 
-  /** Bytes have gone to the socket. */
+  /** Called after each write to the socket. */
   void written() {
     if (subscription != null) {
       subscription.written();
@@ -419,7 +419,7 @@ final class ConnectionSession {
 
   /** Whether {@link #turn} must be called after the current turn. */
   boolean needsTurn() {
-    return intake.needsTurn()
+    return reservation.needsTurn()
         || publishing.needsTurn()
         || (subscription != null && subscription.needsTurn());
   }
@@ -428,7 +428,7 @@ final class ConnectionSession {
   void turn() {
     if (takesCommands()) { // else it is not the client that takes time
       try {
-        intake.turn();
+        reservation.turn();
       } catch (ProtocolException late) {
         refuse(late);
       }
@@ -511,8 +511,8 @@ final class ConnectionSession {
         execute(held);
         publishing.send(); // its body is a copy, not part of the next chunk
       }
-    } catch (ProtocolException breach) {
-      refuse(breach);
+    } catch (ProtocolException violation) {
+      refuse(violation);
     }
     execute();
   }
@@ -527,11 +527,11 @@ final class ConnectionSession {
     }
   }
 
-  private void refuse(ProtocolException breach) {
-    ClientTrouble.tell(stats, breach.getMessage());
+  private void refuse(ProtocolException violation) {
+    ClientTrouble.log(stats, violation.getMessage());
     closeAfterReplies();
-    if (!breach.isSilent()) {
-      outbound.reply(FrameEncoder.error(breach.getMessage()));
+    if (!violation.isSilent()) {
+      outbound.reply(FrameEncoder.error(violation.getMessage()));
     }
     sendReplies();
   }

@@ -53,7 +53,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       new FastThreadLocal<>() {
         @Override
         protected byte[] initialValue() {
-          return new byte[Listening.RECEIVE_BYTES_MAX];
+          return new byte[SocketFlow.RECEIVE_BYTES_MAX];
         }
       };
 
@@ -63,20 +63,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private final long id;
   private final InetSocketAddress remote;
   private final Channel socket;
-  private final Runnable commanded;
+  private final Runnable firstCommandReceived;
 
-  /** Runs {@code commanded} when the client has sent its first complete command. */
+  /** Runs {@code firstCommandReceived} when the client has sent its first complete command. */
   ConnectionStage(
       ConnectionContext context,
       long id,
       InetSocketAddress remote,
       Channel socket,
-      Runnable commanded) {
+      Runnable firstCommandReceived) {
     this.context = context;
     this.id = id;
     this.remote = remote;
     this.socket = socket;
-    this.commanded = commanded;
+    this.firstCommandReceived = firstCommandReceived;
   }
 
   @Override
@@ -94,9 +94,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private ClientStats stats;
     private long beatMillis;
     private int beats;
-    private boolean isNewcomer = true; // it has not sent a whole command
-    private long lastHeardNanos = System.nanoTime();
-    private long lastWriteNanos = lastHeardNanos;
+    private boolean awaitsFirstCommand = true;
+    private long lastReadNanos = System.nanoTime();
+    private long lastWriteNanos = lastReadNanos;
     private long countedBytes; // see ClientMemory.recount
 
     Logic() {
@@ -120,7 +120,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       session =
           new ConnectionSession(
               context, id, remoteIp, stats, self, other -> actor.watch(Adapter.toClassic(other)));
-      scheduleBeats();
+      scheduleHeartbeats();
       scheduleOnce(FIRST_COMMAND, context.settings().firstCommandTimeout());
       pull(in);
     }
@@ -148,17 +148,17 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
       long now = System.nanoTime();
       long intervalNanos = Duration.ofMillis(beatMillis).toNanos();
-      boolean isSilent = now - lastHeardNanos > 2 * intervalNanos && hasBeenPulled(in);
+      boolean isSilent = now - lastReadNanos > 2 * intervalNanos && hasBeenPulled(in);
       boolean isStuck = !session.outbound().isEmpty() && now - lastWriteNanos > intervalNanos;
       if (isSilent || isStuck) {
-        cutOff(
+        abort(
             isSilent
                 ? "sent nothing for two heartbeat intervals of " + beatMillis + " ms"
                 : "read nothing for a heartbeat interval of " + beatMillis + " ms");
         return;
       }
       if (++beats % 2 == 0) {
-        session.beat();
+        session.heartbeat();
         proceed();
       }
     }
@@ -167,24 +167,24 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
      * Closes the socket immediately and without an error frame, like nsqd. It fails the stage,
      * because completing it would wait until the client has read everything.
      */
-    private void cutOff(String reason) {
-      ClientTrouble.tell(stats, reason);
+    private void abort(String reason) {
+      ClientTrouble.log(stats, reason);
       failStage(new TimeoutException(reason));
     }
 
     private void onFirstCommandDeadline() {
       context.stats().connectionCounters().refuse(Reason.FIRST_COMMAND);
-      cutOff("sent no whole command within --first-command-timeout");
+      abort("sent no whole command within --first-command-timeout");
     }
 
     private void onFirstCommand() {
-      isNewcomer = false;
+      awaitsFirstCommand = false;
       cancelTimer(FIRST_COMMAND);
-      commanded.run();
+      firstCommandReceived.run();
     }
 
     /** Ticks at half the interval, so that silence is noticed soon after two intervals. */
-    private void scheduleBeats() {
+    private void scheduleHeartbeats() {
       beatMillis = session.client().heartbeatMillis();
       cancelTimer(BEAT);
       if (beatMillis > 0) {
@@ -211,7 +211,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         pull(in);
       }
       if (session.client().heartbeatMillis() != beatMillis) {
-        scheduleBeats();
+        scheduleHeartbeats();
       }
       if (session.needsTurn() && !isTimerActive(TURN)) {
         scheduleOnce(TURN, TURN_TIME);
@@ -241,7 +241,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private final class FromSocket extends AbstractInHandler {
       @Override
       public void onPush() {
-        lastHeardNanos = System.nanoTime();
+        lastReadNanos = System.nanoTime();
         ByteBuf chunk = grab(in);
         try {
           byte[] input = INPUT.get();
@@ -253,7 +253,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         } finally {
           chunk.release();
         }
-        if (isNewcomer && session.hasCommanded()) {
+        if (awaitsFirstCommand && session.hasReceivedCommand()) {
           onFirstCommand();
         }
         proceed();

@@ -1,21 +1,14 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.stats.LogLimit;
-import io.herald.config.ClientMemory;
 import io.netty.bootstrap.ServerBootstrap;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
-import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
-import io.netty.channel.RecvByteBufAllocator.DelegatingHandle;
-import io.netty.channel.RecvByteBufAllocator.ExtendedHandle;
-import io.netty.util.UncheckedBooleanSupplier;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.SocketAddress;
@@ -33,13 +26,6 @@ import org.slf4j.LoggerFactory;
 
 /** Listens for clients, both of NSQ's protocol and of HTTP. */
 public final class Listening {
-  private static final int RECEIVE_BYTES_MIN = 512;
-  private static final int RECEIVE_BYTES_INITIAL = 2 * 1024;
-  private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
-
-  /** The largest chunk a socket is read in. */
-  static final int RECEIVE_BYTES_MAX = 64 * 1024;
-
   private Listening() {}
 
   /**
@@ -55,7 +41,7 @@ public final class Listening {
         .option(ChannelOption.SO_BACKLOG, backlog)
         .childOption(ChannelOption.AUTO_READ, false)
         .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
-        .childOption(ChannelOption.RECVBUF_ALLOCATOR, receiveBuffers())
+        .childOption(ChannelOption.RECVBUF_ALLOCATOR, SocketFlow.receiveBuffers())
         .childHandler(
             new ChannelInitializer<Channel>() {
               @Override
@@ -111,47 +97,6 @@ public final class Listening {
     }
   }
 
-  private static AdaptiveRecvByteBufAllocator receiveBuffers() {
-    AdaptiveRecvByteBufAllocator buffers =
-        new AdaptiveRecvByteBufAllocator(
-            RECEIVE_BYTES_MIN, RECEIVE_BYTES_INITIAL, RECEIVE_BYTES_MAX) {
-          @Override
-          @SuppressWarnings("deprecation") // the allocator still returns it
-          public Handle newHandle() {
-            return new SparingHandle((ExtendedHandle) super.newHandle());
-          }
-        };
-    buffers.maxMessagesPerRead(1);
-    return buffers;
-  }
-
-  /** Reads little at a time when clients have filled much memory, because many may have to wait. */
-  private static final class SparingHandle extends DelegatingHandle implements ExtendedHandle {
-    private final ExtendedHandle usual;
-
-    SparingHandle(ExtendedHandle usual) {
-      super(usual);
-      this.usual = usual;
-    }
-
-    @Override
-    public ByteBuf allocate(ByteBufAllocator buffers) {
-      return buffers.ioBuffer(guess());
-    }
-
-    @Override
-    public int guess() {
-      return ClientMemory.ofThisProcess().isHalfFull()
-          ? Math.min(RECEIVE_BYTES_SHORT, usual.guess())
-          : usual.guess();
-    }
-
-    @Override
-    public boolean continueReading(UncheckedBooleanSupplier mayBeMore) {
-      return usual.continueReading(mayBeMore);
-    }
-  }
-
   /** The file of a unix socket. It remains if its process is killed, and then blocks the path. */
   static final class UnixSocketFile {
     private static final int FILE_TYPE = 0170000; // stat.h: S_IFMT
@@ -160,10 +105,10 @@ public final class Listening {
     private UnixSocketFile() {}
 
     /**
-     * Deletes a socket on which nobody listens. Any other file stays and is refused here, because
+     * Deletes a socket file without a listener. Any other file stays and is refused here, because
      * Netty's own transports would replace it.
      *
-     * @throws BindException if something else is there
+     * @throws BindException if the path is in use
      */
     static void removeIfAbandoned(UnixDomainSocketAddress address) throws IOException {
       Path path = address.getPath();

@@ -26,7 +26,7 @@ import java.util.List;
  * @param heartbeatMillis time between heartbeats; 0 = no heartbeats
  * @param messageTimeoutMillis how long the client may hold a message
  * @param outputBufferMillis how long the server may hold output back; 0 = not at all
- * @param messageIds whether an OK says which id the message has
+ * @param messageIds whether an OK contains the message id
  */
 record NegotiatedSettings(
     ClientIdentity identity,
@@ -48,7 +48,7 @@ record NegotiatedSettings(
   private static final int SAMPLE_RATE_MAX = 99;
   private static final int TAG_LENGTH_MAX = 100;
 
-  /** Of all texts together by which a client describes itself: each is kept in memory. */
+  /** Limit for all identity fields together, because they stay in memory. */
   private static final int IDENTITY_LENGTH_MAX = 1024;
 
   private static final ObjectReader REQUESTS = StrictJson.readerFor(Request.class);

@@ -63,7 +63,7 @@ public final class OutboundQueue {
       isRepeat = wasStoredBefore;
     }
 
-    /** The append has failed; {@code reason} also says if it may be stored all the same. */
+    /** The append has failed; {@code reason} also states whether it may have been stored. */
     public void failed(String reason) {
       settled = true;
       failure = reason;
@@ -128,11 +128,11 @@ public final class OutboundQueue {
   }
 
   /**
-   * Adds the reply to a publish for a client that wants to know more, in ASCII:
+   * Adds the reply to a publish for a client that has asked for details, in ASCII:
    *
    * <pre>
    *   OK 00001555e0fe6000 duplicate not ordered
-   *      └── if it wants ids ─────┘ └── if a key keeps no order
+   *      └── if it wants ids ─────┘ └── if the topic is unordered
    * </pre>
    *
    * @param index of the first message in its append; negative = without an id

@@ -51,9 +51,9 @@ import java.util.concurrent.CompletableFuture;
  *       └──── all are finished, requeued or timed out ──► stopped
  * </pre>
  *
- * <p>So the answer has all that is in flight. The client settles it through any node, which asks
- * the channel ({@link io.herald.broker.request.Change.SettleMessages}) and not this actor. If this
- * node dies, the channel delivers the messages again, as after the end of a connection.
+ * <p>So the answer contains every message in flight. The client settles it through any node, which
+ * asks the channel ({@link io.herald.broker.request.Change.SettleMessages}) and not this actor. If
+ * this node dies, the channel delivers the messages again, as after the end of a connection.
  */
 public final class PolledConsumer extends AbstractBehavior<Object> {
   /** The length of a turn of {@link ReadyShares}. */
@@ -67,10 +67,10 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
-  /** Heap for one of these, here and in its channel. */
+  /** Heap for one polled consumer, here and in its channel. */
   private static final int HELD_BYTES = 16 << 10;
 
-  /** How often messages are in memory until they are answered. */
+  /** Number of copies of a message in memory until the response is sent. */
   private static final int COPIES = 3;
 
   /**

@@ -49,8 +49,8 @@ final class Publishing {
   private static final int UNANSWERED_BYTES_MAX = 1 << 20;
 
   /**
-   * Turns after which a publish is refused whose partition is away, if another publish key would
-   * lead to another one. Longer than a partition takes to move, or to be replaced.
+   * Turns after which a publish is refused whose partition is unavailable, if another publish key
+   * would lead to another one. Longer than a partition takes to move, or to be replaced.
    */
   private static final int AWAY_TURNS_MAX = 25;
 
@@ -109,7 +109,7 @@ final class Publishing {
     final Destination destination;
     ActorRef<TopicPartition.Command> partition;
     int unanswered;
-    int turnedAway; // of the unanswered ones
+    int toResend; // unanswered ones that the partition has refused with TopicGone
     RouteState state = RouteState.IN_USE;
 
     Route(Destination destination, ActorRef<TopicPartition.Command> partition) {
@@ -130,7 +130,7 @@ final class Publishing {
     final Route route;
     final Ticket ticket;
     final Append append;
-    boolean isTurnedAway;
+    boolean needsResend;
 
     Unanswered(Route route, Ticket ticket, Append append) {
       this.route = route;
@@ -176,8 +176,8 @@ final class Publishing {
   }
 
   /**
-   * Owes an OK. It may say which id the first message has, {@code first} in its append, and that a
-   * key does not keep these messages in order.
+   * Queues the OK. It may contain the id of the first message, at index {@code first} of its
+   * append, and a warning that a partition key does not order these messages.
    */
   private void answer(Publish command, Collector collector, int first) {
     ErrorCode failure = command.kind().failure();
@@ -218,7 +218,7 @@ final class Publishing {
       return open;
     }
     Route route = routes.get(destination);
-    if (route != null && route.turnedAway > 0) {
+    if (route != null && route.toResend > 0) {
       heldFor = WaitsFor.ANSWERS;
       return null;
     }
@@ -331,8 +331,8 @@ final class Publishing {
     Route route = answered.route;
     if (reply instanceof AppendReply.TopicGone) {
       // The partition moves or the topic was deleted. Like in nsqd, publishing creates it again.
-      route.turnedAway += answered.isTurnedAway ? 0 : 1;
-      answered.isTurnedAway = true;
+      route.toResend += answered.needsResend ? 0 : 1;
+      answered.needsResend = true;
       if (route.state == RouteState.IN_USE) {
         reopen(route);
       }
@@ -346,7 +346,7 @@ final class Publishing {
     unanswered.remove(reply.token());
     unansweredBytes -= answered.append.sizeBytes();
     Route route = answered.route;
-    route.turnedAway -= answered.isTurnedAway ? 1 : 0;
+    route.toResend -= answered.needsResend ? 1 : 0;
     if (--route.unanswered == 0) {
       enter(route, RouteState.IN_USE);
       routes.remove(route.destination);
@@ -373,7 +373,7 @@ final class Publishing {
    * Sends appends again once the old actor has answered them all. Earlier, the order could change.
    */
   private void sendAgainIfDue(Route route) {
-    boolean isDue = route.turnedAway > 0 && route.turnedAway == route.unanswered;
+    boolean isDue = route.toResend > 0 && route.toResend == route.unanswered;
     if (isDue && route.state != RouteState.REOPENING) {
       sendAgain(route, false);
     }
@@ -397,10 +397,10 @@ final class Publishing {
     }
     enter(route, RouteState.IN_USE);
     route.partition = partition.actor();
-    route.turnedAway = 0;
+    route.toResend = 0;
     for (Unanswered waiting : unanswered.values()) {
       if (waiting.route == route) {
-        waiting.isTurnedAway = false;
+        waiting.needsResend = false;
         route.partition.tell(waiting.append);
       }
     }
@@ -415,7 +415,7 @@ final class Publishing {
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
     for (Unanswered waiting : List.copyOf(unanswered.values())) {
-      if (waiting.isTurnedAway && waiting.route.destination.topic().equals(topic)) {
+      if (waiting.needsResend && waiting.route.destination.topic().equals(topic)) {
         settle(waiting, new AppendReply.Rejected(waiting.append.token(), reason));
       }
     }

@@ -28,7 +28,7 @@ import java.util.List;
  */
 public final class ReadyShares {
   /** Turns after which an unanswered ready count is sent again. */
-  private static final int PATIENCE_TURNS = 100;
+  private static final int TIMEOUT_TURNS = 100;
 
   private final Output output;
   private final List<Share> shares = new ArrayList<>();
@@ -230,7 +230,7 @@ public final class ReadyShares {
   /** Asks a partition for its state if that may have changed. */
   private void askAgain(Share share) {
     if (share.unanswered > 0) {
-      if (++share.turnsUnanswered < PATIENCE_TURNS) {
+      if (++share.turnsUnanswered < TIMEOUT_TURNS) {
         return;
       }
       share.unanswered = 0;

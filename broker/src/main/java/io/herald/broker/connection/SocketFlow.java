@@ -15,17 +15,22 @@ import io.herald.broker.transport.TransportLayer;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.frame.FrameEncoder;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.RecvByteBufAllocator.DelegatingHandle;
+import io.netty.channel.RecvByteBufAllocator.ExtendedHandle;
 import io.netty.channel.SingleThreadEventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.ReferenceCountUtil;
+import io.netty.util.UncheckedBooleanSupplier;
 import io.netty.util.concurrent.Future;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -54,6 +59,13 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
    * @param received input that arrived behind the client's request. It has to pass the new layers
    */
   record Upgrade(List<TransportLayer> layers, byte[] received) implements Output {}
+
+  private static final int RECEIVE_BYTES_MIN = 512;
+  private static final int RECEIVE_BYTES_INITIAL = 2 * 1024;
+  private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
+
+  /** The largest chunk a socket is read in. */
+  static final int RECEIVE_BYTES_MAX = 64 * 1024;
 
   /** How long a peer may take to read the last frames. */
   private static final long LINGER_MILLIS = 5000;
@@ -97,6 +109,48 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   @Override
   public GraphStageLogic createLogic(Attributes attributes) {
     return new Logic();
+  }
+
+  /** Sizes the chunks in which a socket is read, one for each read. HTTP ports use it, too. */
+  static AdaptiveRecvByteBufAllocator receiveBuffers() {
+    AdaptiveRecvByteBufAllocator buffers =
+        new AdaptiveRecvByteBufAllocator(
+            RECEIVE_BYTES_MIN, RECEIVE_BYTES_INITIAL, RECEIVE_BYTES_MAX) {
+          @Override
+          @SuppressWarnings("deprecation") // the allocator still returns it
+          public Handle newHandle() {
+            return new SparingHandle((ExtendedHandle) super.newHandle());
+          }
+        };
+    buffers.maxMessagesPerRead(1);
+    return buffers;
+  }
+
+  /** Reads small chunks while client memory is half full, because many clients may have to wait. */
+  private static final class SparingHandle extends DelegatingHandle implements ExtendedHandle {
+    private final ExtendedHandle usual;
+
+    SparingHandle(ExtendedHandle usual) {
+      super(usual);
+      this.usual = usual;
+    }
+
+    @Override
+    public ByteBuf allocate(ByteBufAllocator buffers) {
+      return buffers.ioBuffer(guess());
+    }
+
+    @Override
+    public int guess() {
+      return ClientMemory.ofThisProcess().isHalfFull()
+          ? Math.min(RECEIVE_BYTES_SHORT, usual.guess())
+          : usual.guess();
+    }
+
+    @Override
+    public boolean continueReading(UncheckedBooleanSupplier mayBeMore) {
+      return usual.continueReading(mayBeMore);
+    }
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
@@ -295,7 +349,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     /**
      * Ends the output, and closes the socket when the client has closed it, too. Closed at once, a
      * socket with unread input would be reset, and the client might never see the last frames:
-     * those that say what it did wrong.
+     * those with the error.
      */
     void hangUp() {
       if (inputEnded || !(channel instanceof DuplexChannel socket)) {

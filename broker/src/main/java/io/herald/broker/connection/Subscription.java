@@ -48,7 +48,7 @@ public final class Subscription {
   private static final int QUICK_RETRIES = 10;
 
   /** Turns after which an unanswered subscription counts as lost, and is tried again. */
-  private static final int PATIENCE_TURNS = 100;
+  private static final int TIMEOUT_TURNS = 100;
 
   private final ConnectionContext context;
   private final Sub sub;
@@ -170,7 +170,7 @@ public final class Subscription {
     shares.leave(partition);
     if (!isStopped) {
       subscribeAgain(partition);
-      retryInTurns = retryInTurns > 0 ? retryInTurns : PATIENCE_TURNS;
+      retryInTurns = retryInTurns > 0 ? retryInTurns : TIMEOUT_TURNS;
       quickRetries = QUICK_RETRIES;
     }
   }
@@ -210,7 +210,7 @@ public final class Subscription {
         link(partition, null);
         unsubscribed++;
         subscribeAgain(partition);
-        retryInTurns = retryInTurns > 0 ? retryInTurns : PATIENCE_TURNS;
+        retryInTurns = retryInTurns > 0 ? retryInTurns : TIMEOUT_TURNS;
       }
     }
   }
@@ -308,7 +308,7 @@ public final class Subscription {
           subscribeAgain(link.partition);
         }
       }
-      retryInTurns = unsubscribed > 0 ? PATIENCE_TURNS : 0;
+      retryInTurns = unsubscribed > 0 ? TIMEOUT_TURNS : 0;
     }
   }
 
@@ -394,7 +394,7 @@ public final class Subscription {
       size++;
     }
 
-    /** Says why the last command was sent; empty = no reason. */
+    /** Sets the reason for the last command; empty = none. */
     public void because(String why) {
       if (!why.isEmpty()) {
         whys = whys.isEmpty() ? new HashMap<>() : whys;
@@ -415,7 +415,7 @@ public final class Subscription {
       return offsets[n];
     }
 
-    /** Why the {@code n}th command was sent; empty if nobody says. */
+    /** The reason for the {@code n}th command; empty if none was given. */
     public String why(int n) {
       return whys.getOrDefault(n, "");
     }

@@ -125,7 +125,7 @@ public final class TcpListener {
   /** Closes a connection without a command, because another one needs its place. */
   private static void displace(Channel socket, ConnectionContext context) {
     context.stats().connectionCounters().refuse(Reason.TOTAL);
-    ClientTrouble.tell(
+    ClientTrouble.log(
         NetUtil.toSocketAddressString(remote(socket)),
         "sent no command yet, and all connections are in use (--max-connections)");
     turnAway(socket, Reason.TOTAL);

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  *   <li>Each redelivery that fails lets {@value #OTHERS_PER_FAILURE} other messages go first, if
  *       others wait. So however many messages fail again and again, they take 1 % of the
  *       deliveries, and a consumer in backoff, which tries one message at a time, recovers.
- *   <li>After {@value #PATIENCE_MILLIS} ms, a message no longer waits for its place, so that a long
+ *   <li>After {@value #WAIT_MILLIS_MAX} ms, a message no longer waits for its place, so that a long
  *       backlog does not hold it up.
  * </ul>
  *
@@ -39,7 +39,7 @@ import java.util.stream.Stream;
  */
 final class Redeliveries {
   static final int OTHERS_PER_FAILURE = 99;
-  static final long PATIENCE_MILLIS = 600_000;
+  static final long WAIT_MILLIS_MAX = 600_000;
   static final long[] NOTHING = {};
 
   /** With this many waiting messages and dead letters, no new messages are delivered. */
@@ -297,7 +297,7 @@ final class Redeliveries {
     long untriedSince = hasUntried ? waitingSince(untried) : Long.MAX_VALUE;
     long failedSince = owed > 0 ? Long.MAX_VALUE : waitingSince(failed);
     long since = Math.min(untriedSince, failedSince);
-    if (newWait && since >= readMillis && since > now - PATIENCE_MILLIS) {
+    if (newWait && since >= readMillis && since > now - WAIT_MILLIS_MAX) {
       return null;
     }
     return failedSince < untriedSince ? failed : untried;

@@ -35,7 +35,8 @@ import org.slf4j.event.Level;
  * The owner can continue to work while an event is being written. It sends one {@link Persist} at a
  * time; see {@link KeptState}.
  *
- * <p>Events confirmed with {@link Kept} survive a crash; after {@link NotKept}, it is unknown.
+ * <p>Events confirmed with {@link Persisted} survive a crash; after {@link PersistFailed}, it is
+ * unknown.
  */
 public final class EventKeeper<E, S>
     extends EventSourcedBehavior<EventKeeper.Command<E>, Object, S> {
@@ -60,13 +61,13 @@ public final class EventKeeper<E, S>
   /** Replies to the owner. */
   public sealed interface Reply<S> {}
 
-  /** The stored state; sent first, and again after {@link NotKept}. */
+  /** The stored state; sent first, and again after {@link PersistFailed}. */
   public record Recovered<S>(S state) implements Reply<S> {}
 
-  public record Kept<S>(S state) implements Reply<S> {}
+  public record Persisted<S>(S state) implements Reply<S> {}
 
   /** The write has failed, and it is unknown whether the events are stored. */
-  public record NotKept<S>() implements Reply<S> {}
+  public record PersistFailed<S>() implements Reply<S> {}
 
   /** The state cannot be read. Repeated for each attempt, until {@link Recovered} follows. */
   public record Unreadable<S>(String reason) implements Reply<S> {}
@@ -162,7 +163,7 @@ public final class EventKeeper<E, S>
           for (E event : persist.events()) {
             changed = apply.apply(changed, event);
           }
-          owner.accept(new Kept<>(changed));
+          owner.accept(new Persisted<>(changed));
           return remembering(changed, apply, owner);
         });
   }
@@ -228,7 +229,7 @@ public final class EventKeeper<E, S>
           .thenRun(
               changed -> {
                 writing = false;
-                owner.accept(new Kept<>(changed));
+                owner.accept(new Persisted<>(changed));
               });
     };
   }
@@ -248,7 +249,7 @@ public final class EventKeeper<E, S>
   private void stopped() {
     if (writing) {
       writing = false;
-      owner.accept(new NotKept<>());
+      owner.accept(new PersistFailed<>());
     }
   }
 
@@ -259,7 +260,7 @@ public final class EventKeeper<E, S>
     owner.accept(new Unreadable<>(reason));
   }
 
-  /** Not critical, because the events are kept. */
+  /** Not critical, because the events are not deleted. */
   private void snapshotFailed(SnapshotFailed signal) {
     String reason = signal.getFailure().getMessage();
     StoreTrouble.tell(persistenceId().id(), "could not store a snapshot: " + reason);
@@ -285,7 +286,7 @@ public final class EventKeeper<E, S>
     private final boolean mayOutliveLease;
     private S state;
 
-    private record Write<E>(List<E> events, Runnable onKept, Runnable onFailed) {}
+    private record Write<E>(List<E> events, Runnable onPersisted, Runnable onFailed) {}
 
     /**
      * For an owner that must stop without its lease. If the lease is lost, a write or reply throws
@@ -328,11 +329,11 @@ public final class EventKeeper<E, S>
     /**
      * Adds events to the queue.
      *
-     * @param onKept runs when they have been stored
+     * @param onPersisted runs when they have been stored
      * @param onFailed runs when the write has failed and its outcome is unknown
      */
-    public void persist(List<E> events, Runnable onKept, Runnable onFailed) {
-      writes.add(new Write<>(events, onKept, onFailed));
+    public void persist(List<E> events, Runnable onPersisted, Runnable onFailed) {
+      writes.add(new Write<>(events, onPersisted, onFailed));
       if (writes.size() == 1) {
         writeNext();
       }
@@ -361,10 +362,10 @@ public final class EventKeeper<E, S>
         return false;
       }
       Write<E> done = writes.element(); // removed after its callback, which may add further writes
-      if (reply instanceof EventKeeper.Kept<S> kept) {
+      if (reply instanceof EventKeeper.Persisted<S> persisted) {
         checkLease();
-        state = kept.state();
-        (ownership.isValid() ? done.onKept() : done.onFailed()).run();
+        state = persisted.state();
+        (ownership.isValid() ? done.onPersisted() : done.onFailed()).run();
       } else {
         done.onFailed().run();
       }

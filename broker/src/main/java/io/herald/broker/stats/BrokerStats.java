@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
 
 /**
- * The figures of a node for /stats. They are always current, and can be read without asking an
+ * The statistics of a node for /stats. They are always current, and can be read without asking an
  * actor.
  */
 public final class BrokerStats {

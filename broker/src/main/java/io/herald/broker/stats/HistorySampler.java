@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Reads all counters once per {@link #INTERVAL}, and says how they have changed, for {@link
+ * Reads all counters once per {@link #INTERVAL}, and reports their changes, for {@link
  * StoredHistory}. It has no clock; callers pass the time. Thread-safe.
  */
 public final class HistorySampler {

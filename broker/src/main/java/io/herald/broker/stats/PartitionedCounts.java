@@ -16,7 +16,7 @@ public abstract class PartitionedCounts {
 
   PartitionedCounts() {}
 
-  /** The part of a partition, created on first use. Its writer keeps it. */
+  /** The part of a partition, created on first use. Its writer holds on to the reference. */
   public final synchronized Counts partition(int index) {
     Counts[] known = parts;
     if (index < known.length && known[index] != null) {

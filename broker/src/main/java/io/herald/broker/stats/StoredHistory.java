@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * because each start of the node begins new files.
  */
 public final class StoredHistory {
-  /** Has threads for work on files. */
+  /** The dispatcher for blocking file access. */
   public static final String DISPATCHER = "herald.scan-dispatcher";
 
   private static final Logger LOG = LoggerFactory.getLogger(StoredHistory.class);
@@ -143,7 +143,7 @@ public final class StoredHistory {
       return new StoredHistory(directory, id);
     } catch (IOException failure) {
       LOG.warn(
-          "cannot use the stored figures in {}; the console's graphs begin with this start: {}",
+          "cannot use the stored statistics in {}; the console's graphs begin with this start: {}",
           directory,
           failure.toString());
       return new StoredHistory(
@@ -186,7 +186,7 @@ public final class StoredHistory {
                 ? file.getReason()
                 : failure.toString();
         LOG.warn(
-            "cannot write figures to {}; the console's graphs will have gaps: {}",
+            "cannot write statistics to {}; the console's graphs will have gaps: {}",
             directory,
             reason);
       }

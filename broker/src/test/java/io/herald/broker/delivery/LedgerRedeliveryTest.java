@@ -123,7 +123,7 @@ class LedgerRedeliveryTest extends LedgerByHand {
     consumer(1, 1);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
-    long patience = Redeliveries.PATIENCE_MILLIS;
+    long patience = Redeliveries.WAIT_MILLIS_MAX;
     assertThat(ledger.takeRedeliveries(10, true, NOW + patience - 1)).isEmpty();
     assertThat(ledger.takeRedeliveries(10, true, NOW + patience)).containsExactly(0);
   }

@@ -18,9 +18,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.keeper.EventKeeper;
-import io.herald.broker.keeper.EventKeeper.Kept;
-import io.herald.broker.keeper.EventKeeper.NotKept;
 import io.herald.broker.keeper.EventKeeper.Persist;
+import io.herald.broker.keeper.EventKeeper.PersistFailed;
+import io.herald.broker.keeper.EventKeeper.Persisted;
 import io.herald.broker.keeper.EventKeeper.Recovered;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.BrokerException;
@@ -225,10 +225,10 @@ class FailingJournalTest {
     ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
     owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(PATIENCE, new Kept<>(created));
+    owner.expectMessage(PATIENCE, new Persisted<>(created));
     journal.failNextPersisted("keeper");
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(PATIENCE, new NotKept<>());
+    owner.expectMessage(PATIENCE, new PersistFailed<>());
     owner.expectMessage(PATIENCE, new Recovered<>(created));
     keeper.tell(new EventKeeper.Stop<>());
     owner.expectTerminated(keeper, PATIENCE);
@@ -255,9 +255,9 @@ class FailingJournalTest {
         kit.spawn(EventKeeper.ephemeral(TopicState.NONE, TopicState::apply, owner.ref()::tell));
     owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(PATIENCE, new Kept<>(created));
+    owner.expectMessage(PATIENCE, new Persisted<>(created));
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(PATIENCE, new Kept<>(created.apply(new TopicPaused(true))));
+    owner.expectMessage(PATIENCE, new Persisted<>(created.apply(new TopicPaused(true))));
     keeper.tell(new EventKeeper.Stop<>());
     owner.expectTerminated(keeper, PATIENCE);
   }

@@ -245,7 +245,7 @@ public final class HttpConnection {
   /** Notes a failed TLS handshake, which closes the connection by itself. */
   void handshakeFailed(Throwable failure) {
     counters.refuse(Reason.HANDSHAKE);
-    ClientTrouble.tell(NetUtil.toSocketAddressString(peer), HandshakeFailure.describe(failure));
+    ClientTrouble.log(NetUtil.toSocketAddressString(peer), HandshakeFailure.describe(failure));
   }
 
   /** Closes the connection when everything written has gone out. */

@@ -6,17 +6,17 @@ import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;
 
 /**
- * The memory for a long publish while it arrives on one connection. Its client is read on only when
- * there is room for all of it. While others wait for room, it has to hurry. Turns are those of
- * {@link ConnectionStage}, ten a second.
+ * Reserves memory for a large publish while it arrives on one connection. The socket is read only
+ * when all of it fits. While other clients wait for memory, a slow sender is refused. Turns are
+ * those of {@link ConnectionStage}, ten a second.
  */
-final class Intake {
+final class PublishReservation {
   /** After this time, a client is refused instead of waiting for memory. */
   private static final int WAIT_TURNS_MAX = 300;
 
   private static final int GRACE_TURNS = 20;
 
-  /** What a client has to send in each turn if others wait: half a megabit a second. */
+  /** Minimum bytes per turn while other clients wait: half a megabit a second. */
   private static final int TURN_BYTES_MIN = 6400;
 
   private static final String SHORTAGE =
@@ -30,7 +30,7 @@ final class Intake {
   private Unfinished publish;
   private int turns;
 
-  Intake(ClientMemory memory) {
+  PublishReservation(ClientMemory memory) {
     this.memory = memory;
   }
 
@@ -48,7 +48,7 @@ final class Intake {
     if (bytes <= ClientMemory.SHORT_BYTES) {
       end();
     } else if (place != null) {
-      require(place.covers(bytes)); // it is longer than it has said at first
+      require(place.covers(bytes)); // it is larger than first announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
       throw refusal(
           "%s of %s do not fit into the %s of memory for clients; restart the node with a larger HERALD_HEAP"
@@ -74,9 +74,10 @@ final class Intake {
   }
 
   /**
-   * Counts time.
+   * Enforces the time limits; called once per turn.
    *
-   * @throws ProtocolException if the client has waited for too long, or has kept others waiting
+   * @throws ProtocolException if the client has waited for too long, or sends too slowly while
+   *     others wait
    */
   void turn() throws ProtocolException {
     if (place == null) {
@@ -90,8 +91,8 @@ final class Intake {
     }
   }
 
-  private void require(boolean isThere) throws ProtocolException {
-    if (!isThere) {
+  private void require(boolean isAvailable) throws ProtocolException {
+    if (!isAvailable) {
       throw refusal(SHORTAGE);
     }
   }
@@ -101,7 +102,7 @@ final class Intake {
     return new ProtocolException(publish.kind().failure(), publish.command() + " failed: " + why);
   }
 
-  /** Gives the memory back: the publish has arrived, or the connection has ended. */
+  /** Releases the memory: the publish has arrived, or the connection has ended. */
   void end() {
     if (place != null) {
       place.close();

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Long publishes on one connection while other clients need the memory. */
 @Timeout(120)
-class IntakeTest {
+class PublishReservationTest {
   private static final int LONG = 100_000;
   private static final int MANY_TURNS = 500;
 
