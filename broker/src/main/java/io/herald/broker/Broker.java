@@ -115,10 +115,10 @@ public interface Broker {
   BrokerStats stats();
 
   /**
-   * Compares what the nodes of a cluster have stored, if each keeps a copy.
+   * Compares what the nodes of a cluster have stored, if the store is replicated.
    *
    * @param isNew whether to start a comparison; otherwise, returns the result of the last one
-   * @return empty if the store keeps no copies on other nodes
+   * @return empty if the store is not replicated
    */
   Optional<CopyReport> compareCopies(boolean isNew);
 

@@ -175,14 +175,14 @@ public final class LocalBroker implements Broker {
     NodeActors.start(system, LostLetters.create(), "herald-lost-letters", onLoop);
     this.publisher = Publisher.start(system, directory);
     this.loopPublisher = Publisher.onLoop(system, directory);
-    keepHistory();
+    startSampling();
   }
 
   /**
    * Samples the counters at full intervals of the clock, so that the histories of several nodes fit
    * together. Not on an event loop, because many topics take some milliseconds.
    */
-  private void keepHistory() {
+  private void startSampling() {
     stats.storedHistory(StoredHistory.open(settings.node().dataPath().resolve("history")));
     long interval = HistorySampler.INTERVAL.toMillis();
     system
@@ -205,8 +205,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Finds the topics that the store has. From then on they can be used; {@link #recovered} tells
-   * when all have been opened.
+   * Finds the topics that the store has. From then on they can be used; {@link #recovered}
+   * completes when all have been opened.
    */
   public CompletionStage<Done> findStoredTopics() {
     if (sharding.isPresent()) {

@@ -11,7 +11,7 @@ import java.util.function.LongConsumer;
 
 /**
  * Runs the callbacks of a producer's messages: one after the other, and on more threads while they
- * block. Or as an executor of the program does it.
+ * block. If the program has set an executor, that runs them instead.
  */
 final class Callbacks {
   /** Threads for callbacks that block. */
@@ -45,8 +45,8 @@ final class Callbacks {
   /**
    * Callbacks that this executor runs, or threads of their own.
    *
-   * @param held gets the memory of messages whose callbacks are to run, and, as a negative number,
-   *     of those whose callbacks have run
+   * @param held receives the memory of messages whose callbacks are to run, and, as a negative
+   *     number, of those whose callbacks have run
    */
   Callbacks(Optional<Executor> given, LongConsumer held) {
     threads.allowCoreThreadTimeOut(true);
@@ -147,7 +147,10 @@ final class Callbacks {
       }
     }
 
-    /** Lets the others go on in one more thread, beginning with the rest of these messages. */
+    /**
+     * Continues the other callbacks on an additional thread, beginning with the rest of these
+     * messages.
+     */
     private void overtake() {
       synchronized (threads) {
         int count = threads.getCorePoolSize() + 1;

@@ -55,7 +55,10 @@ final class Connection implements AutoCloseable {
 
   private static final int READ_BYTES = 64 << 10;
 
-  /** How long the thread of {@link #run} leaves reading to others who do not come. */
+  /**
+   * How long the thread of {@link #run} waits for another thread to read, before it reads again
+   * itself.
+   */
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private static final int DEFLATE_BYTES = 8 << 10;
@@ -110,7 +113,7 @@ final class Connection implements AutoCloseable {
   private boolean takesHeaders;
   private volatile Thread writer;
   private volatile Thread restingReader; // of run, while others may read
-  private volatile boolean hasOtherRead; // since that thread looked
+  private volatile boolean hasOtherRead; // since that thread last checked
   private volatile boolean heartbeatIsDue;
   private volatile boolean ends;
   private volatile boolean isClosed;
@@ -252,7 +255,7 @@ final class Connection implements AutoCloseable {
       super(compressed, new Inflater(true), DEFLATE_BYTES);
     }
 
-    /** Java's own always says that there is something. */
+    /** Java's implementation always reports available bytes. */
     @Override
     public int available() {
       return 0;
@@ -359,9 +362,9 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * Waits for those who write or read. Otherwise, they could still take commands that the next
-   * connection should send, and nobody would learn that they were lost; or take an old answer for
-   * one of the next connection. The socket is closed, so this takes a moment only.
+   * Waits for other threads that are writing or reading. Otherwise, they could still take commands
+   * that the next connection should send, and the loss would go unnoticed; or take an old answer
+   * for one of the next connection. The socket is closed, so this takes a moment only.
    */
   private void awaitOthers() {
     writing.lock();
@@ -391,9 +394,12 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  /** Lets others read for as long as they do. */
+  /** Pauses for as long as other threads do the reading. */
   private void rest(User user) {
-    restingReader = Thread.currentThread(); // first: who sends now wakes this thread, or is seen
+    restingReader =
+        Thread
+            .currentThread(); // first, so that a sender either wakes this thread or is noticed by
+                              // it
     boolean doOthersRead = true;
     while (doOthersRead && !isClosed && user.leavesReading()) {
       hasOtherRead = false;
@@ -403,7 +409,7 @@ final class Connection implements AutoCloseable {
     restingReader = null;
   }
 
-  /** Somebody expects an answer and does not read it. */
+  /** Wakes the reader, for a sender that expects an answer but does not read it itself. */
   void wakeReader() {
     LockSupport.unpark(restingReader);
   }
@@ -412,13 +418,13 @@ final class Connection implements AutoCloseable {
    * Reads in this thread until something has arrived that it waits for, which saves waking two
    * threads. Returns at once if another one reads, or this one is just handing an answer over.
    */
-  void readUntil(BooleanSupplier isThere, User user) {
+  void readUntil(BooleanSupplier hasArrived, User user) {
     if (restingReader == null || reading.isHeldByCurrentThread() || !reading.tryLock()) {
       return;
     }
     try {
       hasOtherRead = true;
-      while (!isClosed && !isThere.getAsBoolean() && readOnce(user)) {}
+      while (!isClosed && !hasArrived.getAsBoolean() && readOnce(user)) {}
     } catch (IOException e) {
       fail(explained(e));
     } catch (RuntimeException | Error e) {
@@ -509,8 +515,8 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * Wakes the writer, because there are commands. Cheap if it is awake already, or somebody else is
-   * writing, who looks again when he has written.
+   * Wakes the writer, because there are commands. Cheap if it is awake already, or if another
+   * thread is writing, which checks for more commands afterwards.
    */
   void wake() {
     if (!isWanted.get() && !isWanted.getAndSet(true) && !writing.isLocked()) {
@@ -519,12 +525,12 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * As {@link #wake}, but writes in this thread if nobody else is writing, which saves waking
+   * As {@link #wake}, but writes in this thread if no other thread is writing, which saves waking
    * another one. For little data, because it blocks if the socket has no room.
    */
   void writeNow(User user) {
     isWanted.set(true);
-    if (writing.tryLock()) { // else the other one looks again when it has written
+    if (writing.tryLock()) { // else the other thread checks again after its write
       try {
         writeWaiting(user);
       } finally {

@@ -76,7 +76,7 @@ public final class Consumer implements AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(
           task -> Link.daemon("herald-consumer-clock", task));
 
-  private final DeadLetters deadLetters; // for brokers that keep none
+  private final DeadLetters deadLetters; // for brokers without dead letters of their own
   private final LongAdder received = new LongAdder();
   private final LongAdder finished = new LongAdder();
   private final LongAdder requeued = new LongAdder();
@@ -89,8 +89,8 @@ public final class Consumer implements AutoCloseable {
   private int maxInFlight;
   private volatile boolean isFailing; // successes count
   private volatile boolean isClosing;
-  private volatile boolean hasFailedBatch; // messages that come again come alone
-  private volatile Throwable lastFailure; // whose stack trace the log has
+  private volatile boolean hasFailedBatch; // redelivered messages are handled one by one
+  private volatile Throwable lastFailure; // whose stack trace has been logged
 
   /** Messages that no handler has taken yet; guarded by itself. */
   private final ArrayDeque<Message> waiting = new ArrayDeque<>();
@@ -366,7 +366,7 @@ public final class Consumer implements AutoCloseable {
     private Message oldest;
     private Message newest;
     private int held;
-    private volatile boolean isOver;
+    private volatile boolean hasEnded;
 
     private Session(Connection connection, String address) {
       this.connection = connection;
@@ -453,8 +453,8 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Whether this is a message that we have had for so long that the broker has sent it again, as
-     * touching helps only up to its max-msg-timeout. Our answer to the first one counts for it.
+     * Whether this is a redelivery of a message that this consumer still holds: TOUCH helps only up
+     * to the broker's max-msg-timeout. The answer to the first delivery also settles this one.
      */
     private boolean isHeld(Message message, long now) {
       for (Message each = oldest; each != null; each = each.newer) {
@@ -494,12 +494,12 @@ public final class Consumer implements AutoCloseable {
 
     /** Whether the connection has ended; then the broker redelivers its messages. */
     @Override
-    public boolean isOver() {
-      return isOver;
+    public boolean hasEnded() {
+      return hasEnded;
     }
 
     private boolean take(Message message, Message.Answer answer) {
-      if (isOver || message.answer != Message.Answer.NONE) {
+      if (hasEnded || message.answer != Message.Answer.NONE) {
         return false;
       }
       message.answer = answer;
@@ -521,7 +521,7 @@ public final class Consumer implements AutoCloseable {
         commands.fin(message.idHead, message.idTail);
       }
       (hasSucceeded ? finished : requeued).increment();
-      goOn(hasSucceeded ? "" : message.id());
+      afterAnswer(hasSucceeded ? "" : message.id());
       return true;
     }
 
@@ -591,15 +591,18 @@ public final class Consumer implements AutoCloseable {
       requeued.increment();
       if (backsOff) { // what comes again at once counts each time
         boolean isSoon = delay.isNegative() || delay.isZero();
-        goOn(isSoon ? message.id() + " " + message.attempts() : message.id());
+        afterAnswer(isSoon ? message.id() + " " + message.attempts() : message.id());
       } else {
         connection.wake();
       }
       return true;
     }
 
-    /** Goes on after an answer; {@code failed}: the message if that was a failure, else empty. */
-    private void goOn(String failed) {
+    /**
+     * Updates the backoff after an answer; {@code failed}: the message if that was a failure, else
+     * empty.
+     */
+    private void afterAnswer(String failed) {
       connection.wake();
       if (isFailing || !failed.isEmpty()) {
         adjust(failed);
@@ -613,7 +616,7 @@ public final class Consumer implements AutoCloseable {
 
     @Override
     public synchronized boolean touch(Message message) {
-      if (isOver || message.answer != Message.Answer.NONE) {
+      if (hasEnded || message.answer != Message.Answer.NONE) {
         return false;
       }
       message.touchedAt = System.nanoTime();
@@ -643,7 +646,7 @@ public final class Consumer implements AutoCloseable {
     }
 
     private synchronized void over() {
-      isOver = true;
+      hasEnded = true;
       held = 0;
       oldest = null;
       newest = null;
@@ -686,21 +689,21 @@ public final class Consumer implements AutoCloseable {
     run(batch, () -> handle(batch));
   }
 
-  /** Handles messages here, or where the program wants it. */
+  /** Handles messages on this thread, or on the program's executor. */
   private void run(List<Message> messages, Runnable work) {
     if (executor.isEmpty()) {
       work.run();
       return;
     }
     try {
-      executor.get().execute(() -> runThere(messages, work));
+      executor.get().execute(() -> runOnExecutor(messages, work));
     } catch (RejectedExecutionException e) {
       LOG.warn("{}/{}: the executor takes no more work; requeueing", topic, channel, e);
       messages.forEach(Message::requeue);
     }
   }
 
-  private void runThere(List<Message> messages, Runnable work) {
+  private void runOnExecutor(List<Message> messages, Runnable work) {
     isHandling.set(true);
     try {
       if (!isClosed) {
@@ -748,7 +751,7 @@ public final class Consumer implements AutoCloseable {
     return true;
   }
 
-  /** Gives up messages that nobody has answered before they timed out. */
+  /** Gives up messages that timed out unanswered. */
   private boolean isGivenUp(Message message) {
     int attemptsMax = settings.value(MAX_ATTEMPTS);
     if (attemptsMax == 0 || message.attempts() <= attemptsMax) {
@@ -797,7 +800,7 @@ public final class Consumer implements AutoCloseable {
       if (e != lastFailure) { // by the tracing
         logFailure(nameOf(message), e);
       }
-      message.failed(e); // also after answerLater(): nobody else may have it
+      message.failed(e); // also after answerLater(): the handler may not have passed it on
       return;
     }
     if (!message.isAnsweredLater()) {
@@ -917,7 +920,7 @@ public final class Consumer implements AutoCloseable {
         link.awaitEnd(deadline - System.nanoTime());
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // whoever closes is in a hurry
+      Thread.currentThread().interrupt(); // the caller wants to close at once
     } finally {
       links.forEach(Link::cut);
       clock.shutdownNow();

@@ -13,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Publishes dead letters to brokers that do not keep any, such as nsqd: to the topic that Herald
- * would use, at the broker that the message came from.
+ * Publishes dead letters for brokers that have no dead letters of their own, such as nsqd: to the
+ * topic that Herald would use, at the broker that the message came from.
  */
 final class DeadLetters implements AutoCloseable {
   private final ClientSettings settings;

@@ -43,7 +43,7 @@ final class Discovery {
   private final Question question;
   private final ClientSettings settings;
   private final Listener listener;
-  private final Map<Lookup, String> problems = new ConcurrentHashMap<>(); // as the log has them
+  private final Map<Lookup, String> problems = new ConcurrentHashMap<>(); // as last logged
   private final Semaphore isWanted = new Semaphore(0);
   private final CountDownLatch stopped = new CountDownLatch(1);
 

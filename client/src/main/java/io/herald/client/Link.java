@@ -129,7 +129,7 @@ abstract class Link {
     try {
       var unused = stopped.await(nanos, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
-      stop(); // whoever interrupts this thread wants it to end
+      stop(); // an interrupt ends this thread
     }
   }
 

@@ -40,7 +40,7 @@ public final class Lookup {
   private static final Pattern REFUSAL =
       Pattern.compile(": \\{\"code\":\"(\\w+)\",\"message\":\"(.*)\"}");
 
-  /** What Java says if the other side closes the connection instead of answering. */
+  /** Java's messages if the server closes the connection instead of answering. */
   private static final Pattern HUNG_UP =
       Pattern.compile(
           "Unexpected end of file.*|Error writing to server|Connection reset.*|Broken pipe.*");
@@ -123,7 +123,7 @@ public final class Lookup {
     return brokers;
   }
 
-  /** Empty if it has none: anybody who reaches an nsqlookupd can register what he likes. */
+  /** Empty if it has none: anybody who reaches an nsqlookupd can register anything. */
   private static Optional<String> address(JsonNode producer, String portName) {
     String host = producer.path("broadcast_address").asText();
     int port = producer.path(portName).asInt();
@@ -147,7 +147,7 @@ public final class Lookup {
   }
 
   /**
-   * Has a Herald node make a change; false if the lookup does not know such changes.
+   * Sends a change to a Herald node; false if the lookup does not support it.
    *
    * @param subject what is changed, for the exception
    * @throws RefusedException if the change is wrong, or not allowed

@@ -44,7 +44,7 @@ public final class Message {
 
     String address();
 
-    boolean isOver();
+    boolean hasEnded();
 
     boolean finish(Message message);
 
@@ -120,7 +120,7 @@ public final class Message {
     }
 
     @Override
-    public boolean isOver() {
+    public boolean hasEnded() {
       return false;
     }
 
@@ -276,7 +276,7 @@ public final class Message {
     return isWrapped ? failure.getCause() : failure;
   }
 
-  /** The handler has thrown this, which the log has. */
+  /** Handles an exception of the handler, which has already been logged. */
   void failed(Throwable failure) {
     session.failed(this, failure, true);
   }
@@ -318,7 +318,7 @@ public final class Message {
 
   /** Whether an answer still reaches the broker. */
   boolean isAwaited() {
-    return !session.isOver();
+    return !session.hasEnded();
   }
 
   boolean isAnsweredLater() {

@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
  * partitions, and messages that it may have stored wait for it.
  *
  * <pre>
- *   send ──► Lane of the topic ──► Batch ──written──► unanswered ──OK──► future completes
+ *   send ──► the TopicQueue ─────► Batch ──written──► unanswered ──OK──► future completes
  *                                    ▲                    │
  *                                    └──── repeats ◄──────┘ connection broke
  * </pre>
@@ -237,7 +237,7 @@ public final class Producer implements AutoCloseable {
   private static final class Pending extends CompletableFuture<Stored> {
     private final Publication publication;
     private final long deadline;
-    private final boolean isAwaited; // its sender waits for it, and nobody else knows it
+    private final boolean isAwaited; // its sender waits for it, and no other thread has the future
     private final byte[] headers; // as JSON; empty = none
 
     Pending(Publication publication, long deadline, boolean isAwaited) {
@@ -276,7 +276,7 @@ public final class Producer implements AutoCloseable {
    * A message that is stored.
    *
    * @param number the id as a number; negative if the broker does not name it, as nsqd
-   * @param isDuplicate whether a message with the same publish key was there already, so that this
+   * @param isDuplicate whether a message with the same publish key was already stored, so that this
    *     one was not stored again. That can be this one itself, if its first OK was lost
    */
   public record Stored(long number, boolean isDuplicate) {
@@ -297,7 +297,7 @@ public final class Producer implements AutoCloseable {
 
     /** The id, as {@link Message#id()} has it; empty if the broker does not name it, as nsqd. */
     public String id() {
-      return number < 0 ? "" : MessageId.toString(number); // only made if somebody wants it
+      return number < 0 ? "" : MessageId.toString(number); // created on demand
     }
 
     @Override
@@ -506,7 +506,7 @@ public final class Producer implements AutoCloseable {
             gone.add(broker);
           }
         }
-        gone.removeIf(broker -> broker.connection != null || !broker.giveAway());
+        gone.removeIf(broker -> broker.connection != null || !broker.reassignAll());
         brokers.removeAll(gone);
         gone.forEach(Link::stop);
       }
@@ -531,7 +531,7 @@ public final class Producer implements AutoCloseable {
   }
 
   /** The messages of one topic that wait for a broker. */
-  private static final class Lane {
+  private static final class TopicQueue {
     private final String topic;
     private final ArrayDeque<Pending> waiting = new ArrayDeque<>();
     private int bytes;
@@ -539,7 +539,7 @@ public final class Producer implements AutoCloseable {
     private int newestSize; // messages in the batch that was made last
     private boolean isReady;
 
-    Lane(String topic) {
+    TopicQueue(String topic) {
       this.topic = topic;
     }
   }
@@ -568,11 +568,11 @@ public final class Producer implements AutoCloseable {
     private String options;
     private String key = ""; // if it says which partition gets the messages
     private boolean keepsKey; // because the user has chosen it, or because they may be stored
-    private Lane lane;
+    private TopicQueue queue;
     private int bytes;
 
-    Batch(Lane lane) {
-      this.lane = lane;
+    Batch(TopicQueue queue) {
+      this.queue = queue;
     }
 
     private Pending last() {
@@ -581,7 +581,7 @@ public final class Producer implements AutoCloseable {
 
     private void write(CommandBuffer out, boolean takesHeaders) {
       boolean isExtended = takesHeaders && hasHeaders();
-      String target = (isExtended ? "_EXT " : " ") + lane.topic;
+      String target = (isExtended ? "_EXT " : " ") + queue.topic;
       Duration delay = messages.get(0).publication.delay();
       if (!delay.isZero()) {
         out.line("DPUB" + target + " " + delay.toMillis() + options);
@@ -614,8 +614,8 @@ public final class Producer implements AutoCloseable {
   /** A broker, with the messages that were given to it. Its fields are guarded by the lock. */
   private final class Broker extends Link implements Connection.User {
     private final boolean isFixed;
-    private final Map<String, Lane> lanes = new HashMap<>();
-    private final ArrayDeque<Lane> ready = new ArrayDeque<>();
+    private final Map<String, TopicQueue> queues = new HashMap<>();
+    private final ArrayDeque<TopicQueue> ready = new ArrayDeque<>();
     private final ArrayDeque<Batch> repeats = new ArrayDeque<>();
     private final ArrayDeque<Batch> unanswered = new ArrayDeque<>();
     private long bytes;
@@ -635,7 +635,10 @@ public final class Producer implements AutoCloseable {
       return mixed ^ mixed >>> 15;
     }
 
-    /** Whether it has the topic, as far as a lookup knows; one that the user has given counts. */
+    /**
+     * Whether a lookup lists the topic on this broker; always true for a broker that the user has
+     * named.
+     */
     boolean has(String topic) {
       return isFixed
           || named.values().stream()
@@ -684,37 +687,37 @@ public final class Producer implements AutoCloseable {
 
     /** Returns whether there is something to write now. */
     private boolean add(Pending message) {
-      Lane lane = lane(message.publication.topic());
-      lane.waiting.add(message);
-      lane.bytes += message.bytes();
+      TopicQueue queue = queue(message.publication.topic());
+      queue.waiting.add(message);
+      queue.bytes += message.bytes();
       bytes += message.bytes();
-      return offer(lane);
+      return offer(queue);
     }
 
-    private Lane lane(String topic) {
-      Lane lane = lanes.get(topic);
-      if (lane == null) {
-        lane = new Lane(topic);
-        lanes.put(topic, lane);
+    private TopicQueue queue(String topic) {
+      TopicQueue queue = queues.get(topic);
+      if (queue == null) {
+        queue = new TopicQueue(topic);
+        queues.put(topic, queue);
       }
-      return lane;
+      return queue;
     }
 
-    private boolean offer(Lane lane) {
-      if (!lane.isReady && maySend(lane)) {
-        lane.isReady = true;
-        ready.add(lane);
+    private boolean offer(TopicQueue queue) {
+      if (!queue.isReady && maySend(queue)) {
+        queue.isReady = true;
+        ready.add(queue);
       }
-      return lane.isReady;
+      return queue.isReady;
     }
 
-    private boolean maySend(Lane lane) {
-      Pending first = lane.waiting.peek();
+    private boolean maySend(TopicQueue queue) {
+      Pending first = queue.waiting.peek();
       if (first == null) {
         return false;
       }
-      int most = first.isAwaited && lane.newestSize >= TOGETHER ? 1 : UNANSWERED_MAX;
-      return lane.unanswered < most || lane.bytes >= batchBytesMax || first.isAlone();
+      int most = first.isAwaited && queue.newestSize >= TOGETHER ? 1 : UNANSWERED_MAX;
+      return queue.unanswered < most || queue.bytes >= batchBytesMax || first.isAlone();
     }
 
     @Override
@@ -727,7 +730,7 @@ public final class Producer implements AutoCloseable {
         connection = opened;
         failures = 0;
         connected.add(this);
-        brokers.stream().filter(broker -> broker.failures > 1).forEach(Broker::giveAway);
+        brokers.stream().filter(broker -> broker.failures > 1).forEach(Broker::reassignAll);
         while (!stranded.isEmpty()) {
           route(stranded.remove());
         }
@@ -753,7 +756,7 @@ public final class Producer implements AutoCloseable {
         }
         failures++;
         if (failures > 1) {
-          giveAway(); // it does not come back soon
+          reassignAll(); // it does not come back soon
         }
         if (isClosed && (isStopped() || pendingBytes == 0)) {
           return; // nobody waits for it
@@ -769,7 +772,7 @@ public final class Producer implements AutoCloseable {
     }
 
     /** Passes the refused batch on to another broker. */
-    private void giveFirstAway() {
+    private void reassignFirst() {
       lock.lock();
       try {
         connected.remove(this); // the connection ends now
@@ -786,20 +789,20 @@ public final class Producer implements AutoCloseable {
     }
 
     /** Passes its messages on to the connected brokers; false if there are none. */
-    private boolean giveAway() {
+    private boolean reassignAll() {
       if (connected.isEmpty()) {
         return false;
       }
       Set<Broker> heirs = new HashSet<>();
       repeats.forEach(batch -> heirs.add(handOn(batch)));
       repeats.clear();
-      List<Lane> left = new ArrayList<>(lanes.values());
-      lanes.clear();
+      List<TopicQueue> left = new ArrayList<>(queues.values());
+      queues.clear();
       ready.clear();
       bytes = 0;
-      for (Lane lane : left) {
-        for (Pending message : lane.waiting) {
-          Broker heir = brokerFor(lane.topic, message.publication.partitionKey());
+      for (TopicQueue queue : left) {
+        for (Pending message : queue.waiting) {
+          Broker heir = brokerFor(queue.topic, message.publication.partitionKey());
           heir.add(message);
           heirs.add(heir);
         }
@@ -809,9 +812,9 @@ public final class Producer implements AutoCloseable {
     }
 
     private Broker handOn(Batch batch) {
-      Broker heir = brokerFor(batch.lane.topic, batch.messages.get(0).publication.partitionKey());
-      batch.lane = heir.lane(batch.lane.topic);
-      batch.lane.unanswered++;
+      Broker heir = brokerFor(batch.queue.topic, batch.messages.get(0).publication.partitionKey());
+      batch.queue = heir.queue(batch.queue.topic);
+      batch.queue.unanswered++;
       heir.bytes += batch.bytes;
       heir.repeats.add(batch);
       return heir;
@@ -843,25 +846,25 @@ public final class Producer implements AutoCloseable {
       next.forEach(batch -> batch.write(out, takesHeaders));
     }
 
-    private Batch gather(Lane lane) {
-      Pending first = lane.waiting.element();
+    private Batch gather(TopicQueue queue) {
+      Pending first = queue.waiting.element();
       String partitionKey = first.publication.partitionKey();
-      Batch batch = new Batch(lane);
+      Batch batch = new Batch(queue);
       Pending message = first;
       do {
-        batch.messages.add(lane.waiting.remove());
+        batch.messages.add(queue.waiting.remove());
         batch.bytes += message.bytes();
-        message = lane.waiting.peek();
+        message = queue.waiting.peek();
       } while (!first.isAlone()
           && message != null
           && !message.isAlone()
           && message.publication.partitionKey().equals(partitionKey)
           && batch.bytes + message.bytes() <= batchBytesMax);
-      lane.bytes -= batch.bytes;
-      lane.newestSize = batch.messages.size();
-      lane.unanswered++;
-      lane.isReady = false;
-      offer(lane);
+      queue.bytes -= batch.bytes;
+      queue.newestSize = batch.messages.size();
+      queue.unanswered++;
+      queue.isReady = false;
+      offer(queue);
       addOptions(batch);
       return batch;
     }
@@ -874,7 +877,7 @@ public final class Producer implements AutoCloseable {
       batch.keepsKey = !once.isEmpty();
       batch.key = isAnywhere ? once : "";
       if (once.isEmpty() && publishesOnce) {
-        Avoided avoid = avoided.get(batch.lane.topic);
+        Avoided avoid = avoided.get(batch.queue.topic);
         do {
           once = keyPrefix + batches++;
           batch.key = isAnywhere ? once : "";
@@ -888,7 +891,7 @@ public final class Producer implements AutoCloseable {
 
     /** Whether the batch must wait for a partition that does not answer; others avoid it. */
     private boolean isToWait(Batch batch) {
-      Avoided avoid = avoided.get(batch.lane.topic);
+      Avoided avoid = avoided.get(batch.queue.topic);
       if (avoid == null || !avoid.concerns(batch)) {
         return false;
       }
@@ -908,7 +911,7 @@ public final class Producer implements AutoCloseable {
         Batch refused = unanswered.poll();
         if (refused != null) {
           Avoided next = new Avoided(partition, System.nanoTime() + AVOID_NANOS);
-          Avoided before = avoided.put(refused.lane.topic, next);
+          Avoided before = avoided.put(refused.queue.topic, next);
           if (before != null) {
             next.waiting.addAll(before.waiting);
           }
@@ -925,11 +928,11 @@ public final class Producer implements AutoCloseable {
       if (batch == null || !answer.startsWith("OK")) {
         throw new IOException("unexpected answer from the broker: " + Printable.of(answer));
       }
-      if (answer.endsWith(NOT_ORDERED) && unordered.add(batch.lane.topic)) {
+      if (answer.endsWith(NOT_ORDERED) && unordered.add(batch.queue.topic)) {
         LOG.warn(
             "topic {} is not ordered: messages with the same partition key can overtake each other;"
                 + " only a new topic can be ordered, for example by a TopicDeclaration",
-            batch.lane.topic);
+            batch.queue.topic);
       }
       worked();
       confirmed.add(batch.messages.size());
@@ -958,12 +961,12 @@ public final class Producer implements AutoCloseable {
 
     /** Removes a batch from this broker's counters. */
     private void leave(Batch batch) {
-      Lane lane = batch.lane;
+      TopicQueue queue = batch.queue;
       bytes -= batch.bytes;
-      lane.unanswered--;
-      if (lane.waiting.isEmpty() && lane.unanswered == 0) {
-        lanes.remove(lane.topic);
-      } else if (offer(lane)) {
+      queue.unanswered--;
+      if (queue.waiting.isEmpty() && queue.unanswered == 0) {
+        queues.remove(queue.topic);
+      } else if (offer(queue)) {
         wake();
       }
     }
@@ -979,7 +982,7 @@ public final class Producer implements AutoCloseable {
           fail(batch.messages, refusal);
         }
       } else if (!error.contains(ErrorCode.OUTCOME_UNKNOWN)) {
-        PartitionAway.in(error).ifPresentOrElse(this::avoid, this::giveFirstAway);
+        PartitionAway.in(error).ifPresentOrElse(this::avoid, this::reassignFirst);
       }
       throw refusal;
     }
@@ -993,14 +996,14 @@ public final class Producer implements AutoCloseable {
           return false;
         }
         unanswered.remove();
-        batch.lane.unanswered--;
+        batch.queue.unanswered--;
         for (int i = batch.messages.size() - 1; i >= 0; i--) {
           Pending message = batch.messages.get(i);
-          Batch single = new Batch(batch.lane);
+          Batch single = new Batch(batch.queue);
           single.messages.add(message);
           addOptions(single);
           single.bytes = message.bytes();
-          batch.lane.unanswered++;
+          batch.queue.unanswered++;
           unanswered.addFirst(single);
         }
         return true;
@@ -1053,17 +1056,17 @@ public final class Producer implements AutoCloseable {
         expired.addAll(batch.messages);
         drop(batch);
       }
-      for (Lane lane : new ArrayList<>(lanes.values())) {
-        int gone = removeOld(lane.waiting, now, expired);
-        lane.bytes -= gone;
+      for (TopicQueue queue : new ArrayList<>(queues.values())) {
+        int gone = removeOld(queue.waiting, now, expired);
+        queue.bytes -= gone;
         bytes -= gone;
-        if (lane.waiting.isEmpty()) {
-          if (lane.isReady) {
-            lane.isReady = false;
-            ready.remove(lane);
+        if (queue.waiting.isEmpty()) {
+          if (queue.isReady) {
+            queue.isReady = false;
+            ready.remove(queue);
           }
-          if (lane.unanswered == 0) {
-            lanes.remove(lane.topic);
+          if (queue.unanswered == 0) {
+            queues.remove(queue.topic);
           }
         }
       }
@@ -1099,7 +1102,7 @@ public final class Producer implements AutoCloseable {
         broker.expire(now, expired);
         broker.check(now);
       }
-      avoided.values().removeIf(each -> isOver(each, now, expired));
+      avoided.values().removeIf(each -> isUsableAgain(each, now, expired));
     } finally {
       lock.unlock();
     }
@@ -1114,7 +1117,7 @@ public final class Producer implements AutoCloseable {
   }
 
   /** Whether a partition can be used again; if so, resends the batches that wait for it. */
-  private boolean isOver(Avoided avoid, long now, List<Pending> expired) {
+  private boolean isUsableAgain(Avoided avoid, long now, List<Pending> expired) {
     for (Iterator<Batch> it = avoid.waiting.iterator(); it.hasNext(); ) {
       Batch batch = it.next();
       if (now - batch.last().deadline > 0) {
@@ -1166,7 +1169,7 @@ public final class Producer implements AutoCloseable {
     for (Broker broker : brokers) {
       broker.unanswered.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
       broker.repeats.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
-      broker.lanes.values().forEach(lane -> lane.waiting.stream().limit(1).forEach(first::add));
+      broker.queues.values().forEach(queue -> queue.waiting.stream().limit(1).forEach(first::add));
     }
     avoided
         .values()
@@ -1226,7 +1229,7 @@ public final class Producer implements AutoCloseable {
         left = isRoomier.awaitNanos(left);
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // whoever closes is in a hurry
+      Thread.currentThread().interrupt(); // the caller wants to close at once
     } finally {
       lock.unlock();
     }
@@ -1241,11 +1244,11 @@ public final class Producer implements AutoCloseable {
       for (Broker broker : brokers) {
         broker.unanswered.forEach(batch -> left.addAll(batch.messages));
         broker.repeats.forEach(batch -> left.addAll(batch.messages));
-        broker.lanes.values().forEach(lane -> left.addAll(lane.waiting));
+        broker.queues.values().forEach(queue -> left.addAll(queue.waiting));
         broker.unanswered.clear();
         broker.repeats.clear();
         broker.ready.clear();
-        broker.lanes.clear();
+        broker.queues.clear();
       }
       avoided.values().forEach(each -> each.waiting.forEach(batch -> left.addAll(batch.messages)));
       avoided.clear();

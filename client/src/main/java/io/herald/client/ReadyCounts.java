@@ -8,8 +8,8 @@ import java.util.List;
  * Divides the messages that a consumer may hold among its connections: how many each broker may
  * send (NSQ protocol, RDY). Plain rules without a clock.
  *
- * <p>With more connections than messages, they take turns. One gives its turn away when it has been
- * idle for a while, or at the latest after some time.
+ * <p>With more connections than messages, they take turns. A connection yields its turn when it has
+ * been idle for a while, or at the latest after some time.
  */
 final class ReadyCounts {
   private final long idleNanos;

@@ -12,9 +12,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * How a program needs a topic to be. Every program that uses the topic may declare it at its start;
- * what is as wanted stays as it is. A channel gets messages from its creation on, so declare all of
- * them before the first message.
+ * The desired state of a topic. Every program that uses the topic may declare it at its start;
+ * whatever already matches is left unchanged. A channel gets messages from its creation on, so
+ * declare all of them before the first message.
  *
  * <pre>{@code
  * TopicDeclaration.of("orders")

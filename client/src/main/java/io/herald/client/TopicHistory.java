@@ -141,7 +141,7 @@ public final class TopicHistory {
   }
 
   /**
-   * Moves a channel to an offset in a partition, so that it shows how far its reader is, and
+   * Moves a channel to an offset in a partition, so that it shows the reader's progress, and
    * retention keeps what it has not read. Creates the channel if it does not exist.
    */
   public void mark(String channel, int partition, long offset) throws IOException {

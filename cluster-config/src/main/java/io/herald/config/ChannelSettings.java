@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * maxAttempts} a limit only for consumers that say why they fail.
  *
  * @param unusedSince when the channel lost its last consumer; the epoch = it has one, or {@code
- *     expireUnused} is not set. Herald keeps it with the settings; users do not see it there
+ *     expireUnused} is not set. Herald stores it with the settings, hidden from users
  */
 public record ChannelSettings(
     Optional<Integer> maxAttempts,
@@ -56,7 +56,7 @@ public record ChannelSettings(
   static final Setting<Unwanted> UNWANTED =
       Setting.of("unwanted", ValueType.words(Unwanted.class), Unwanted.WAIT)
           .meaning(
-              "Messages that the filters of all connected consumers keep out wait, or finish.");
+              "What happens to messages that match no connected consumer's filter: wait, or finish.");
 
   static final Setting<Integer> RATE_LIMIT =
       Setting.of("rate-limit", ValueType.COUNT, 0)

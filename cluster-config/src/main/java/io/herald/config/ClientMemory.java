@@ -25,10 +25,10 @@ import java.util.function.Function;
  *                            │ publish           │                  │
  * </pre>
  *
- * <p>What is there already is counted by {@link #recount}, and never refused. Before something long
- * is received or made, it gets a {@link Place} in a {@link Line} for its whole size. So nobody
- * waits with half of a publish in memory, and whoever has begun can finish. Short things need no
- * place: the limits of connections bound them. Thread-safe.
+ * <p>Memory already in use is counted by {@link #recount}, and never refused. Before something long
+ * is received or made, it gets a {@link Place} in a {@link Line} for its whole size. So no client
+ * waits with half of a publish in memory, and every client that has begun can finish. Short things
+ * need no place: the limits of connections bound them. Thread-safe.
  */
 public final class ClientMemory {
   /** Up to this size, nothing waits. */
@@ -92,22 +92,22 @@ public final class ClientMemory {
     return bytes.get() > bytesMax / 2;
   }
 
-  /** Whether clients that do not read get as little as possible. */
+  /** Whether memory is so short that output to clients that do not read is minimized. */
   public boolean isShort() {
     return bytes.get() > answers.limit;
   }
 
-  /** Whether somebody waits. Then those who have got memory must not be slow. */
+  /** Whether a client waits for memory. Clients that hold memory must then not be slow. */
   public boolean isCrowded() {
     return publishes.waiting > 0 || answers.waiting > 0;
   }
 
-  /** Those who want to send a long publish. */
+  /** The clients that wait to send a long publish. */
   public Line publishes() {
     return publishes;
   }
 
-  /** Those who want a long answer. */
+  /** The clients that wait for a long answer. */
   public Line answers() {
     return answers;
   }
@@ -117,7 +117,7 @@ public final class ClientMemory {
    * clients never touch what all threads share.
    *
    * @param counted what the previous call for this client returned; at first 0
-   * @param held bytes that it holds; 0 when it is gone
+   * @param held bytes that it holds; 0 when it has disconnected
    * @return what is counted now
    */
   public long recount(long counted, long held) {
@@ -160,10 +160,10 @@ public final class ClientMemory {
     }
 
     /**
-     * Takes memory, or waits for it. Nobody waits for more than three quarters of what there is, or
-     * its turn might never come.
+     * Takes memory, or waits for it. No client waits for more than three quarters of the capacity,
+     * or its turn might never come.
      *
-     * @param admitted runs on any thread, unless the memory is there at once
+     * @param admitted runs on any thread, unless the memory is available at once
      */
     public Place enter(long wanted, Runnable admitted) {
       Place place = new Place(this, share(wanted), admitted);
@@ -175,7 +175,7 @@ public final class ClientMemory {
         queue.add(place);
         waiting = queue.size();
       }
-      serve(); // what was given back a moment ago did not see this one wait
+      serve(); // memory may have been released just before this client joined the line
       return place;
     }
 
@@ -183,7 +183,7 @@ public final class ClientMemory {
       return wanted <= SHORT_BYTES ? 0 : Math.min(wanted, limit / 4 * 3);
     }
 
-    /** Takes memory until {@link #giveBack}, if there is enough and nobody waits for it. */
+    /** Takes memory until {@link #giveBack}, if enough is free and no other client waits. */
     public boolean tryTake(long wanted) {
       synchronized (ClientMemory.this) {
         boolean fits = wanted == 0 || (queue.isEmpty() && bytes.get() + wanted <= limit);
@@ -192,17 +192,18 @@ public final class ClientMemory {
       }
     }
 
-    /** Ends what {@link #tryTake} has begun. */
+    /** Releases memory that {@link #tryTake} reserved. */
     public void giveBack(long taken) {
       add(-taken);
     }
 
     /**
-     * Runs {@code work} as soon as there is memory for it, which it has until it completes.
+     * Runs {@code work} as soon as its memory is available, and holds the memory until it
+     * completes.
      *
      * @param executor runs what had to wait
-     * @param ifGone gets an action for the case that the client goes away; then it waits no longer,
-     *     and {@code work} never runs
+     * @param ifGone receives an action to run if the client disconnects; the wait then ends, and
+     *     {@code work} never runs
      */
     public <T> CompletionStage<T> spend(
         long wanted,
@@ -231,7 +232,7 @@ public final class ClientMemory {
     }
   }
 
-  /** Somebody's place in a {@link Line}, and then the memory that it has got. */
+  /** A client's place in a {@link Line}, and then the memory reserved for it. */
   public final class Place implements AutoCloseable {
     private final Line line;
     private final Runnable admitted;
@@ -244,7 +245,7 @@ public final class ClientMemory {
       this.admitted = admitted;
     }
 
-    /** Whether the memory is there. */
+    /** Whether the memory is reserved. */
     public boolean isAdmitted() {
       return isAdmitted;
     }
@@ -252,12 +253,12 @@ public final class ClientMemory {
     /** Whether the memory is enough for so much; takes more if necessary and possible. */
     public boolean covers(long wanted) {
       long more = Math.max(0, line.share(wanted) - bytes);
-      boolean isThere = line.tryTake(more);
-      bytes += isThere ? more : 0;
-      return isThere;
+      boolean isReserved = line.tryTake(more);
+      bytes += isReserved ? more : 0;
+      return isReserved;
     }
 
-    /** Leaves the line; does nothing if the memory is there. */
+    /** Leaves the line; does nothing if the memory is already reserved. */
     private void stopWaiting() {
       if (!isAdmitted) {
         close();

@@ -125,7 +125,7 @@ public record ClusterSettings(
     clusterSeed = List.copyOf(clusterSeed);
   }
 
-  /** Whether only those can use the ports for other nodes who know a secret or have a key. */
+  /** Whether the ports for other nodes require a secret or a certificate. */
   public boolean isClosed() {
     return !(clusterSecret.isEmpty() && clusterTlsPath.isEmpty());
   }

@@ -99,8 +99,8 @@ public record Endpoint(String host, int port) {
    * The URL of the web server there.
    *
    * @param scheme {@code http} or {@code https}
-   * @throws IllegalArgumentException if the URL would lead elsewhere, because another machine has
-   *     named the host and it is none; the message continues a sentence
+   * @throws IllegalArgumentException if the host, which another machine has supplied, is invalid
+   *     and would change the URL's meaning; the message continues a sentence
    */
   public String url(String scheme) {
     if (!ServerAddress.isValid(host, port)) {

@@ -109,7 +109,7 @@ final class SettingRules {
     }
   }
 
-  /** Whether a later look at DNS may tell which seed is this machine. */
+  /** Whether a later DNS lookup may show which seed is this machine. */
   private static boolean mayBecomeClear(List<Endpoint> seeds) {
     return !Endpoint.unknownAmong(seeds).isEmpty()
         || seeds.stream().filter(Endpoint::isHere).count() == 1;

@@ -60,7 +60,7 @@ public final class SettingsLoader {
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
       loader.keepConsoleBesideHttp();
-      loader.knowCopies();
+      loader.applyReplicatedDefaults();
       loader.announceClusterAddress();
     }
     if (program == Program.NSQD) {
@@ -116,7 +116,7 @@ public final class SettingsLoader {
 
   /**
    * An nsqd that registers with nsqlookupds may run beside one of them, and beside an nsqadmin,
-   * which need their ports, whoever starts first.
+   * which need their ports, whichever starts first.
    */
   private void leaveLookupsToOthers() {
     List<?> lookupds = (List<?>) valuesByName.get(LookupSettings.LOOKUPD_TCP_ADDRESS.name());
@@ -128,7 +128,7 @@ public final class SettingsLoader {
     }
   }
 
-  /** Replaces the value of a setting that nobody has given. */
+  /** Replaces the value of a setting that no source provides. */
   private <T> void putDefault(Setting<T> setting, T value) {
     if (originsByName.get(setting.name()).kind() == SettingOrigin.Kind.DEFAULT) {
       valuesByName.put(setting.name(), value);
@@ -142,10 +142,10 @@ public final class SettingsLoader {
   }
 
   /**
-   * Nodes that keep copies recognize themselves among the seeds, and need not be as patient with
-   * each other as with Cassandra.
+   * Defaults for a replicated store: a node finds its own address among the seeds, and timeouts are
+   * shorter than with Cassandra.
    */
-  private void knowCopies() {
+  private void applyReplicatedDefaults() {
     if (valuesByName.get(StoreSettings.STORE.name()) != StoreSettings.Kind.REPLICATED) {
       return;
     }

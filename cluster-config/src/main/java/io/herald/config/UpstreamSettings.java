@@ -7,7 +7,9 @@ import static io.herald.config.ValueType.listOf;
 import java.util.List;
 import java.util.Optional;
 
-/** Whom a console without a node asks: flags of nsqadmin that {@code herald start} lacks. */
+/**
+ * The servers that a standalone console asks: flags of nsqadmin that {@code herald start} lacks.
+ */
 public record UpstreamSettings(
     List<Endpoint> upstreamLookupds, List<Endpoint> upstreamNsqds, boolean upstreamUnverified) {
   static final Setting<List<Endpoint>> UPSTREAM_LOOKUPDS =

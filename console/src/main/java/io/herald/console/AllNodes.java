@@ -10,8 +10,8 @@ import io.herald.console.Nodes.Problem;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpSite;
-import io.herald.http.server.PublishLane;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -54,8 +54,8 @@ public final class AllNodes {
       }
 
       @Override
-      public Optional<PublishLane> lane() {
-        return own.lane();
+      public Optional<FastPath> fastPath() {
+        return own.fastPath();
       }
     };
   }
@@ -98,7 +98,7 @@ public final class AllNodes {
 
   /**
    * Counters, copies and settings are those of a node; everything else can be asked of any node
-   * that has the topic.
+   * that hosts the topic.
    */
   private List<Node> concerned(String path, QueryParameters query) {
     if (path.equals(FIGURES) || path.equals(COPIES) || path.startsWith(Changes.CONFIG)) {

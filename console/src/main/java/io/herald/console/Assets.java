@@ -26,7 +26,7 @@ import java.util.zip.GZIPOutputStream;
 
 /**
  * The page, its scripts and its style sheet, and the libraries that it uses, all from the class
- * path: a closed network is enough. Browsers keep them as long as they do not change.
+ * path: a closed network is enough. Browsers cache them as long as they do not change.
  */
 final class Assets {
   private static final String OWN = "/io/herald/console/web/";

@@ -53,7 +53,7 @@ final class AuditTrail {
 
   private AuditTrail() {}
 
-  /** An entry of {@code /audit}, with the node that has it. */
+  /** An entry of {@code /audit}, with the node that logged it. */
   record Entry(
       Instant at,
       String who,
@@ -96,7 +96,7 @@ final class AuditTrail {
       Collection<String> nodes,
       UnaryOperator<String> name) {
     List<List<Entry>> actions = new ArrayList<>();
-    Map<List<String>, List<Entry>> latest = new HashMap<>(); // by who and of what
+    Map<List<String>, List<Entry>> latest = new HashMap<>(); // by caller and subject
     entries.stream()
         .filter(entry -> !entry.query().contains("dry_run=true"))
         .sorted(Comparator.comparing(Entry::at).reversed())

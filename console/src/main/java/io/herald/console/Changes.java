@@ -168,7 +168,7 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
     return new Gathered<>(answers, problems);
   }
 
-  /** Sorts the nodes' answers; fails if there is none but refusals. */
+  /** Sorts the nodes' answers; fails if all are refusals. */
   static Outcome outcome(Gathered<Reply> gathered) {
     Map<String, JsonNode> answers = new TreeMap<>();
     List<Problem> problems = new ArrayList<>(gathered.problems());
@@ -197,7 +197,7 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
     return nodes.gather(List.of(node), any -> reply).thenApply(Changes::outcome);
   }
 
-  /** Drains a node by its lookup port, where nsqlookupd's users have such things. */
+  /** Drains a node by its lookup port, which serves the cluster's endpoints. */
   private CompletionStage<Outcome> drain(Visitor visitor, String name, String query) {
     Node node = nodes.named(name);
     String target = "/cluster/drain?" + query;

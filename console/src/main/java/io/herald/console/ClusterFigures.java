@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 /**
  * The counters of all nodes together, with rates. Pure.
  *
- * @param parts the topics as each node has them, by the node's name
+ * @param parts each node's part of the topics, by the node's name
  * @param problems of nodes that did not answer, so that something may be missing
  */
 record ClusterFigures(
@@ -300,7 +300,7 @@ record ClusterFigures(
     return Math.max(0, now.value(count) - before.value(count)) / seconds;
   }
 
-  /** A topic as each of its nodes has it, by the node's name. */
+  /** Each node's part of a topic, by the node's name. */
   Map<String, TopicRow> parts(String topic) {
     Map<String, TopicRow> byNode = new LinkedHashMap<>();
     parts.forEach(

@@ -15,7 +15,7 @@ final class ConcernAges {
   /** How often the console checks the nodes while nobody has a page open. */
   static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
 
-  /** What is new after a longer gap between checks may have begun at any moment of it. */
+  /** After a longer gap between checks, the start of a new problem is unknown. */
   private static final Duration GAP_MAX = Duration.ofMinutes(1);
 
   private Map<String, Beginning> beginnings = Map.of();

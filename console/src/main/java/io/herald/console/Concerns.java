@@ -23,16 +23,16 @@ import java.util.function.Function;
 
 /** Finds problems that need an operator, the most urgent first. Pure. */
 final class Concerns {
-  /** The page of all nodes, where those that are gone can be removed. */
+  /** The page of all nodes, where lost nodes can be removed. */
   private static final String NODES = "nodes";
 
   /** How many things of one kind are named; the rest is counted. */
   private static final int NAMED_MAX = 3;
 
-  /** A disk is low when twice the space is left at which history has to go. */
+  /** A disk counts as low at twice the free space at which history is deleted early. */
   private static final int DISK_FACTOR = 2;
 
-  /** Fewer timeouts than one in this many finished messages are not worth a word. */
+  /** Fewer timeouts than one in this many finished messages are not reported. */
   private static final int TIMEOUTS_ONE_IN = 100;
 
   /** A channel whose oldest message has waited longer is named. */
@@ -85,7 +85,7 @@ final class Concerns {
       found.add(urgent(NODES, "Node %s does not answer: %s.", name, each.problem()));
     }
     members.stream()
-        .filter(member -> !silent.contains(member.httpAddress())) // has its sentence
+        .filter(member -> !silent.contains(member.httpAddress())) // already reported
         .forEach(member -> addMember(member, found));
     cluster.copyWarning().ifPresent(text -> found.add(urgent(NODES, "%s", text)));
     for (NodeRow node : figures.nodes()) {
@@ -93,6 +93,19 @@ final class Concerns {
     }
     List<ChannelRow> channels =
         figures.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
+    addBacklogs(channels, found);
+    addNeglectedChannels(channels, now, found);
+    figures.topics().stream()
+        .filter(topic -> topic.channels().isEmpty() && topic.waiting() > 0)
+        .sorted(Comparator.comparingLong(TopicRow::waiting).reversed())
+        .limit(NAMED_MAX)
+        .forEach(topic -> found.add(kept(topic)));
+    found.sort(Comparator.comparing(Concern::isUrgent).reversed());
+    return found;
+  }
+
+  /** Adds channels whose messages wait in vain: dead letters, no consumer, or paused. */
+  private static void addBacklogs(List<ChannelRow> channels, List<Concern> found) {
     name(
         found,
         channels.stream().filter(each -> each.waiting() > 0 && isDeadLetters(each)).toList(),
@@ -117,6 +130,11 @@ final class Concerns {
         "%1$s is paused, with %2$s waiting.",
         "message",
         Concerns::channel);
+  }
+
+  /** Adds channels that are about to expire, time out often, or have old messages. */
+  private static void addNeglectedChannels(
+      List<ChannelRow> channels, Instant now, List<Concern> found) {
     channels.stream()
         .filter(each -> each.expiresAt() > 0)
         .sorted(Comparator.comparingLong(ChannelRow::expiresAt))
@@ -132,13 +150,6 @@ final class Concerns {
         .min(Comparator.comparingLong(ChannelRow::oldestAt))
         .filter(each -> now.toEpochMilli() - each.oldestAt() > OLD.toMillis())
         .ifPresent(oldest -> found.add(old(oldest, now)));
-    figures.topics().stream()
-        .filter(topic -> topic.channels().isEmpty() && topic.waiting() > 0)
-        .sorted(Comparator.comparingLong(TopicRow::waiting).reversed())
-        .limit(NAMED_MAX)
-        .forEach(topic -> found.add(kept(topic)));
-    found.sort(Comparator.comparing(Concern::isUrgent).reversed());
-    return found;
   }
 
   private static void addMember(MemberAnswer member, List<Concern> found) {
@@ -203,7 +214,10 @@ final class Concerns {
     }
   }
 
-  /** Where dead letters can be sent back: the channel that they are from, if its name tells. */
+  /**
+   * Where dead letters can be sent back: the channel that they are from, if the topic's name shows
+   * it.
+   */
   private static String source(ChannelRow letters, List<ChannelRow> channels) {
     return channels.stream()
         .filter(
@@ -223,7 +237,7 @@ final class Concerns {
         "The oldest message that consumers have not finished is %s old, in %s/%s."
             .formatted(age(age), channel.topic(), channel.channel()),
         channel(channel),
-        now.toEpochMilli()); // it tells its age itself
+        now.toEpochMilli()); // the text already contains the age
   }
 
   /** A duration of at least a minute, in its largest unit. */

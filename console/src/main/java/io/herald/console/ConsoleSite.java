@@ -73,7 +73,7 @@ public final class ConsoleSite implements HttpSite {
 
   private static final Duration EVERY = Duration.ofSeconds(2);
 
-  /** While a view takes longer, the page hears that the node is alive. */
+  /** While a view takes longer, the page receives heartbeats at this interval. */
   private static final Duration ALIVE_EVERY = Duration.ofSeconds(3);
 
   private static final long BODY_BYTES_MAX = 16L << 20;
@@ -161,7 +161,7 @@ public final class ConsoleSite implements HttpSite {
    * Lets the console check the nodes periodically, even if nobody has opened it; see {@link
    * ConcernAges}.
    *
-   * @param site is first asked for after a while, when a node's start is long over
+   * @param site is first called well after the node has started
    */
   public static void checkPeriodically(HttpRuntime runtime, Supplier<ConsoleSite> site) {
     runtime
@@ -270,7 +270,7 @@ public final class ConsoleSite implements HttpSite {
     if (error.status() == 500 && cause != error) { // else it is nsqadmin's answer
       LOG.error("{} {} failed", request.method(), request.getUri(), cause);
     }
-    if (error.code().startsWith("FOREIGN_")) { // whoever reads this needs the sentence
+    if (error.code().startsWith("FOREIGN_")) { // a person needs the explanation
       HttpGate.refused("", request, runtime, error.status());
       return Answer.problem(error);
     }
@@ -469,7 +469,9 @@ public final class ConsoleSite implements HttpSite {
     };
   }
 
-  /** One event with the newest answer. The visitor is checked each time, for logins end. */
+  /**
+   * One event with the newest answer. The visitor is checked each time, because sessions expire.
+   */
   private CompletionStage<ByteString> event(
       HttpRequest request, Views.View view, QueryParameters query) {
     return fresh()

@@ -88,7 +88,7 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
         "node", name == null ? address : name + " at " + address, "nodes/" + Paths.encode(address));
   }
 
-  /** The topics that have a message of this id; an id does not say which one it is. */
+  /** The topics that contain a message with this id; an id does not identify its topic. */
   private CompletionStage<List<Place>> messages(String id) {
     if (!id.matches("[0-9a-f]{16}")) {
       return CompletableFuture.completedFuture(List.of());

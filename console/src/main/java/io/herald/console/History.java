@@ -31,7 +31,7 @@ record History(String node, int intervalSeconds, long end, List<Series> series) 
       String topic, String channel, Double[] published, Double[] finished, Double[] unfinished) {
     /**
      * Ignores the values of a node that never had the topic. Otherwise, they would show zeros while
-     * the node that has it is away.
+     * the node that hosts it is down.
      */
     private Series plus(Series other) {
       if (!topic.isEmpty() && isIdle() != other.isIdle()) {

@@ -91,7 +91,7 @@ record MessageViews(Nodes nodes) {
   /**
    * Messages that a search has found, the oldest first.
    *
-   * @param until when it has stopped before the end: the time up to which all nodes have looked
+   * @param until when it has stopped before the end: the time up to which all nodes have searched
    */
   record Matches(List<JsonNode> messages, Optional<Instant> until, List<Problem> problems) {
     static Matches of(Gathered<JsonNode> gathered) {
@@ -135,12 +135,12 @@ record MessageViews(Nodes nodes) {
   }
 
   /**
-   * Who publishes to a topic.
+   * The publishers of a topic.
    *
    * @param connected connections that have published, as {@code /stats} shows them, with the field
    *     {@code published} for this topic
    * @param others how many of the newest messages are from other connections, by host: publishers
-   *     over HTTP, and those that have gone
+   *     over HTTP, and those that have disconnected
    */
   record Publishers(
       List<JsonNode> connected, Map<String, Integer> others, List<Problem> problems) {}
@@ -190,7 +190,7 @@ record MessageViews(Nodes nodes) {
         .toList();
   }
 
-  /** One message and its life; from whichever node has it. */
+  /** One message and its timeline, from the node that stores it. */
   CompletionStage<JsonNode> message(Visitor visitor, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     return nodes.first(nodes.of(topic), visitor, "/message/trace?" + visitor.rawQuery());
@@ -206,9 +206,9 @@ record MessageViews(Nodes nodes) {
       String skip, long total, List<JsonNode> messages, String next, List<Problem> problems) {}
 
   /**
-   * Looks at a channel's messages.
+   * Lists a channel's messages without consuming them.
    *
-   * @param skip each node's name and where it goes on, as {@code NAME/NUMBERS} with spaces between
+   * @param skip each node's name and its position, as {@code NAME/NUMBERS} with spaces between
    *     them; empty at first
    */
   CompletionStage<Optional<Peeked>> peek(Visitor visitor, String topic, String query, String skip) {

@@ -49,7 +49,7 @@ import java.util.stream.Collectors;
  * Sends them requests of nsqd's HTTP API; this node gets them without a socket.
  */
 final class Nodes {
-  /** For questions; a node that needs longer is named as silent. */
+  /** For queries; a node that takes longer is reported as not answering. */
   static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
   /** For changes and searches: a node gives up after 60 s and says so. */
@@ -142,7 +142,7 @@ final class Nodes {
     }
   }
 
-  /** The elements of a list in all answers, with the node that has each. */
+  /** The elements of a list in all answers, each with the node that sent it. */
   static List<JsonNode> elements(Gathered<JsonNode> gathered, String pointer) {
     List<JsonNode> all = new ArrayList<>();
     gathered
@@ -295,7 +295,7 @@ final class Nodes {
             .filter(node -> holders.contains(node.name()) || !hasOwnTopics(node))
             .filter(node -> hasOwnTopics(node) || node.equals(self()))
             .toList();
-    return nodes.isEmpty() ? List.of(self()) : nodes; // it knows best what is wrong with the name
+    return nodes.isEmpty() ? List.of(self()) : nodes; // it explains best why the name is invalid
   }
 
   /** All nodes that can be asked and are no nsqds. */
@@ -303,12 +303,12 @@ final class Nodes {
     return all().stream().filter(Node::isHerald).toList();
   }
 
-  /** The Herald nodes that can answer for a topic; nsqds keep no messages to look at. */
+  /** The Herald nodes that can answer for a topic; nsqds cannot show their messages. */
   List<Node> heralds(String topic) {
     return of(topic).stream().filter(Node::isHerald).toList();
   }
 
-  /** The names of all topics that are known, also of nodes that do not answer or are gone. */
+  /** The names of all topics that are known, also of nodes that do not answer or have left. */
   List<String> topics() {
     return place.directory().topics();
   }
@@ -479,8 +479,8 @@ final class Nodes {
 
   /**
    * The port where a node wants to be asked over HTTPS; 0 = it answers HTTP. If that is not known
-   * yet, it is found out before credentials cross the network in the clear; and a node is greeted
-   * before a request that may take long, so that nobody waits a minute for one that is gone.
+   * yet, it is found out before credentials cross the network in the clear; and a node is probed
+   * before a request that may take long, so that no visitor waits a minute for a node that is down.
    */
   private CompletionStage<Integer> httpsPort(Node node, String credentials, Duration limit) {
     Integer known = httpsPorts.get(node.name());

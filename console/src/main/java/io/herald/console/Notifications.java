@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 final class Notifications {
   private static final Logger LOG = LoggerFactory.getLogger(Notifications.class);
 
-  /** More wait only if somebody changes thousands of topics while the server is slow. */
+  /** Only reached if a user changes thousands of topics while the server is slow. */
   private static final int WAITING_MAX = 10_000;
 
   private static final int STATUS_OK_MAX = 299;

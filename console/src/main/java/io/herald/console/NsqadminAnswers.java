@@ -78,7 +78,7 @@ final class NsqadminAnswers {
   /** {@code GET /api/counter}, by {@code topic:channel:node}. */
   record Counters(Map<String, Counter> stats, String message) {}
 
-  /** Messages that a channel has got on a node. */
+  /** The number of messages that a channel has received on a node. */
   record Counter(String node, String topicName, String channelName, long messageCount) {
     String key() {
       return String.join(":", topicName, channelName, node);

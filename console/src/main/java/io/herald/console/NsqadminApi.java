@@ -104,7 +104,7 @@ record NsqadminApi(
       case "GET topics" -> completedFuture(topics(visitor, query));
       case "GET topics/*" -> topic(visitor, first);
       case "GET topics/*/*" -> channel(visitor, first, second);
-      case "GET nodes" -> completedFuture(new NodeList(listed(visitor), warning(unheard())));
+      case "GET nodes" -> completedFuture(new NodeList(listed(visitor), warning(silentLookups())));
       case "GET nodes/*" -> node(visitor, first);
       case "GET counter" -> counters(visitor);
       case "GET graphite" -> graphite.rate(query);
@@ -120,10 +120,10 @@ record NsqadminApi(
   }
 
   private Record topics(Visitor visitor, QueryParameters query) {
-    List<Problem> unheard = unheard();
+    List<Problem> silentLookups = silentLookups();
     List<String> topics = place.directory().topics().stream().filter(visitor::maySee).toList();
     if (!query.find("inactive").orElse("").equals("true")) {
-      return new Topics(NsqadminAnswers.orNull(topics), warning(unheard));
+      return new Topics(NsqadminAnswers.orNull(topics), warning(silentLookups));
     }
     Map<String, List<String>> inactive = new TreeMap<>();
     topics.stream()
@@ -131,11 +131,11 @@ record NsqadminApi(
         .forEach(
             topic ->
                 inactive.put(topic, NsqadminAnswers.orNull(place.directory().channels(topic))));
-    return new InactiveTopics(inactive, warning(unheard));
+    return new InactiveTopics(inactive, warning(silentLookups));
   }
 
   /** The nsqlookupds that do not answer a console on its own; fails if it knows of no node. */
-  private List<Problem> unheard() {
+  private List<Problem> silentLookups() {
     List<Problem> problems =
         place.directory() instanceof Upstream upstream ? upstream.problems() : List.of();
     if (place.directory().nodes().isEmpty() && !problems.isEmpty()) {
@@ -144,10 +144,10 @@ record NsqadminApi(
     return problems;
   }
 
-  /** The nodes that have a topic, by name; 502 if nobody has heard of it, as nsqadmin says it. */
+  /** The nodes that have a topic, by name; 502 for an unknown topic, as in nsqadmin. */
   private Set<String> known(String topic) {
     if (place.directory().lookup(topic).isEmpty()) {
-      var unused = unheard(); // that is the reason if nobody could know it
+      var unused = silentLookups(); // fails with the better reason if no nsqlookupd answers
       throw new HttpError(502, UPSTREAM + "TOPIC_NOT_FOUND");
     }
     return nodes.holders(topic);
@@ -227,7 +227,7 @@ record NsqadminApi(
   }
 
   private List<ListedNode> listed(Visitor visitor) {
-    var unused = unheard(); // fails if no nsqlookupd answers
+    var unused = silentLookups(); // fails if no nsqlookupd answers
     String self = lookupAddresses().stream().findFirst().orElse("");
     List<LookupRegistry.NodeAnswer> listed = place.directory().nodes();
     Version newest =
@@ -475,7 +475,10 @@ record NsqadminApi(
     }
   }
 
-  /** Where the nodes answer lookups, this one first; for a console on its own, whom it asks. */
+  /**
+   * Where the nodes answer lookups, this one first; for a console on its own, the servers that it
+   * asks.
+   */
   private List<String> lookupAddresses() {
     if (place.directory() instanceof Upstream upstream) {
       return upstream.lookupds();

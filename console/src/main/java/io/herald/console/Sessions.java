@@ -21,7 +21,7 @@ final class Sessions {
   /** Logins with the same token; the next one ends the one that was not used for longest. */
   static final int LOGINS_MAX = 100;
 
-  /** By the hash of the name, so that the duration of a search tells nothing about the name. */
+  /** By the hash of the name, so that the duration of a lookup reveals nothing about the name. */
   private final Map<String, Session> byHash = new LinkedHashMap<>();
 
   private final LongSupplier nanoTime;
@@ -45,7 +45,7 @@ final class Sessions {
 
   /** Begins a session with a valid token. Returns the header that gives it to the browser. */
   synchronized HttpHeader begin(String token) {
-    byHash.values().removeIf(this::isOver);
+    byHash.values().removeIf(this::hasExpired);
     List<String> others =
         byHash.entrySet().stream()
             .filter(each -> each.getValue().token().equals(token))
@@ -66,7 +66,7 @@ final class Sessions {
         .flatMap(
             hash -> {
               Session session = byHash.remove(hash);
-              if (session == null || isOver(session)) {
+              if (session == null || hasExpired(session)) {
                 return Optional.empty();
               }
               long now = nanoTime.getAsLong(); // and it becomes the last one that has been used
@@ -81,7 +81,7 @@ final class Sessions {
     return RawHeader.create("Set-Cookie", cookie + "=" + attributes + "; Max-Age=0");
   }
 
-  private boolean isOver(Session session) {
+  private boolean hasExpired(Session session) {
     long now = nanoTime.getAsLong();
     return now - session.usedNanos() >= idleNanosMax || now - session.begunNanos() >= nanosMax;
   }

@@ -48,7 +48,10 @@ import java.util.stream.StreamSupport;
 final class Upstream implements Directory, HttpSite {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** Herald's nodes say at once that they are; nobody should wait for the others. */
+  /**
+   * Timeout of the probe for Herald: its nodes answer at once, and the others must not delay a
+   * page.
+   */
   private static final Duration GREETING = Duration.ofSeconds(1);
 
   private final UpstreamSettings settings;
@@ -64,8 +67,8 @@ final class Upstream implements Directory, HttpSite {
    * A snapshot of the directory.
    *
    * @param nodes by name
-   * @param silent those that were asked and gave no answer, as if they were nodes: whoever asks
-   *     them for figures says so. What they knew before is still there
+   * @param silent the servers that did not answer, listed as nodes so that views report them. Their
+   *     earlier answers remain in the snapshot
    * @param clusters of Herald's nodes among the nsqlookupds
    */
   private record Known(
@@ -140,7 +143,7 @@ final class Upstream implements Directory, HttpSite {
         .exceptionally(silence -> addSilent(known, nsqd));
   }
 
-  /** The nsqds go on without their nsqlookupd, and so does the console. */
+  /** Retains the entries of a silent nsqlookupd, because its nsqds continue without it. */
   private Known withFormer(Known known) {
     newest.nodes.forEach(known.nodes::putIfAbsent);
     known.topics.addAll(newest.topics);
@@ -184,7 +187,7 @@ final class Upstream implements Directory, HttpSite {
   /** Adds a node and its topics, as an nsqlookupd lists them or the node itself. */
   private static Known add(Known known, ProducerInfo node, JsonNode listed) {
     if (!ServerAddress.isValid(node.broadcastAddress(), node.httpPort())) {
-      return known; // nobody can ask it
+      return known; // it cannot be reached
     }
     SortedMap<String, Boolean> tombstones = new TreeMap<>(); // by topic
     for (int i = 0; i < listed.path("topics").size(); i++) {
@@ -217,7 +220,7 @@ final class Upstream implements Directory, HttpSite {
         .handle((answer, none) -> heralds.put(node, none == null && answer.has("ready")));
   }
 
-  /** GETs JSON; any status will do, because {@code /ready} is 503 while a node is not. */
+  /** GETs JSON; any status will do, because {@code /ready} is 503 while a node is not ready. */
   private CompletionStage<JsonNode> get(Endpoint address, String target, Duration timeout) {
     return new WebServer(client, address.url("http"), timeout)
         .get(target)

@@ -172,7 +172,8 @@ final class Views {
   }
 
   /**
-   * The last sum, with which most viewers can do: they look at the same time, and may see the same.
+   * The last sum. Most viewers can share it, because they refresh at the same time and have the
+   * same access.
    */
   private record Summed(Gathered<Observation> of, Caller caller, ClusterFigures figures) {
     @SuppressWarnings("ReferenceEquality") // the same answers; comparing 10,000 topics takes longer
@@ -350,7 +351,7 @@ final class Views {
         .toList();
   }
 
-  /** A graph; those who may see the same and look at the same time share the answer. */
+  /** A graph; simultaneous viewers with the same access share the answer. */
   private record Graph(Caller caller, String credentials, List<Node> nodes, String parameters) {}
 
   private record Drawn(long untilNanos, CompletionStage<History> history) {}
@@ -496,7 +497,7 @@ final class Views {
    * A topic.
    *
    * @param nsqds those of its nodes that show no messages and keep no history
-   * @param parts the topic as each node has it
+   * @param parts each node's part of the topic
    */
   private record TopicPage(
       TopicRow topic,
@@ -699,7 +700,7 @@ final class Views {
     return isDescending ? ascending.reversed() : ascending;
   }
 
-  /** Settings as each node has them: one with its own disk may differ. */
+  /** The settings on each node; nodes with their own disks may differ. */
   private record Settings(Map<String, JsonNode> nodes, List<Problem> problems) {}
 
   private CompletionStage<Settings> config(Visitor visitor, QueryParameters query) {
@@ -787,7 +788,7 @@ final class Views {
             });
   }
 
-  /** The topics as a node has them; none if it does not answer. */
+  /** A node's part of the topics; none if it does not answer. */
   private static List<TopicRow> topics(ClusterFigures figures, String node) {
     return figures.parts().getOrDefault(node, List.of());
   }

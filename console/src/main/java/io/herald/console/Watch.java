@@ -14,8 +14,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Reads the nodes' counters at most once a second, however many pages are open, and keeps older
- * ones to compute rates.
+ * Reads the nodes' counters at most once a second, however many pages are open, and retains older
+ * readings to compute rates.
  */
 final class Watch {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);

@@ -94,7 +94,9 @@ final class ClusterRoutes {
     return completedFuture(Done.getInstance());
   }
 
-  /** Has a node's copies moved; the same request again tells how many are left. */
+  /**
+   * Starts moving a node's replicas to other nodes; repeating the request reports how many remain.
+   */
   private static CompletionStage<CopiesLeft> remove(Exchange exchange, NodeStatus node) {
     return node.remove(node(exchange))
         .handle(

@@ -26,7 +26,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** GET and PUT /config/:opt; {@link LogLevels} has the log's level. */
+/** GET and PUT /config/:opt; {@link LogLevels} handles the log level. */
 final class ConfigRoutes {
   private static final String LOG_LEVEL = "log_level";
   private static final String LOOKUPDS = "nsqlookupd_tcp_addresses";
@@ -180,7 +180,7 @@ final class ConfigRoutes {
       values.put("queue_scan_selection_count", 0);
       values.put("queue_scan_worker_pool_max", 0);
       values.put("enable_experiment", List.of());
-      // ConfigRoutes has these as they are now, the first one under nsqd's name.
+      // ConfigRoutes serves the current values of these, the first one under nsqd's name.
       List.of("lookupd_tcp_address", "broadcast_tcp_port", "broadcast_http_port")
           .forEach(values::remove);
     }

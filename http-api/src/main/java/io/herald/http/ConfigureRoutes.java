@@ -31,8 +31,8 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Shows and changes the settings of a topic or channel: /topic/config, /channel/config, and
- * /message/trace/enable as a shortcut. /topic/apply makes a topic as it is wanted, with all its
- * channels.
+ * /message/trace/enable as a shortcut. /topic/apply creates or updates a topic and all its channels
+ * from a declaration.
  */
 record ConfigureRoutes(Broker broker) {
   private static final int DECLARATION_BYTES_MAX = 64 << 10;
@@ -71,15 +71,15 @@ record ConfigureRoutes(Broker broker) {
         .thenCompose(done -> BrokerException.afterStoring(show(topic, channel)));
   }
 
-  /** Creates the topic and its channels unless they exist, and sets what is to be set. */
+  /** Creates the topic and its channels unless they exist, and applies the declared settings. */
   private CompletionStage<Declared> apply(Exchange exchange) {
     TopicName topic = exchange.topic();
     return exchange
         .body(DECLARATION_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
-        .thenCompose(body -> apply(topic, TopicDeclaration.read(body)));
+        .thenCompose(body -> apply(topic, DeclarationBody.read(body)));
   }
 
-  private CompletionStage<Declared> apply(TopicName topic, TopicDeclaration wanted) {
+  private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
     CompletionStage<Void> checked = CompletableFuture.completedFuture(null);
     for (Map.Entry<ChannelName, Map<String, String>> each : wanted.channels().entrySet()) {
       ConfigChange change = new ConfigChange(Optional.of(each.getKey()), each.getValue());
@@ -108,7 +108,7 @@ record ConfigureRoutes(Broker broker) {
   }
 
   private CompletionStage<Declared> expand(
-      TopicName topic, TopicDeclaration wanted, int partitions, Optional<ConfigShown> before) {
+      TopicName topic, DeclarationBody wanted, int partitions, Optional<ConfigShown> before) {
     List<String> changes = wanted.changes(before);
     if (partitions >= wanted.partitions()) {
       return CompletableFuture.completedFuture(new Declared(topic, changes));
@@ -134,7 +134,7 @@ record ConfigureRoutes(Broker broker) {
                     }));
   }
 
-  /** Of how many messages one is traced. */
+  /** The sampling rate: one in this many messages is traced. */
   private static String oneIn(Exchange exchange) {
     String oneIn = exchange.query().find("one_in").orElse("1");
     if (!oneIn.matches("[0-9]{1,9}") || Integer.parseInt(oneIn) == 0) {
@@ -164,7 +164,7 @@ record ConfigureRoutes(Broker broker) {
         given.put(parameter, query.find(parameter).orElseThrow());
       }
     }
-    return TopicDeclaration.checked(settings, given, "");
+    return DeclarationBody.checked(settings, given, "");
   }
 
   private CompletionStage<Config> show(TopicName topic, Optional<ChannelName> channel) {

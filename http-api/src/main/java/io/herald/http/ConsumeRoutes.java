@@ -45,7 +45,10 @@ record ConsumeRoutes(Broker broker) {
   private static final int MESSAGES_DEFAULT = 10;
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
 
-  /** Shorter than the server's request-timeout, after which nobody would get the messages. */
+  /**
+   * Shorter than the server's request-timeout, after which the client would not receive the
+   * messages.
+   */
   private static final Duration WAIT_MAX = Duration.ofSeconds(50);
 
   private static final int AGENT_LENGTH_MAX = 256;

@@ -28,7 +28,7 @@ import javax.management.ObjectName;
 import jdk.jfr.Configuration;
 import jdk.jfr.Recording;
 
-/** What helps to find out what a node does, where nsqd has Go's profiles. */
+/** Diagnostic endpoints, at the paths where nsqd serves Go's profiles. */
 final class DebugRoutes {
   private static final String INDEX =
       """
@@ -86,7 +86,7 @@ final class DebugRoutes {
     return Answer.plain(200, "");
   }
 
-  /** Where the memory is; on request, how many instances of each class there are. */
+  /** Memory use by pool; on request, also the number of instances of each class. */
   private static HttpResponse heap(Exchange exchange) {
     StringBuilder out = new StringBuilder(jcmd("gcHeapInfo"));
     for (BufferPoolMXBean pool : ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class)) {

@@ -66,10 +66,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/**
- * Questions to the partitions of a topic, on whatever nodes they are. Nothing here changes
- * anything.
- */
+/** Read-only queries of a topic's partitions, on whichever nodes they run. */
 record InspectRoutes(Broker broker, HttpRuntime runtime) {
   private static final int PEEK_LIMIT_DEFAULT = 10;
   private static final int SEARCH_LIMIT_DEFAULT = 100;
@@ -265,7 +262,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
             && (!left.isEmpty() || partitions.values().stream().anyMatch(ChannelPeek::hasMore)));
   }
 
-  /** How many messages of each partition have been shown or passed over. */
+  /** How many messages of each partition have been shown or skipped. */
   private static int[] seen(
       SortedMap<Integer, ChannelPeek> partitions, List<ChannelPeek.Entry> left) {
     int[] seen = new int[partitions.isEmpty() ? 1 : partitions.lastKey() + 1];

@@ -117,7 +117,7 @@ public final class LogLevels {
     return logger;
   }
 
-  /** The effective level of a logger; of all that have none of their own if it is empty. */
+  /** The effective level of a logger; of the root logger if the name is empty. */
   private static int number(String logger) {
     Logger nearest = logger.isEmpty() ? root() : context().exists(logger);
     for (String name = logger; nearest == null; nearest = context().exists(name)) {

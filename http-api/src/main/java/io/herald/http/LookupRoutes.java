@@ -62,7 +62,7 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /**
-   * Adds /topic/apply, which programs call here because lookups are the addresses that they have.
+   * Adds /topic/apply, which programs call here because they know only the addresses of lookups.
    *
    * @param nsqd the node's nsqd endpoints, which make the change
    */
@@ -108,8 +108,8 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /**
-   * What Youzan's clients want to know before they publish or receive headers. They connect to a
-   * node for each partition; here every node that has the topic passes for one.
+   * The lookup answer that Youzan's clients need before they publish or receive headers. They
+   * connect to a node for each partition; here every node that has the topic counts as one.
    */
   private record WithPartitions(
       @JsonUnwrapped LookupRegistry.TopicAnswer topic,
@@ -147,7 +147,10 @@ public final class LookupRoutes extends RouteTable {
     }
   }
 
-  /** For everybody who is known, because publishers find the nodes here; with their own topics. */
+  /**
+   * Open to every authenticated caller, because publishers find the nodes here; lists only the
+   * caller's topics.
+   */
   private Object nodes(Exchange exchange) {
     List<LookupRegistry.NodeAnswer> nodes =
         isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();

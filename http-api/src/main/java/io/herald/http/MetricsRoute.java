@@ -65,7 +65,7 @@ final class MetricsRoute {
         cluster.completeCopies());
   }
 
-  /** As for /stats: a topic that is missing after a start would look like deleted. */
+  /** As for /stats: a topic that is missing after a start would seem to be deleted. */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
     return broker.counted().thenApplyAsync(done -> page(exchange), runtime.executor());
   }

@@ -11,10 +11,10 @@ public interface NodeStatus {
   /** Whether clients should be sent here. The stage does not fail. */
   CompletionStage<HealthAnswer> ready();
 
-  /** Whether the process is worth keeping. The stage does not fail. */
+  /** Whether the process works; if not, it should be restarted. The stage does not fail. */
   CompletionStage<HealthAnswer> alive();
 
-  /** The cluster as this node sees it, without asking anybody. */
+  /** The cluster as this node sees it, without asking other nodes. */
   ClusterAnswer cluster();
 
   /**
@@ -32,10 +32,10 @@ public interface NodeStatus {
   CompletionStage<Forgotten> free(String node);
 
   /**
-   * Has other nodes take over the copies that a node keeps, so that it can be switched off.
+   * Moves a node's replicas to other nodes, so that it can be switched off.
    *
    * @param node its name or its cluster address
-   * @return completes with the number of copies that it still has; fails with an
+   * @return completes with the number of replicas that remain on it; fails with an
    *     IllegalStateException for the operator if that is impossible
    */
   CompletionStage<Integer> remove(String node);

@@ -34,10 +34,10 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
+import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.http.server.Lazy;
-import io.herald.http.server.PublishLane;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -64,7 +64,7 @@ public final class NsqdRoutes implements HttpSite {
   private final BrokerSettings settings;
   private final Supplier<NodeInfo> node;
   private final Lazy<RouteTable> routes;
-  private final Optional<PublishLane> lane;
+  private final Optional<FastPath> fastPath;
 
   /** {@code node} supplies the values of /info, because ports are known only after binding. */
   public NsqdRoutes(
@@ -79,9 +79,9 @@ public final class NsqdRoutes implements HttpSite {
     this.broker = broker;
     this.settings = settings.settings().broker();
     this.node = node;
-    this.lane =
+    this.fastPath =
         gate.isOpen()
-            ? Optional.of(new PublishLane(broker, this.settings, runtime.memory()))
+            ? Optional.of(new FastPath(broker, this.settings, runtime.memory()))
             : Optional.empty();
     this.routes = new Lazy<>(() -> routes(gate, settings, lookupds, status));
   }
@@ -137,8 +137,8 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   @Override
-  public Optional<PublishLane> lane() {
-    return lane;
+  public Optional<FastPath> fastPath() {
+    return fastPath;
   }
 
   private record Audit(List<AuditLog.Entry> changes) {}
@@ -191,7 +191,7 @@ public final class NsqdRoutes implements HttpSite {
     json.writeEndObject();
   }
 
-  /** After a start, stats wait for the last topic: one that is missing would look like deleted. */
+  /** After a start, stats wait for the last topic: one that is missing would seem to be deleted. */
   private CompletionStage<HttpResponse> stats(Exchange exchange) {
     Caller caller = exchange.caller().orElse(Caller.ANYBODY);
     StatsView view = StatsView.of(broker.stats(), exchange.query(), caller);
@@ -207,7 +207,8 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   /**
-   * Does not wait for topics that are still being opened: the node's own graph is there at once.
+   * Does not wait for topics that are still being opened: the node's own graph is available at
+   * once.
    */
   private CompletionStage<StoredHistory.Past> statsHistory(Exchange exchange) {
     QueryParameters query = exchange.query();
@@ -231,7 +232,7 @@ public final class NsqdRoutes implements HttpSite {
         .orElseThrow(() -> HttpError.invalid("span: must be hour, day or weeks"));
   }
 
-  /** Of this node, or what others have told of themselves. */
+  /** The history of this node, or one that another node has sent to it. */
   private StoredHistory.Past past(
       StoredHistory.Span span, List<String> topics, int points, QueryParameters query) {
     String channel = query.find("channel").orElse("");

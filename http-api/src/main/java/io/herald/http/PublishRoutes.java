@@ -14,8 +14,8 @@ import io.herald.http.answer.HttpError;
 import io.herald.http.route.BodyBuffer;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
-import io.herald.http.server.PublishLane;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishKey;
@@ -39,7 +39,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private static final String OK = "OK";
   private static final String KEY_HEADER = "Herald-Publish-Key";
 
-  private static final Set<String> TRACE = Set.of(PublishLane.TRACEPARENT, "tracestate");
+  private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
   CompletionStage<HttpResponse> pub(Exchange exchange) {
     HttpError tooBig = new HttpError(413, "MSG_TOO_BIG");
@@ -57,7 +57,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                 .thenApplyAsync(PublishRoutes::answer, runtime.executor()));
   }
 
-  /** What a body may take whose length is not known yet. */
+  /** The memory to reserve for a body of unknown length. */
   private long upTo(long bodyBytesMax) {
     return Math.min(bodyBytesMax, runtime.memory().bytesMax());
   }
@@ -92,7 +92,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       Map<String, String> trace = new LinkedHashMap<>();
       for (HttpHeader header : exchange.request().getHeaders()) {
         if (isOfMessage(header)) {
-          String name = header.lowercaseName().substring(PublishLane.HEADER_PREFIX.length());
+          String name = header.lowercaseName().substring(FastPath.HEADER_PREFIX.length());
           headers.put(name, header.value());
         } else if (TRACE.contains(header.lowercaseName())) {
           trace.put(header.lowercaseName(), header.value());
@@ -116,7 +116,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   }
 
   private static boolean isOfMessage(HttpHeader header) {
-    return header.lowercaseName().startsWith(PublishLane.HEADER_PREFIX);
+    return header.lowercaseName().startsWith(FastPath.HEADER_PREFIX);
   }
 
   /** The publisher's address and the publish key, if there is one. */

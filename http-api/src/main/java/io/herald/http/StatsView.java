@@ -43,8 +43,8 @@ import java.util.stream.Collectors;
  * @param channel only this channel; empty = all
  * @param includeClients whether clients are listed, not only counted
  * @param includeMemory whether the heap is shown
- * @param caller who asks. If he is limited to some topics, the others are left out, and so are
- *     their producers, which nsqd lists without a count
+ * @param caller the sender of the request. If it is limited to some topics, the others are left
+ *     out, and so are their producers, which nsqd lists without a count
  */
 record StatsView(
     BrokerStats stats,

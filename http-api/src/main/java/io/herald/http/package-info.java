@@ -10,10 +10,10 @@
  * </pre>
  *
  * <p>A message's path: a connection that only publishes is a {@link
- * io.herald.http.server.LaneConnection}, which hands its messages to the broker without all this.
- * Anything but a plain publish takes the long way: {@link io.herald.http.PublishRoutes} waits for
- * memory in {@link io.herald.config.ClientMemory}, cuts the body into messages while it arrives,
- * and hands them to {@link io.herald.broker.Broker#publish}.
+ * io.herald.http.server.FastPathConnection}, which hands its messages to the broker without all
+ * this. Anything but a plain publish takes the long way: {@link io.herald.http.PublishRoutes} waits
+ * for memory in {@link io.herald.config.ClientMemory}, cuts the body into messages while it
+ * arrives, and hands them to {@link io.herald.broker.Broker#publish}.
  *
  * <p>Callers are checked first, even before the path: each route declares its {@link
  * io.herald.http.route.Access}, and {@link io.herald.http.route.HttpGate} compares it with the

@@ -188,7 +188,8 @@ final class PipeFile {
       LOG.info("started: {}", shown(line));
     } catch (Exception e) {
       if (!isAlone) {
-        each.retryAt = System.nanoTime(); // perhaps it needs what a pipe has that is ending
+        each.retryAt =
+            System.nanoTime(); // it may need a port or file that a stopping pipe still holds
       }
       if (each.warnings.isDue()) {
         LOG.error("cannot start a pipe; retrying: {}: {}", shown(line), PipeRun.explained(e));

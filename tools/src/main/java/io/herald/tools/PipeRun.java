@@ -47,7 +47,7 @@ final class PipeRun implements AutoCloseable {
   private final PrintStream err;
   private final Duration statusEvery;
   private volatile Supplier<Pipe.Stats> stats = () -> Pipe.Stats.NONE;
-  private PipeMetrics metrics; // null unless somebody wants them
+  private PipeMetrics metrics; // null unless metrics are served
 
   /** See {@link Progress} for {@code statusEvery}. */
   PipeRun(PrintStream err, Duration statusEvery) {
@@ -116,7 +116,7 @@ final class PipeRun implements AutoCloseable {
     }
   }
 
-  /** Runs all pipes of a file until somebody stops them; returns 0. */
+  /** Runs all pipes of a file until a stop is requested; returns 0. */
   int run(PipeFile file) throws InterruptedException {
     file.follow(system);
     signals.started();

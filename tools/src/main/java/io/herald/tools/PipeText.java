@@ -45,11 +45,11 @@ record PipeText(Input input, List<Step> steps, Output output) {
       }
       List<String> part = words.subList(at + 1, end);
       if (separator.equals("from") && steps.isEmpty() && output == null) {
-        inputs.add(part(command, separator, Parts.INPUTS, part));
+        inputs.add(part(command, separator, PipeParts.INPUTS, part));
       } else if (separator.equals("then") && !inputs.isEmpty() && output == null) {
-        steps.add(part(command, separator, Parts.STEPS, part));
+        steps.add(part(command, separator, PipeParts.STEPS, part));
       } else if (separator.equals("to") && !inputs.isEmpty() && output == null) {
-        output = part(command, separator, Parts.OUTPUTS, part);
+        output = part(command, separator, PipeParts.OUTPUTS, part);
       } else {
         throw new ParameterException(
             command, "expected 'from … then … to …', but found: " + separator);
@@ -59,7 +59,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
     if (output == null) {
       throw inputs.isEmpty()
           ? new ParameterException(command, "expected 'from … then … to …'; see herald pipe --help")
-          : unknown(command, "to", Parts.OUTPUTS);
+          : unknown(command, "to", PipeParts.OUTPUTS);
     }
     return new PipeText(MergedInput.of(inputs), steps, output);
   }
@@ -87,9 +87,9 @@ record PipeText(Input input, List<Step> steps, Output output) {
     }
     List<? extends Supplier<?>> known =
         switch (words.get(separator)) {
-          case "from" -> Parts.INPUTS;
-          case "then" -> Parts.STEPS;
-          default -> Parts.OUTPUTS;
+          case "from" -> PipeParts.INPUTS;
+          case "then" -> PipeParts.STEPS;
+          default -> PipeParts.OUTPUTS;
         };
     String name = separator + 1 < help ? words.get(separator + 1) : "";
     StringBuilder list = new StringBuilder();

@@ -66,7 +66,7 @@ public final class StopSignals {
     return asked.getCount() == 0;
   }
 
-  /** Waits until somebody asks to stop. */
+  /** Waits until a stop is requested. */
   public void await() throws InterruptedException {
     asked.await();
   }
@@ -89,7 +89,7 @@ public final class StopSignals {
 
   /**
    * The terminal was closed. The shell repeats this signal, and {@code --supervise} adds a SIGTERM,
-   * so neither of them means that somebody has lost patience.
+   * so neither of them counts as a second signal.
    */
   private void hungUp() {
     exitIfStarting();

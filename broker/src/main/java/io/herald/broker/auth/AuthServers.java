@@ -34,11 +34,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The auth servers of {@code --auth-http-address}. Each question has a thread of its own, away from
- * the event loops. It goes to a random server first, and to the others in turn until one answers.
- * The number of questions at a time is limited; others wait, but no longer than a question may
- * take. Failures are logged with the server's host and the client's address, at most one a second
- * for each server: anybody may send wrong secrets.
+ * The auth servers of {@code --auth-http-address}. Each query runs on a thread of its own, never on
+ * an event loop. It goes to a random server first, and to the others in turn until one answers. The
+ * number of concurrent queries is limited; others wait, but no longer than a query may take.
+ * Failures are logged with the server's host and the client's address, at most one a second for
+ * each server: anybody may send wrong secrets.
  *
  * <p>Redirects and proxies are never followed, because they would show the secret to a third party.
  *
@@ -68,7 +68,7 @@ public final class AuthServers implements AutoCloseable {
           new LinkedBlockingQueue<>(),
           AuthServers::thread);
 
-  /** Without an answer yet. */
+  /** The queries that are not answered yet. */
   private final Set<CompletableFuture<AuthGrant>> questions = ConcurrentHashMap.newKeySet();
 
   /**
@@ -102,7 +102,7 @@ public final class AuthServers implements AutoCloseable {
 
   /**
    * Asks what a client may do; never blocks. Fails with {@link AuthFailure} if no server gives a
-   * valid answer. Cancelling the future withdraws the question.
+   * valid answer. Cancelling the future withdraws the query.
    */
   public CompletableFuture<AuthGrant> query(AuthQuery query) {
     CompletableFuture<AuthGrant> answer = new CompletableFuture<>();
@@ -227,7 +227,7 @@ public final class AuthServers implements AutoCloseable {
     return new AuthFailure("the node is stopping");
   }
 
-  /** Fails all questions that have no answer yet, and every later one. */
+  /** Fails all unanswered queries, and every later one. */
   @Override
   public void close() {
     threads.shutdown();
@@ -287,7 +287,7 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /**
-   * The question to an auth server: a description of the client.
+   * The query to an auth server: a description of the client.
    *
    * @param commonName of its TLS certificate; empty if it has shown none
    * @param secret the body of AUTH; must not be changed

@@ -42,10 +42,7 @@ public record ChannelTrace(
         happened.stream().map(TraceEvent::of).toList());
   }
 
-  /**
-   * The same trace with what only the log knows of an unread message: that it was published for
-   * later.
-   */
+  /** The same trace for an unread message that, according to the log, is deferred. */
   ChannelTrace publishedFor(long dueMillis, long nowMillis) {
     return state == State.UNREAD && dueMillis > nowMillis
         ? new ChannelTrace(channel, State.DEFERRED, 0, "", "", "", 0, dueMillis, timeline)

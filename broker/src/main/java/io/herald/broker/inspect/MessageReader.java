@@ -45,7 +45,7 @@ public final class MessageReader {
    * @param bodyBytesMax number of bytes to return of each body
    * @param totalBytesMax total size of the bodies after which reading stops
    * @param asker refused if they cannot be read
-   * @param then gets the messages; runs in the partition's actor
+   * @param then receives the messages; runs in the partition's actor
    */
   public static void read(
       PartitionAccess partition,

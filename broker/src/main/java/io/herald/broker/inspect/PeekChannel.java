@@ -23,8 +23,8 @@ import java.util.Map;
  *
  * @param limit maximum number of messages per partition, 1 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
- * @param skip number of messages to pass over, 0 to {@value #SKIP_MAX} for each partition, by its
- *     index; 0 for those behind the end of the list
+ * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} for each partition, by its index;
+ *     0 for those behind the end of the list
  */
 public record PeekChannel(
     ChannelName channel, PeekState state, int limit, int bodyBytesMax, List<Integer> skip)
@@ -35,10 +35,10 @@ public record PeekChannel(
    * deferred by due time, ready as they would be delivered.
    *
    * @param entries up to the requested limit
-   * @param lost the ids of messages that belong here, but that the log does not have
+   * @param lost the ids of messages that belong here, but are missing from the log
    * @param isTruncated whether there may be more below the limit: some were omitted because of
    *     their size, or turned out to be deferred or for another channel
-   * @param seen number of messages up to the last one that was read, with those passed over
+   * @param seen number of messages up to the last one that was read, including skipped ones
    * @param hasMore whether there are others behind it
    * @param total number of messages in this state
    */

@@ -93,7 +93,7 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     /**
      * The result. Where the store has lost everything up to its end, there is nothing to wait for.
      *
-     * @param tail behind the last message there was when this began
+     * @param tail the offset after the last message when the read began
      */
     HistoryPart found(long tail) {
       long at = next == from ? Math.max(next, tail) : next;

@@ -85,7 +85,7 @@ public record SearchMessages(
   /**
    * Passes batches to a visitor until it returns false.
    *
-   * @param visitor created with the first offset to look at, which may be inside a batch
+   * @param visitor created with the first offset to examine, which may be inside a batch
    */
   static <V extends Predicate<MessageBatch>> CompletionStage<V> scan(
       PartitionAccess access, SeekTarget from, LongFunction<V> visitor) {
@@ -139,7 +139,7 @@ public record SearchMessages(
       int at = batch.from();
       for (long offset = batch.baseOffset(); offset < batch.endOffset(); offset++) {
         int end = MessageFrame.next(frames, at);
-        if (offset >= next && !look(batch, offset, at, end)) {
+        if (offset >= next && !examine(batch, offset, at, end)) {
           return false;
         }
         at = end;
@@ -147,7 +147,7 @@ public record SearchMessages(
       return true;
     }
 
-    private boolean look(MessageBatch batch, long offset, int at, int end) {
+    private boolean examine(MessageBatch batch, long offset, int at, int end) {
       long nanos = MessageFrame.timestampNanos(batch.bytes(), at);
       if (nanos > search.toNanos()) {
         isPastEnd = true;
@@ -179,7 +179,7 @@ public record SearchMessages(
     /**
      * The result.
      *
-     * @param tail behind the last message there is
+     * @param tail the offset after the last stored message
      */
     SearchFound found(long tail) {
       boolean isComplete = isPastEnd || !isEnough() || next >= tail;

@@ -40,7 +40,7 @@ public record StoredMessage(
         "no message %s in topic %s".formatted(MessageId.toString(id), partition.id().topic()));
   }
 
-  /** About the size of its headers and of what is here of its body. */
+  /** The approximate size of its headers and of the included part of its body. */
   int shownBytes() {
     return headers.length() + body.length;
   }
@@ -53,7 +53,7 @@ public record StoredMessage(
     return audience.isEmpty() || audience.get().equals(channel);
   }
 
-  /** The message whose frame begins at {@code at}; the batch's bytes can go afterwards. */
+  /** The message whose frame begins at {@code at}; the batch's bytes may be released afterwards. */
   public static StoredMessage of(MessageBatch batch, int at, long offset, int bodyBytesMax) {
     byte[] frames = batch.bytes();
     int bodyAt = at + MessageFrame.HEADER_BYTES;

@@ -43,12 +43,12 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
           if (read.messages().isEmpty()) {
             asker.refuse(StoredMessage.notFound(id, partition));
           } else {
-            lookAtChannels(partition, read.messages().get(0), asker);
+            traceInChannels(partition, read.messages().get(0), asker);
           }
         });
   }
 
-  private void lookAtChannels(PartitionAccess partition, StoredMessage message, Asker asker) {
+  private void traceInChannels(PartitionAccess partition, StoredMessage message, Asker asker) {
     long offset = MessageId.offset(id);
     partition.<ChannelTrace>visitAll(
         asker,

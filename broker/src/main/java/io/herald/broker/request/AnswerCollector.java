@@ -101,7 +101,7 @@ public final class AnswerCollector extends AbstractBehavior<Object> {
 
   private Behavior<Object> onMessage(Object message) {
     if (message == Timer.TOO_LATE) {
-      return end(hasHeardAll() ? outcome() : StatusReply.error(late()));
+      return end(hasAllReplies() ? outcome() : StatusReply.error(late()));
     } else if (message == Timer.ASK_AGAIN) {
       again.orElseThrow().asking().accept(getContext().getSelf().narrow());
     } else if (message instanceof Expected told) {
@@ -122,10 +122,10 @@ public final class AnswerCollector extends AbstractBehavior<Object> {
             (old, next) -> old.reason() == Reason.OUTCOME_UNKNOWN ? old : next);
       }
     }
-    return hasHeardAll() && !isAnyMoving() ? end(outcome()) : this;
+    return hasAllReplies() && !isAnyMoving() ? end(outcome()) : this;
   }
 
-  private boolean hasHeardAll() {
+  private boolean hasAllReplies() {
     return expected != null && answers.size() + refusals.size() >= expected.to() - expected.from();
   }
 

@@ -84,7 +84,7 @@ public interface Change extends TopicRequest {
    * @param values valid values by name; an empty text removes the setting
    */
   record ConfigChange(Optional<ChannelName> channel, Map<String, String> values) implements Change {
-    /** Copies the values, so that nobody can change them. */
+    /** Copies the values, so that the record is immutable. */
     public ConfigChange {
       values = Collections.unmodifiableMap(new TreeMap<>(values));
     }
@@ -132,7 +132,7 @@ public interface Change extends TopicRequest {
    * Gives an existing topic the channels and settings that it lacks, all in one step, so that all
    * new channels begin at the same message. Other channels and settings stay.
    *
-   * @param partitions how many the topic is to have at least; somebody else adds them
+   * @param partitions how many the topic is to have at least; the caller adds them
    * @param settings of the topic; an empty text removes a setting
    * @param channels with their settings, which ephemeral ones cannot have
    */
@@ -152,7 +152,7 @@ public interface Change extends TopicRequest {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       if (topic.spec().isOrdered() && partitions > topic.partitions()) {
-        // only somebody who has stopped the publishers can do this
+        // safe only after the publishers have been stopped
         throw new BrokerException(
             Reason.INVALID,
             ("partitions: the topic has %d, and more would change the order of messages that wait;"
@@ -221,7 +221,7 @@ public interface Change extends TopicRequest {
     }
   }
 
-  /** Deletes a channel with everything it remembers and disconnects its consumers. */
+  /** Deletes a channel with all its state and disconnects its consumers. */
   record DeleteChannel(ChannelName channel) implements PartitionRequest, Change {
     @Override
     public List<TopicEvent> events(TopicState topic) {

@@ -55,7 +55,7 @@ public interface ChannelAccess {
    * Removes a deferred message from the channel.
    *
    * @param dueMillis original due time, in milliseconds since 1970; 0 = not deferred
-   * @param done gets whether the message was cancelled, after that is stored
+   * @param done receives whether the message was cancelled, after that is stored
    */
   void cancel(
       long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> refused);
@@ -79,7 +79,7 @@ public interface ChannelAccess {
   /**
    * Moves the channel to another offset.
    *
-   * @param sought gets the effect, after it is stored
+   * @param sought receives the effect, after it is stored
    */
   void seek(long offset, Consumer<Sought> sought, Consumer<BrokerException> refused);
 }

@@ -50,11 +50,12 @@ public interface PartitionAccess {
   void open(ChannelName channel, List<PartitionOffset> from, Consumer<StatusReply<Done>> done);
 
   /**
-   * Opens the channels that do not exist, all at the same message; {@code done} gets the result.
+   * Opens the channels that do not exist, all at the same message; {@code done} receives the
+   * result.
    */
   void openAll(Set<ChannelName> channels, Consumer<StatusReply<Done>> done);
 
-  /** Deletes a channel with all its data; {@code done} gets the result. */
+  /** Deletes a channel with all its data; {@code done} receives the result. */
   void close(ChannelName channel, Consumer<StatusReply<Done>> done);
 
   void pause(boolean paused);
@@ -70,7 +71,7 @@ public interface PartitionAccess {
 
   /**
    * The batch that holds this offset, from memory or with one read of the store; empty if it is not
-   * there. Completes on any thread, so go on with {@link #when}.
+   * stored. Completes on any thread, so continue with {@link #when}.
    */
   CompletionStage<Optional<MessageBatch>> read(long offset);
 
@@ -84,29 +85,30 @@ public interface PartitionAccess {
   void seek(MoveChannel move, Asker asker);
 
   /**
-   * Visits a channel. The future completes with what was seen there; {@code asker} is refused if
+   * Visits a channel. The future completes with the visitor's result; {@code asker} is refused if
    * the channel does not exist.
    *
-   * @param look runs in the channel's actor and completes the future, now or later
+   * @param visitor runs in the channel's actor and completes the future, now or later
    */
   default <T> CompletableFuture<T> visit(
-      ChannelName channel, Asker asker, BiConsumer<ChannelAccess, CompletableFuture<T>> look) {
-    ChannelVisit<T> visit = new ChannelVisit<>(channel, look, new CompletableFuture<>());
+      ChannelName channel, Asker asker, BiConsumer<ChannelAccess, CompletableFuture<T>> visitor) {
+    ChannelVisit<T> visit = new ChannelVisit<>(channel, visitor, new CompletableFuture<>());
     ask(visit, asker);
     return visit.seen();
   }
 
   /**
    * Visits all channels, in the order of their names, and continues in the partition's actor with
-   * what was seen. If a visit fails, {@code asker} is refused.
+   * the results. If a visit fails, {@code asker} is refused.
    */
-  default <T> void visitAll(Asker asker, Look<T> look, Consumer<List<T>> next) {
+  default <T> void visitAll(Asker asker, ChannelVisitor<T> visitor, Consumer<List<T>> next) {
     List<CompletableFuture<T>> visits =
         channels().stream()
             .sorted()
             .map(
                 name ->
-                    this.<T>visit(name, asker, (channel, seen) -> look.into(name, channel, seen)))
+                    this.<T>visit(
+                        name, asker, (channel, seen) -> visitor.into(name, channel, seen)))
             .toList();
     when(
         CompletableFuture.allOf(visits.toArray(CompletableFuture[]::new)),
@@ -115,7 +117,7 @@ public interface PartitionAccess {
   }
 
   /** Runs in the channel's actor and completes the future, now or later. */
-  interface Look<T> {
+  interface ChannelVisitor<T> {
     void into(ChannelName name, ChannelAccess channel, CompletableFuture<T> seen);
   }
 
@@ -141,13 +143,13 @@ public interface PartitionAccess {
   /** The task that {@link PartitionAccess#visit} runs in the channel. */
   record ChannelVisit<T>(
       ChannelName channel,
-      BiConsumer<ChannelAccess, CompletableFuture<T>> look,
+      BiConsumer<ChannelAccess, CompletableFuture<T>> visitor,
       CompletableFuture<T> seen)
       implements ChannelTask {
     @Override
     public void handle(ChannelAccess access, Asker asker) {
       try {
-        look.accept(access, seen);
+        visitor.accept(access, seen);
       } catch (RuntimeException failure) { // harmless, because the visit changes nothing
         seen.completeExceptionally(failure);
       }

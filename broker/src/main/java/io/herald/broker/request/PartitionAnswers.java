@@ -15,7 +15,7 @@ import java.util.function.Function;
  */
 public record PartitionAnswers(SortedMap<Integer, PartitionAnswer> byPartition) {
 
-  /** Copies the map, so that nobody can change it. */
+  /** Copies the map, so that the record is immutable. */
   public PartitionAnswers {
     byPartition = Collections.unmodifiableSortedMap(new TreeMap<>(byPartition));
   }

@@ -20,7 +20,7 @@ final class SeekRule {
   private SeekRule() {}
 
   /**
-   * The offset at which each partition goes on.
+   * The offset at which each partition continues.
    *
    * @throws BrokerException INVALID if the target is not in history; the message says where that is
    */

@@ -35,7 +35,7 @@ public final class CertificateFiles<T> {
   private Instant expiry;
   private Instant nextWarning = Instant.MIN;
 
-  /** Makes something of the files. */
+  /** Builds a value, such as a TLS context, from the files. */
   @FunctionalInterface
   public interface Loader<T> {
     T load() throws TlsFileException;

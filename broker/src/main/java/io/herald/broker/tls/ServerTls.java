@@ -27,7 +27,7 @@ public final class ServerTls implements AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(daemons("herald-tls-reload"));
   private final CertificateFiles<Loaded> files;
 
-  /** What the newest files are for; {@link #client} is made when it is needed. */
+  /** The TLS contexts from the newest files; {@link #client} is created on demand. */
   private static final class Loaded {
     final SSLContext server;
     ClientTls client;

@@ -26,7 +26,7 @@ import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
 /**
- * The key pair that everybody has who knows a word, and nobody else:
+ * Derives a key pair from a shared secret word:
  *
  * <pre>
  *   word ─ scrypt ─► 48 bytes ─ FIPS 186-5, A.2.1 ─► private key on P-256 ─► certificate
@@ -52,7 +52,7 @@ public final class SharedSecret {
   /**
    * The same key for the same word, on all machines.
    *
-   * @param word empty for a key that everybody has; then this is quick
+   * @param word empty for a publicly known key; then this is quick
    * @param name the certificate's common name
    */
   public static KeyMaterial.Identity identity(String word, String name) {

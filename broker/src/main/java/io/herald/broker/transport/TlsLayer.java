@@ -57,7 +57,10 @@ public record TlsLayer(
       super(engine, handshakes);
     }
 
-    /** A handshake may still fail on its own thread after the client has gone; that is no error. */
+    /**
+     * A handshake may still fail on its own thread after the client has disconnected; that is no
+     * error.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
       if (!context.isRemoved()) {

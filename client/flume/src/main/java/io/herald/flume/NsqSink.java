@@ -27,7 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes an agent's events. Flume's channel keeps them until every event of a batch has its OK.
+ * Publishes an agent's events. They stay in Flume's channel until every event of a batch is
+ * confirmed.
  */
 public final class NsqSink extends AbstractSink implements Configurable, BatchSizeSupported {
   private static final Logger LOG = LoggerFactory.getLogger(NsqSink.class);
@@ -45,8 +46,8 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
   private Producer producer;
 
   /**
-   * What the last batch has stored although it failed. Flume gives the same events again, and only
-   * the others need to be sent.
+   * The events that the last batch stored although it failed. Flume offers the same events again,
+   * and only the others need to be sent.
    */
   private List<Content> stored = new ArrayList<>();
 

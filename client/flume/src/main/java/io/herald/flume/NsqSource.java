@@ -24,8 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Consumes a channel into an agent. A message is finished when Flume's channels have it; while they
- * are full, it waits in flight. A killed agent gets what it had not finished again.
+ * Consumes a channel into an agent. A message is finished when Flume's channels have accepted it;
+ * while they are full, it waits in flight. After an agent is killed, its unfinished messages are
+ * redelivered.
  */
 public final class NsqSource extends AbstractEventDrivenSource implements BatchSizeSupported {
   private static final Logger LOG = LoggerFactory.getLogger(NsqSource.class);
@@ -119,7 +120,7 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     return false;
   }
 
-  /** Flume wraps what the channel said. */
+  /** Flume wraps the channel's exception. */
   private static String reason(ChannelException e) {
     return e.getCause() instanceof ChannelException cause ? cause.getMessage() : e.getMessage();
   }

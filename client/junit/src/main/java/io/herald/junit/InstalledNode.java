@@ -130,7 +130,7 @@ final class InstalledNode {
       for (Path node : nodes.toList()) {
         try {
           if (Files.getLastModifiedTime(node).toInstant().isBefore(oldest)) {
-            // First another name: if this is interrupted, nobody uses what is left.
+            // First another name: if this is interrupted, no test uses the remains.
             delete(Files.move(node, node.resolveSibling("old-" + node.getFileName())));
           }
         } catch (IOException | UncheckedIOException e) {

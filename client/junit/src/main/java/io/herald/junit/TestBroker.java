@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A Herald node on free ports of this machine, which keeps nothing when the tests have ended. */
+/** A Herald node on free ports of this machine, whose data is deleted when the tests end. */
 public final class TestBroker {
   private static final Pattern TOPIC = Pattern.compile("\"([^\"]+)\"");
 
@@ -27,7 +27,7 @@ public final class TestBroker {
 
   /**
    * The broker of all tests in this JVM. It ends by itself when the JVM has ended: Spring stops an
-   * application only then, which would otherwise look for its broker and log that it is away.
+   * application only then, which would otherwise try to reconnect and log that its broker is down.
    */
   static synchronized TestBroker shared() {
     if (shared == null) {

@@ -127,8 +127,8 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
   }
 
   /**
-   * How many rows of each partition to read now: all together as many as allowed. What one
-   * partition does not have goes to the others.
+   * How many rows of each partition to read now: all together as many as allowed. A share that one
+   * partition cannot fill goes to the others.
    */
   static SortedMap<Integer, Long> shares(Map<Integer, Long> waiting, long rows) {
     List<Map.Entry<Integer, Long>> shortestFirst = new ArrayList<>(waiting.entrySet());
@@ -143,7 +143,9 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
     return shares;
   }
 
-  /** Where to read on: what was deleted is passed over, and the topic may have grown. */
+  /**
+   * The offset at which to continue: deleted messages are skipped, and the topic may have grown.
+   */
   private static long start(Partition partition, Map<Integer, Long> starts) {
     return Math.max(
         partition.firstOffset(), starts.getOrDefault(partition.index(), partition.firstOffset()));

@@ -34,7 +34,9 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 
-/** Everything that an application gets by having this library; its own beans count more. */
+/**
+ * The beans that this library adds to an application; the application's own beans take precedence.
+ */
 @AutoConfiguration
 @EnableConfigurationProperties(NsqProperties.class)
 @Import(NsqTopics.class)

@@ -3,7 +3,7 @@ package io.herald.spring;
 import org.springframework.boot.diagnostics.AbstractFailureAnalyzer;
 import org.springframework.boot.diagnostics.FailureAnalysis;
 
-/** Has Spring Boot say in a sentence which property is wrong, instead of a stack trace. */
+/** Makes Spring Boot name the invalid property in a sentence, instead of printing a stack trace. */
 final class NsqFailureAnalyzer
     extends AbstractFailureAnalyzer<NsqFailureAnalyzer.WrongPropertyException> {
   /** The application cannot start with a property. */

@@ -31,7 +31,7 @@ public @interface NsqListener {
   String channel();
 
   /**
-   * Settings for this channel, which count more than {@code nsq.settings}: {@code
+   * Settings for this channel, which take precedence over {@code nsq.settings}: {@code
    * "max-in-flight=200"}. May have placeholders.
    */
   String[] settings() default {};

@@ -47,7 +47,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
   private volatile boolean isComplete;
   private volatile boolean isRunning;
 
-  /** What is needed later is asked for later: this is created before all other beans. */
+  /** Resolves its dependencies lazily, because it is created before all other beans. */
   NsqListeners(Environment environment, ListableBeanFactory beans) {
     this.environment = environment;
     this.beans = beans;
@@ -121,7 +121,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       return type == byte[].class ? Message::body : message -> read(message, type);
     }
 
-    /** It would not be better the next time. */
+    /** A message that cannot be read is not retried: it would fail again. */
     private Object read(Message message, Type type) {
       try {
         return beans.getBean(NsqConverter.class).read(message.body(), type);
@@ -174,7 +174,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       call(values, List.of(message));
     }
 
-    /** Those that cannot be read are left out, so that the others need not come again. */
+    /** Skips unreadable messages, so that the others need not be redelivered. */
     private void handle(List<Message> messages) throws Exception {
       List<List<Object>> values = new ArrayList<>();
       arguments.forEach(each -> values.add(new ArrayList<>()));
@@ -294,7 +294,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     try {
       closing.invokeAll(listeners.stream().<Callable<Void>>map(each -> each::close).toList());
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // whoever stops is in a hurry
+      Thread.currentThread().interrupt(); // the caller wants to stop at once
     } finally {
       closing.shutdownNow();
       isRunning = false;

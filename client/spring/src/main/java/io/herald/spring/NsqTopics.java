@@ -86,7 +86,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
     } catch (TimeoutException e) {
       LOG.warn("topics and channels are not created yet: no lookup or broker answers");
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // whoever stops the start is in a hurry
+      Thread.currentThread().interrupt(); // the caller wants to abort the start at once
     }
   }
 

@@ -15,8 +15,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The callers file, reloaded when it changes. New content is used once it has been stable between
- * two checks, so a half-written file never is. If the file is invalid or gone, that is logged, and
- * the previous callers stay in force. A valid file without callers lets nobody in.
+ * two checks, so a half-written file never is. If the file is invalid or missing, that is logged,
+ * and the previous callers stay in force. A valid file without callers refuses every request.
  */
 public final class CallerFile {
   private static final Logger LOG = LoggerFactory.getLogger(CallerFile.class);

@@ -20,7 +20,7 @@ public record ClusterAnswer(
     members = List.copyOf(members);
   }
 
-  /** The same with those nodes that keep copies, but have left to be stopped. */
+  /** Adds the nodes that hold replicas but have left the cluster for a planned stop. */
   public ClusterAnswer withAway(List<String> replicaNodes) {
     List<String> present = members.stream().map(MemberAnswer::address).toList();
     Stream<MemberAnswer> away =
@@ -30,7 +30,7 @@ public record ClusterAnswer(
 
   /**
    * How many complete copies every message has, at least; empty if the store does not keep copies
-   * on several nodes. A node that lacks something may be one of the three that have a message.
+   * on several nodes. A node whose replicas are incomplete may be one of a message's three.
    */
   public OptionalInt completeCopies() {
     int complete =
@@ -43,7 +43,7 @@ public record ClusterAnswer(
         : OptionalInt.of(Math.max(0, Math.min(complete, COPIES - (members.size() - complete))));
   }
 
-  /** A sentence for as long as the loss of another node would hurt. */
+  /** A warning while some messages may have fewer copies than they should. */
   public Optional<String> copyWarning() {
     OptionalInt complete = completeCopies();
     return complete.isEmpty() || complete.getAsInt() >= COPIES

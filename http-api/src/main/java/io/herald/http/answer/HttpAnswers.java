@@ -70,7 +70,7 @@ public final class HttpAnswers {
           partitions);
     }
 
-    /** The topic with its part on another node. */
+    /** Adds the topic's part on another node. */
     public TopicDescription plus(TopicDescription other) {
       return of(topic, isPaused || other.isPaused, settings, join(partitions, other.partitions));
     }
@@ -86,7 +86,7 @@ public final class HttpAnswers {
 
   /** {@code GET /verify}. */
   public record Books(boolean isBalanced, List<OfTopic<PartitionBooks>> topics) {
-    /** With the books of another node. */
+    /** Adds the books of another node. */
     public Books plus(Books other) {
       return new Books(isBalanced && other.isBalanced, join(topics, other.topics));
     }
@@ -125,7 +125,7 @@ public final class HttpAnswers {
       boolean isComplete,
       List<MessageAnswer> messages,
       List<Row<SearchedRange>> lookedAt) {
-    /** With what was found on another node, the oldest first. */
+    /** Merges the hits of another node, the oldest first. */
     public Found plus(Found other) {
       return new Found(
           topic,
@@ -146,7 +146,7 @@ public final class HttpAnswers {
       long skipped,
       long dropped,
       List<Row<Sought>> partitions) {
-    /** With what was moved on another node. */
+    /** Adds the result of another node. */
     public Moved plus(Moved other) {
       return new Moved(
           topic,
@@ -161,7 +161,7 @@ public final class HttpAnswers {
 
   /** {@code POST /channel/create} with a beginning in history. */
   public record Begun(TopicName topic, ChannelName channel, List<Row<Position>> partitions) {
-    /** With where it begins on another node. */
+    /** Adds the start positions on another node. */
     public Begun plus(Begun other) {
       return new Begun(topic, channel, join(partitions, other.partitions));
     }
@@ -193,7 +193,7 @@ public final class HttpAnswers {
    * @param changes in words; empty if the topic was as wanted
    */
   public record Declared(TopicName topic, List<String> changes) {
-    /** The same with what another node has changed. */
+    /** Adds the changes that another node made. */
     public Declared plus(Declared other) {
       return new Declared(
           topic, Stream.concat(changes.stream(), other.changes.stream()).distinct().toList());
@@ -203,7 +203,7 @@ public final class HttpAnswers {
   /**
    * The answer of {@code POST /cluster/remove}.
    *
-   * @param copiesLeft of how many parts of the store the node still has a copy
+   * @param copiesLeft the number of replicas that remain on the node
    */
   public record CopiesLeft(int copiesLeft) {}
 }

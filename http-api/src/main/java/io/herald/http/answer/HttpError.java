@@ -73,8 +73,8 @@ public final class HttpError extends RuntimeException {
   }
 
   /**
-   * For a request that has no answer in time. A question can be asked again (503); of anything
-   * else, the outcome is unknown (504).
+   * The error for a request that timed out. A query can be repeated (503); the outcome of a change
+   * is unknown (504).
    */
   public static HttpError late(boolean isQuestion) {
     return isQuestion
@@ -116,7 +116,8 @@ public final class HttpError extends RuntimeException {
     if (cause instanceof EntityStreamSizeException) {
       return new HttpError(413, "BODY_TOO_BIG");
     }
-    if (cause instanceof EntityStreamException) { // malformed chunks, or a client that has gone
+    if (cause
+        instanceof EntityStreamException) { // malformed chunks, or a client that has disconnected
       return new HttpError(400, "INVALID_REQUEST");
     }
     if (cause instanceof TimeoutException) {
@@ -129,7 +130,7 @@ public final class HttpError extends RuntimeException {
     return new HttpError(500, "INTERNAL_ERROR");
   }
 
-  /** The failure itself, without what stages have put around it. */
+  /** Unwraps a failure from the exceptions that completion stages add. */
   public static Throwable rootOf(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? rootOf(failure.getCause())

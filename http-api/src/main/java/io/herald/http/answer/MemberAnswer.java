@@ -9,8 +9,8 @@ import java.util.List;
  * @param name its {@code --node-name}
  * @param address where other nodes reach it, {@code host:port}; empty if it is on its own
  * @param status membership status: joining, weaklyup, up, leaving, exiting or down; lost if it has
- *     ended without leaving, until it returns or is forgotten; away if it keeps copies for others,
- *     but was stopped, or has never been there
+ *     ended without leaving, until it returns or is forgotten; away if it holds replicas but was
+ *     stopped, or has never joined
  * @param reachable whether all other nodes can reach it
  * @param tcpAddress for NSQ clients
  * @param httpAddress for nsqd's HTTP API
@@ -19,8 +19,8 @@ import java.util.List;
  * @param partitions number of partitions on the node; -1 if unknown
  * @param load of these partitions, in messages per second: one for each publish, each finish in a
  *     channel and each KiB; -1 if unknown
- * @param copyPercent how much of what it should have the node has on its disk, from 0 to 100; -1 if
- *     nodes do not keep copies, or it is unknown
+ * @param copyPercent how complete the node's replicas are, from 0 to 100; -1 if the store is not
+ *     replicated, or if it is unknown
  */
 public record MemberAnswer(
     String name,

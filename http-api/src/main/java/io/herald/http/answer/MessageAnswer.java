@@ -27,7 +27,7 @@ import java.util.Optional;
 /**
  * A stored message in an answer.
  *
- * @param node that has it; only if several nodes were asked, else null
+ * @param node that stores it; only if several nodes were asked, else null
  * @param id as clients print it
  * @param timestamp when it was published, in nanoseconds since 1970, as clients get it
  * @param publishedBy the address that sent it, or {@value #UNKNOWN}
@@ -57,7 +57,7 @@ public record MessageAnswer(
   private static final String UNKNOWN = "unknown";
   private static final int CONTINUATION_BYTES_MAX = 3;
 
-  /** JSON without headers has none of them. */
+  /** A missing field {@code headers} means no headers. */
   public MessageAnswer {
     headers = headers == null ? Map.of() : headers;
   }
@@ -156,7 +156,7 @@ public record MessageAnswer(
   }
 
   /**
-   * Where a message is in a channel; only what is known in its state is there.
+   * Where a message is in a channel; fields that do not apply to its state are absent.
    *
    * @param attempts how often it has been delivered
    */
@@ -224,7 +224,7 @@ public record MessageAnswer(
    * One thing that happened to a traced message.
    *
    * @param event in one word, such as {@code delivered}
-   * @param clientId of the client that had it; absent if none did
+   * @param clientId of the client that held it; absent if none did
    */
   public record TimelineEvent(
       Instant at,

@@ -62,7 +62,7 @@ public enum Access {
     return ofTopic ? !topic.isEmpty() && caller.mayUse(topic) : !ofNode;
   }
 
-  /** Whether a web page of another site may have its reader's browser use the route. */
+  /** Whether browsers may use the route on behalf of another site's page. */
   boolean isForPages() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_NODE -> false;

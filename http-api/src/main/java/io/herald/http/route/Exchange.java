@@ -221,7 +221,7 @@ public final class Exchange {
   }
 
   /**
-   * Does the work of this request when there is memory for it.
+   * Runs the work of this request once its memory is reserved.
    *
    * @throws HttpError if too many others already wait for that
    */
@@ -234,7 +234,7 @@ public final class Exchange {
     return line.spend(bytes, runtime.executor(), this::onDisconnect, work);
   }
 
-  /** Runs this if the client goes away before it has its answer. */
+  /** Runs this if the client disconnects before it is answered. */
   public void onDisconnect(Runnable action) {
     request
         .getAttribute(HttpConnection.OF_REQUEST)

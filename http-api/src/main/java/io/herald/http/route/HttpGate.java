@@ -34,7 +34,7 @@ public final class HttpGate implements AutoCloseable {
   private static final String INTERVAL = "herald.http.auth-file-interval";
   private static final String SCHEME = "Bearer ";
 
-  /** What Java says of a session without a handshake. */
+  /** The protocol name that Java reports for a session without a handshake. */
   private static final String NO_PROTOCOL = "NONE";
 
   private final OwnNames names;
@@ -57,8 +57,8 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * Starts a gate for the callers of a file, which it watches for changes; without a file, it lets
-   * everybody in.
+   * Starts a gate for the callers of a file, which it watches for changes; without a file, it
+   * admits every caller.
    *
    * @param httpsPort named in the refusal if a client certificate, and so TLS, is required
    */
@@ -116,7 +116,7 @@ public final class HttpGate implements AutoCloseable {
     return !isOpen() && file.auth() == HttpSettings.Auth.TOKEN;
   }
 
-  /** Who sends a request, for sites that have no {@link Access}; empty if that is unknown. */
+  /** The caller of a request, for sites that have no {@link Access}; empty if that is unknown. */
   public Optional<Caller> callerOf(HttpRequest request) {
     if (isOpen()) {
       return Optional.of(Caller.ANYBODY);
@@ -127,8 +127,8 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * Why nobody may read what a site for people would answer: anybody is let in, and a browser takes
-   * this node for another site. Empty if that is not so.
+   * The reason to refuse a request for a page: callers are not authenticated, and the browser
+   * addresses this node by another site's name. Empty otherwise.
    */
   public Optional<HttpError> foreignHost(HttpRequest request) {
     return isOpen() ? names.foreignHost(request) : Optional.empty();
@@ -183,7 +183,7 @@ public final class HttpGate implements AutoCloseable {
         .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\""));
   }
 
-  /** Refuses a request without a certificate, or with that of somebody who is not in the file. */
+  /** Refuses a request without a certificate, or with one that is not in the callers file. */
   private Optional<HttpResponse> refuseUnknownCertificate(Exchange exchange) {
     return subjectOf(exchange.request())
         .map(X500Principal::getName)

@@ -20,10 +20,10 @@ import java.util.stream.Stream;
 
 /**
  * The names by which browsers may know this node. A web page can send simple requests to any
- * address, in the name of whoever looks at it. It can even have a host name of its own point to
- * this node (DNS rebinding): then the browser takes the node for a part of the page's site, and
- * lets the page read the answers. The headers Origin and Host give both away, because no script can
- * change them. Programs that are no browsers send no Origin.
+ * address, on behalf of its visitor. It can even have a host name of its own point to this node
+ * (DNS rebinding): then the browser takes the node for a part of the page's site, and lets the page
+ * read the answers. The headers Origin and Host reveal both cases, because no script can change
+ * them. Programs that are no browsers send no Origin.
  */
 record OwnNames(Set<String> allowed, Set<String> own, CompletableFuture<String> nameWithDomain) {
   /**

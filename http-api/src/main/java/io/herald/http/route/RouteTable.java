@@ -28,17 +28,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Routes requests by path and method, with the manners of nsqd's router: unknown paths are 404,
- * other methods 405 with Allow, OPTIONS is answered, and a path that differs only in slashes or
- * case is redirected. {@link HttpGate} checks the caller first.
+ * Routes requests by path and method, as nsqd's router does: unknown paths are 404, other methods
+ * 405 with Allow, OPTIONS is answered, and a path that differs only in slashes or case is
+ * redirected. {@link HttpGate} checks the caller first.
  */
 public class RouteTable implements HttpSite {
   private static final Logger LOG = LoggerFactory.getLogger(RouteTable.class);
 
-  /** What a question about a topic's messages may take: its log is read ahead in large pieces. */
+  /**
+   * The memory that a query of a topic's messages may need: its log is read ahead in large pieces.
+   */
   private static final long SCAN_BYTES = 10 << 20;
 
-  /** How often an answer is in memory while it is made. */
+  /** The number of copies of an answer in memory while it is built. */
   private static final int COPIES = 4;
 
   /** Handles a request; an {@link HttpError}, thrown or in the stage, becomes the response. */
@@ -49,7 +51,7 @@ public class RouteTable implements HttpSite {
   /**
    * One endpoint.
    *
-   * @param wanted the memory that a long answer of late has taken while it was made
+   * @param wanted the memory that a recent long answer needed while it was built
    */
   private record Route(
       Access access, Handler handler, boolean readsBody, boolean isOwn, AtomicLong wanted) {
@@ -58,7 +60,7 @@ public class RouteTable implements HttpSite {
       this(access, handler, readsBody, isOwn, new AtomicLong(wantedAtLeast(access)));
     }
 
-    /** Handles a question when there is memory for its answer. */
+    /** Handles a query once memory for its answer is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
       if (!isQuestion(exchange)) {
         return handler.handle(exchange);

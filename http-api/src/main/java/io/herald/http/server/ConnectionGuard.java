@@ -137,7 +137,7 @@ final class ConnectionGuard
       connection.stoppedBy(() -> stop.invoke(this));
       if (!connection.hasAsked()) {
         Duration left =
-            firstRequestTimeout.minus(connection.age()); // a lane may have waited before
+            firstRequestTimeout.minus(connection.age()); // the fast path may have used part of it
         scheduleOnce(FIRST_REQUEST, left.isNegative() ? Duration.ZERO : left);
       }
     }
@@ -220,8 +220,8 @@ final class ConnectionGuard
    * bytes exceeds a grace period plus what the slowest allowed rate would need. Time in which
    * nobody reads does not count. While others wait for their turn, any pause is too long.
    *
-   * <p>Fails a body that {@link RequestFraming} has found malformed. Akka's HTTP is not told of
-   * that, nor that nobody reads the rest: it could close the connection before the answer.
+   * <p>Fails a body that {@link RequestFraming} has found malformed. Akka's HTTP sees neither the
+   * failure nor that the rest stays unread: it could close the connection before the answer.
    */
   private static final class BodyPace extends GraphStage<FlowShape<ChunkStreamPart, ByteString>> {
     private static final int CHECKS_PER_GRACE = 4;

@@ -39,10 +39,10 @@ public final class HttpConnection {
   private static final long ORIGIN = System.nanoTime();
   private static final long NEVER = Long.MAX_VALUE;
 
-  /** So long may a client pause between requests, and in a body that it sends fast enough. */
+  /** The longest pause between requests, or within a body that arrives fast enough. */
   private static final long SEND_PAUSE_MAX = SECONDS.toNanos(2);
 
-  /** So long may a client pause in reading what the node has for it. */
+  /** The longest pause while a client reads a response. */
   private static final long READ_PAUSE_MAX = SECONDS.toNanos(10);
 
   private final Channel socket;
@@ -73,7 +73,7 @@ public final class HttpConnection {
   /**
    * Takes a connection that was just accepted.
    *
-   * @param bodyRateMin bytes a second that a client has to send to keep its place
+   * @param bodyRateMin bytes a second that a client has to send to avoid eviction
    */
   HttpConnection(
       Channel socket, ConnectionCounters counters, int bodyRateMin, ClientMemory memory) {
@@ -99,7 +99,7 @@ public final class HttpConnection {
     gone.run();
   }
 
-  /** Runs this if the client goes away before the present request has its answer. */
+  /** Runs this if the client disconnects before the current request is answered. */
   public synchronized void onDisconnect(Runnable action) {
     if (ended.isDone()) {
       action.run();
@@ -108,7 +108,9 @@ public final class HttpConnection {
     }
   }
 
-  /** The largest head of a request so far had this size; HTTP's parser keeps as much. */
+  /**
+   * Records the size of the largest request head so far; the HTTP parser retains that much memory.
+   */
   synchronized void headParsed(long bytes) {
     if (bytes != headBytes) {
       headBytes = bytes;
@@ -116,13 +118,13 @@ public final class HttpConnection {
     }
   }
 
-  /** An answer of this size is made. */
+  /** Counts a new answer of this size as unread. */
   synchronized void addUnread(long bytes) {
     unreadBytes += bytes;
     count();
   }
 
-  /** So many bytes have been passed to the socket, which may not have sent them. */
+  /** Records bytes that were passed to the socket, which may not have sent them yet. */
   synchronized void writes(long bytes) {
     unreadBytes = socket.isWritable() ? 0 : Math.max(unreadBytes, bytes);
     count();
@@ -162,7 +164,7 @@ public final class HttpConnection {
     }
   }
 
-  /** The head of a request is there. */
+  /** Records that the head of a request has arrived. */
   void served() {
     hasAsked = true;
     bodyDue = NEVER;
@@ -176,7 +178,7 @@ public final class HttpConnection {
     isServed = false;
   }
 
-  /** Bytes a second of a body that a client has to send to keep its place. */
+  /** Bytes a second of a body that a client has to send to avoid eviction. */
   int bodyRateMin() {
     return bodyRateMin;
   }
@@ -190,7 +192,7 @@ public final class HttpConnection {
     isServed = true;
   }
 
-  /** The next part of the body has come, or its end. */
+  /** Records that the next part of the body, or its end, has arrived. */
   void hasBody() {
     bodyDue = NEVER;
   }
@@ -257,7 +259,10 @@ public final class HttpConnection {
     socket.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
   }
 
-  /** Closes the connection immediately. TLS would say so first, which a client may not read. */
+  /**
+   * Closes the connection immediately. TLS would first send close_notify, which a client may never
+   * read.
+   */
   void abort() {
     ChannelHandlerContext first = socket.pipeline().firstContext();
     if (first == null) {

@@ -58,7 +58,7 @@ import org.slf4j.LoggerFactory;
  *           site ◄─► ConnectionGuard ◄─► Akka's HTTP ◄─┘
  * </pre>
  *
- * <p>A connection to a site that takes publishes begins as a {@link LaneConnection}, and Akka's
+ * <p>A connection to a site that takes publishes begins as a {@link FastPathConnection}, and Akka's
  * HTTP takes it over only when it sends another kind of request.
  *
  * <p>Limits and timeouts without a command-line flag are in {@code herald.http.server} of
@@ -78,7 +78,7 @@ public final class HttpServer {
   private final ConnectionCounters counters;
   private final MultiThreadIoEventLoopGroup loops;
   private final Lazy<ServerSettings> settings;
-  private final LaneConnection.Timeouts timeouts;
+  private final FastPathConnection.Timeouts timeouts;
   private final int backlog;
   private final int bodyRateMin;
 
@@ -91,7 +91,7 @@ public final class HttpServer {
     Config server = all.getConfig(OURS);
     this.settings = new Lazy<>(() -> ServerSettings.create(server.atPath(AKKAS).withFallback(all)));
     this.timeouts =
-        new LaneConnection.Timeouts(
+        new FastPathConnection.Timeouts(
             limits.firstCommandTimeout().toNanos(),
             nanos(server, "idle-timeout"),
             nanos(server, "request-timeout"));
@@ -168,9 +168,8 @@ public final class HttpServer {
   }
 
   /**
-   * Tells Akka's HTTP with which certificates the client has shaken hands; null without TLS. Akka's
-   * own layer for that would first read all certificates that Java trusts, which takes a tenth of a
-   * node's start.
+   * Passes the client's TLS session to Akka's HTTP; null without TLS. Akka's own layer for that
+   * would first read all certificates that Java trusts, which takes a tenth of a node's start.
    */
   private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SslTlsInbound, NotUsed> security(
       Optional<SSLEngine> tls) {
@@ -205,15 +204,15 @@ public final class HttpServer {
     private final Scheme scheme;
     private final Supplier<SSLEngine> engines;
     private final HttpSite site;
-    private final Optional<PublishLane> lane;
+    private final Optional<FastPath> fastPath;
     private final Queue<Runnable> waiting = new ArrayDeque<>();
-    private int served; // connections that Akka's HTTP has, some of which may be closed
+    private int served; // connections that Akka's HTTP serves, some of which may be closed
 
     Acceptor(Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
       this.scheme = scheme;
       this.engines = engines;
       this.site = site;
-      this.lane = site.lane();
+      this.fastPath = site.fastPath();
     }
 
     /** Runs on the event loop of the socket. */
@@ -234,18 +233,18 @@ public final class HttpServer {
                   mayBePlain,
                   runtime.executor(),
                   limits.tlsHandshakeTimeout()));
-      if (lane.isEmpty()) {
+      if (fastPath.isEmpty()) {
         serve(connection, tls, ByteString::emptyByteString);
         return;
       }
-      LaneConnection first = new LaneConnection(lane.get(), connection, timeouts);
+      FastPathConnection first = new FastPathConnection(fastPath.get(), connection, timeouts);
       first.fallBackTo(() -> serve(connection, tls, first::leave));
       socket.pipeline().addLast(first);
     }
 
     /**
-     * Starts Akka's HTTP, which takes longer than an event loop may be kept. If clients come and go
-     * faster than that, they wait, because each needs some memory until it has ended.
+     * Starts Akka's HTTP, which takes too long for an event loop. If clients come and go faster
+     * than that, they wait, because each needs some memory until it has ended.
      */
     private synchronized void serve(
         HttpConnection connection, Optional<SSLEngine> tls, Supplier<ByteString> received) {
@@ -303,8 +302,8 @@ public final class HttpServer {
   }
 
   /**
-   * Lets in as many connections as there may be. When these are there, it accepts one more, holds
-   * it until another has closed, and accepts no further ones in the meantime.
+   * Admits connections up to the limit. At the limit, it accepts one more, holds it until another
+   * has closed, and accepts no further ones in the meantime.
    */
   private static final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     private static final long ASK_AGAIN_MILLIS = 100;

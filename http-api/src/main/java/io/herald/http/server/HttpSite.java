@@ -12,14 +12,14 @@ public interface HttpSite {
   /** Answers one request; the stage does not fail. */
   CompletionStage<HttpResponse> handle(HttpRequest request);
 
-  /** A site without a lane, made at its first request. */
+  /** A site without a fast path, created at its first request. */
   static HttpSite lazy(Supplier<HttpSite> maker) {
     Lazy<HttpSite> site = new Lazy<>(maker);
     return request -> site.get().handle(request);
   }
 
   /** Takes plain publishes over plain HTTP in place of {@link #handle}; empty if none may come. */
-  default Optional<PublishLane> lane() {
+  default Optional<FastPath> fastPath() {
     return Optional.empty();
   }
 }

@@ -19,10 +19,10 @@ import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 
 /**
  * Stands in front of a connection's TLS until the handshake is done, because some clients begin
- * with plain HTTP. They are told so, or served if the port is about to change to HTTPS.
+ * with plain HTTP. They get an error, or are served if the port is about to change to HTTPS.
  *
  * <pre>
- *   socket ─► HttpsStart ─► SslHandler ─► LaneConnection or SocketStage
+ *   socket ─► HttpsStart ─► SslHandler ─► FastPathConnection or SocketStage
  * </pre>
  */
 @SuppressWarnings("FutureReturnValueIgnored") // closing needs no answer
@@ -37,7 +37,7 @@ final class HttpsStart extends ByteToMessageDecoder {
   private final HttpConnection connection;
   private final SSLEngine engine;
   private final boolean mayBePlain;
-  private boolean isTls; // neither of them until the first bytes are there
+  private boolean isTls; // neither of them until the first bytes arrive
   private boolean isPlain;
 
   private HttpsStart(HttpConnection connection, SSLEngine engine, boolean mayBePlain) {
@@ -100,7 +100,7 @@ final class HttpsStart extends ByteToMessageDecoder {
 
   private void servePlain(ChannelHandlerContext context) {
     if (mayBePlain) {
-      context.pipeline().remove(this); // which passes on what is there
+      context.pipeline().remove(this); // which passes on the buffered bytes
       return;
     }
     connection.handshakeFailed(new NotSslRecordException());
@@ -109,7 +109,7 @@ final class HttpsStart extends ByteToMessageDecoder {
         .addListener(sent -> SocketStage.hangUp(context.channel()));
   }
 
-  /** Clients that only look whether the port is open are no failure. */
+  /** A client that only probes the port does not count as a failure. */
   private void failed(Throwable cause) {
     if (!isPlain && !(cause instanceof ClosedChannelException)) {
       connection.handshakeFailed(cause);

@@ -295,9 +295,9 @@ final class PublishRun {
     private static final int OTHER = HEADERS.length;
 
     private static final byte[] EXTENSION = "x-".getBytes(US_ASCII);
-    private static final byte[] MESSAGE_HEADER = PublishLane.HEADER_PREFIX.getBytes(US_ASCII);
+    private static final byte[] MESSAGE_HEADER = FastPath.HEADER_PREFIX.getBytes(US_ASCII);
     private static final byte[] TRACE = "trace".getBytes(US_ASCII);
-    private static final byte[] TRACEPARENT = PublishLane.TRACEPARENT.getBytes(US_ASCII);
+    private static final byte[] TRACEPARENT = FastPath.TRACEPARENT.getBytes(US_ASCII);
     private static final int NAME_LENGTH_MAX = 64;
     private static final int OTHERS_MAX = 32;
 
@@ -510,11 +510,11 @@ final class PublishRun {
     }
 
     private boolean take(byte[] expected) {
-      boolean isThere =
+      boolean isMatch =
           at + expected.length <= end
               && Arrays.equals(in, at, at + expected.length, expected, 0, expected.length);
-      at += isThere ? expected.length : 0;
-      return isThere;
+      at += isMatch ? expected.length : 0;
+      return isMatch;
     }
 
     private boolean isLineEnd(int where) {

@@ -59,7 +59,9 @@ public abstract class BlockingOutput implements Output {
         () -> {
           try {
             result.complete(store(items));
-          } catch (Exception | Error e) { // or nobody hears that, say, a native library is missing
+          } catch (Exception
+              | Error
+                  e) { // otherwise an error such as a missing native library would go unreported
             result.completeExceptionally(e);
           }
         });

@@ -68,7 +68,7 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
     }
   }
 
-  /** Nothing follows, whatever inputs say. */
+  /** Ends the feed, even if inputs have not completed. */
   void close() {
     synchronized (waiting) {
       isComplete = true;

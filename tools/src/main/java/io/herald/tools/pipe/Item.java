@@ -7,7 +7,7 @@ import java.util.Map;
 
 /**
  * A message on its way from an input to an output. Steps make changed copies, which share the
- * receipt. Immutable, but for the body, which nobody may change.
+ * receipt. Immutable, except for the body, which must not be changed.
  *
  * @param topic the topic it comes from, or goes to
  * @param id the same for each repeat, and different for each message, so that an output can
@@ -16,7 +16,7 @@ import java.util.Map;
  * @param attempts how often it was delivered, this time included
  * @param headers names and texts beside the body
  * @param body the bytes
- * @param receipt told of the outcome
+ * @param receipt receives the outcome
  */
 @SuppressWarnings("ArrayRecordComponent") // two items are never compared
 public record Item(

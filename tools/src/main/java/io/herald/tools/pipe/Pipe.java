@@ -68,7 +68,8 @@ public final class Pipe implements AutoCloseable {
   private final AtomicLong reachedNanos = new AtomicLong(); // goes back in a replay
   private final LogThrottle warnings = new LogThrottle();
   private final Standstill standstill = new Standstill();
-  private final AtomicBoolean isAway = new AtomicBoolean(); // the output, as the log has it
+  private final AtomicBoolean isUnreachable =
+      new AtomicBoolean(); // the output's state, as last logged
   private volatile long refusesSince; // of System.nanoTime(); 0 = the output takes items
   private volatile boolean isStopping; // nothing new is taken
   private volatile boolean isClosing; // what is held will not be waited for
@@ -286,7 +287,7 @@ public final class Pipe implements AutoCloseable {
     Duration lasts = standstill.lasts(System.nanoTime());
     if (lasts.compareTo(STANDSTILL) >= 0
         && warn("has accepted no messages for " + lasts.toSeconds() + " s; still waiting")) {
-      isAway.set(true);
+      isUnreachable.set(true);
     }
   }
 
@@ -299,7 +300,7 @@ public final class Pipe implements AutoCloseable {
       }
       refused.add(items.size());
       if (warn(explained(reason) + "; retrying")) {
-        isAway.set(true);
+        isUnreachable.set(true);
       }
       return again(items, pause);
     }
@@ -379,7 +380,7 @@ public final class Pipe implements AutoCloseable {
                     : write(items, isStopping ? FIRST_PAUSE : next));
   }
 
-  /** Ends early if {@code isOver}, such as when the pipe is to stop: somebody waits for it. */
+  /** Ends early if {@code isOver}, such as when the pipe is closing. */
   private CompletionStage<Done> pause(long end, BooleanSupplier isOver) {
     long wait = end - System.nanoTime();
     if (wait <= 0 || isOver.getAsBoolean()) {
@@ -406,7 +407,7 @@ public final class Pipe implements AutoCloseable {
     if (!safe.isEmpty()) {
       reachedNanos.set(newest);
       refusesSince = 0;
-      if (isAway.get() && isAway.getAndSet(false)) {
+      if (isUnreachable.get() && isUnreachable.getAndSet(false)) {
         LOG.info("{}: works again", output);
       }
     }

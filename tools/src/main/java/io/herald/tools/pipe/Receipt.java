@@ -2,7 +2,9 @@ package io.herald.tools.pipe;
 
 import java.time.Duration;
 
-/** Tells an input the outcome of an item. One method is called for each item, on any thread. */
+/**
+ * Reports the outcome of an item to its input. One method is called for each item, on any thread.
+ */
 public interface Receipt {
   /** Ignores the outcome. */
   Receipt NONE = new Receipt() {};

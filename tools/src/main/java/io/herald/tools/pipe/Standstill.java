@@ -2,10 +2,10 @@ package io.herald.tools.pipe;
 
 import java.time.Duration;
 
-/** Notices that an output no longer answers, whatever it is asked. For many threads. */
+/** Notices that an output no longer answers, whatever the request. Thread-safe. */
 final class Standstill {
   private int unanswered;
-  private long since; // the last answer, or the first question behind it
+  private long since; // the last answer, or the first request after it
 
   synchronized void asked(long now) {
     if (unanswered == 0) {

@@ -45,7 +45,7 @@ import picocli.CommandLine.Option;
 public final class ElasticsearchOutput implements Output {
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  /** Only what says how it went; the rest would be as long as the request. */
+  /** Requests only the outcomes; the full response would be as long as the request. */
   private static final String BULK =
       "/_bulk?filter_path=errors,items.*.status,items.*.error.type,items.*.error.reason";
 
@@ -273,7 +273,7 @@ public final class ElasticsearchOutput implements Output {
                     .thenApply(more -> joined(refusals, more)));
   }
 
-  /** Asks one node after the other, until one answers that is not in trouble. */
+  /** Asks one node after the other, until a healthy one answers. */
   private CompletionStage<HttpResponse<byte[]>> post(byte[] body, int tries) {
     long start = System.nanoTime();
     HttpTargets.Target target = targets.next(start);
@@ -318,7 +318,7 @@ public final class ElasticsearchOutput implements Output {
     return actions.size() == 1
         ? CompletableFuture.completedStage(
             List.of(new Refusal(actions.get(0).item(), reason, true)))
-        : storeHalves(actions); // finds those that it does not like
+        : storeHalves(actions); // isolates the documents that it rejects
   }
 
   private static String excerpt(byte[] answer) {
@@ -336,7 +336,7 @@ public final class ElasticsearchOutput implements Output {
 
   private CompletionStage<List<Refusal>> refusals(List<Action> actions, byte[] answer) {
     JsonNode all = read(answer);
-    if (!all.path("errors").isBoolean()) { // such as a proxy that is pleased with everything
+    if (!all.path("errors").isBoolean()) { // such as a proxy that accepts every request
       return CompletableFuture.failedStage(
           new IOException("this is not Elasticsearch; it answered: " + excerpt(answer)));
     }
@@ -345,7 +345,7 @@ public final class ElasticsearchOutput implements Output {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
         int status = result.path("status").asInt();
-        if (status / 100 != 2 && status != CONFLICT) { // a conflict: it is there already
+        if (status / 100 != 2 && status != CONFLICT) { // a conflict: the document already exists
           refusals.add(refusal(actions.get(i).item(), status, result.path("error")));
         }
       }
@@ -353,7 +353,7 @@ public final class ElasticsearchOutput implements Output {
     return CompletableFuture.completedStage(refusals);
   }
 
-  /** Only a document that does not fit is hopeless; "validation" means too many shards. */
+  /** Only a document that does not fit is rejected for good; "validation" means too many shards. */
   private static Refusal refusal(Item item, int status, JsonNode error) {
     String type = error.path("type").asText();
     return new Refusal(

@@ -363,7 +363,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
 
     /**
      * A pipe that was killed may have left the beginning of a message, which comes again. As long
-     * as another process writes to the file, its last line is not ours to judge.
+     * as another process writes to the file, its last line is left alone.
      */
     private void cutHalfLine() throws IOException {
       long size = channel.size();

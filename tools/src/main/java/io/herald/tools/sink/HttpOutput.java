@@ -40,7 +40,9 @@ public final class HttpOutput implements Output {
   private static final String BODY = "%s";
   private static final int OK = 200;
 
-  /** They mean the message, which will not change: malformed, too large, of a wrong type. */
+  /**
+   * Statuses that blame the message, so a retry cannot help: malformed, too large, of a wrong type.
+   */
   private static final Set<Integer> HOPELESS = Set.of(400, 413, 414, 415, 422);
 
   /** A message's header is one of the request with this in front, as POST /pub takes it. */
@@ -56,7 +58,7 @@ public final class HttpOutput implements Output {
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
   }
 
-  /** Whom each message goes to. */
+  /** Which URLs receive each message. */
   enum Mode {
     ROUND_ROBIN("round-robin"),
     /** The same, but those that fail are left alone for a while. */

@@ -86,7 +86,7 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   private KafkaProducer<byte[], byte[]> newProducer() {
-    // What Kafka does not take in this time is tried again by the pipe, which tells the user.
+    // The pipe retries records that Kafka does not accept in this time, and logs that.
     Map<String, Object> all =
         new HashMap<>(
             Map.of(

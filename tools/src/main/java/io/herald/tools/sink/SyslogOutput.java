@@ -189,7 +189,7 @@ public final class SyslogOutput extends BlockingOutput {
     facilities = new Priority("facility", SyslogMessage.FACILITIES, facility, facilityField);
     severities = new Priority("severity", SEVERITIES, severity, severityField);
     if (tls != null) {
-      TlsFiles.context(tlsSettings()); // says now what is wrong with the files
+      TlsFiles.context(tlsSettings()); // reports invalid files at the start
     }
   }
 
@@ -207,7 +207,7 @@ public final class SyslogOutput extends BlockingOutput {
         connected();
       }
     } catch (IOException e) {
-      LOG.debug("{} is still away", this, e);
+      LOG.debug("{} is still unreachable", this, e);
     }
   }
 
@@ -256,7 +256,7 @@ public final class SyslogOutput extends BlockingOutput {
   public void abandon() {
     isAbandoned = true;
     try (Socket open = plain) {
-      LOG.debug("{} is given up: {}", this, open);
+      LOG.debug("abandoning the connection to {}: {}", this, open);
     } catch (IOException e) {
       LOG.debug("already closed: {}", e.toString());
     }

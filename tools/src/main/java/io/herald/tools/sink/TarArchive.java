@@ -229,7 +229,7 @@ final class TarArchive implements AutoCloseable {
           }
         }
       } catch (IOException end) {
-        // Half an entry. Nobody was told that its message is safe.
+        // Half an entry. Its message was never confirmed.
       }
       copy.append(entries);
     }

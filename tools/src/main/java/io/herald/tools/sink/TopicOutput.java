@@ -110,16 +110,16 @@ public final class TopicOutput implements Output {
   private CompletionStage<List<Refusal>> refusals(
       List<Item> items, List<CompletableFuture<?>> answers) {
     List<Refusal> refusals = new ArrayList<>();
-    boolean isAway = true;
+    boolean isUnreachable = true;
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
         refusals.add(
             new Refusal(items.get(i), reason.getMessage(), RefusedException.isFinal(reason)));
-        isAway &= !RefusedException.isFinal(reason);
+        isUnreachable &= !RefusedException.isFinal(reason);
       }
     }
-    return isAway && refusals.size() == items.size()
+    return isUnreachable && refusals.size() == items.size()
         ? CompletableFuture.failedStage(new IOException(refusals.get(0).reason()))
         : CompletableFuture.completedStage(refusals);
   }

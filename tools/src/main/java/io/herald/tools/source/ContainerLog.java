@@ -17,9 +17,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a container has written, as it has written it: without what its runtime adds to each line,
- * and with long lines in one piece. The two streams take turns in the file, so lines are joined
- * within each. A message has its stream and its time as headers.
+ * Restores a container's output: without the prefix that its runtime adds to each line, and with
+ * long lines in one piece. The two streams take turns in the file, so lines are joined within each.
+ * A message has its stream and its time as headers.
  */
 final class ContainerLog implements LineJoiner {
   private static final int SECOND_LENGTH = "2026-12-20T12:00:00".length();
@@ -185,7 +185,7 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * A line of the file in which a runtime keeps what a container writes. containerd and CRI-O write
+   * A line of the file in which a runtime stores a container's output. containerd and CRI-O write
    * Kubernetes' format, Docker writes JSON:
    *
    * <pre>
@@ -196,7 +196,7 @@ final class ContainerLog implements LineJoiner {
    * <p>Both divide long lines. All pieces but the last have a P for partial, or no line feed.
    *
    * @param stream stdout or stderr
-   * @param time when it was written, as the runtime says it
+   * @param time when it was written, according to the runtime
    * @param isEnd whether the program's line ends here
    */
   @SuppressWarnings("ArrayRecordComponent") // two lines are never compared

@@ -57,7 +57,7 @@ record FileHead(int bytes, long crc) {
     } catch (IOException e) {
       LOG.debug("cannot read the beginning of {}", file.path(), e);
     }
-    if (!file.isStillThere()) {
+    if (!file.isSameFile()) {
       throw new NoSuchFileException(file.path().toString());
     }
     return first;

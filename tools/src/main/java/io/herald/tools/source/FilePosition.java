@@ -4,8 +4,8 @@ import java.net.URI;
 import java.nio.file.Path;
 
 /**
- * How far a file is stored, as the file of positions has it. What older versions did not write is 0
- * or null.
+ * How far a file is stored, as recorded in the positions file. What older versions did not write is
+ * 0 or null.
  *
  * @param path where it was seen last, as of {@link #text}
  * @param key the device and inode
@@ -15,7 +15,7 @@ import java.nio.file.Path;
  * @param headCrc see {@link FileHead}
  * @param complete whether nothing more is expected of it
  * @param born when it was created, in milliseconds since 1970; 0 = unknown
- * @param seen when it was there last, in milliseconds since 1970
+ * @param seen when it was last seen, in milliseconds since 1970
  * @param log the log that it belongs to, by the name that a pattern matched, as of {@link #text}
  * @param size how large it was when it was seen last; 0 = unknown
  */

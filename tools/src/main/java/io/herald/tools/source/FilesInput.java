@@ -132,7 +132,8 @@ public final class FilesInput implements Input {
     rejects = options.rejects();
     positions = new Positions(positionsFile);
     FollowedFile.Target target =
-        new FollowedFile.Target(window, rejects, positions.areKept(), options, records, encoding);
+        new FollowedFile.Target(
+            window, rejects, positions.savesPositions(), options, records, encoding);
     boolean startsAtEnd = start == Start.END && positions.areNew();
     files = new FollowedFiles(patterns, target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {
@@ -158,7 +159,7 @@ public final class FilesInput implements Input {
           saveAt = now + SAVE_EVERY.toNanos();
         }
         if (!window.awaitRoom(pollEvery)) {
-          continue; // new files are opened also while the output is away
+          continue; // new files are opened also while the output is unreachable
         }
         if (!read(feed) && closed.await(pollEvery.toNanos(), TimeUnit.NANOSECONDS)) {
           return;
@@ -271,7 +272,7 @@ public final class FilesInput implements Input {
       throw new IOException(file + " is used by another process");
     }
 
-    boolean areKept() {
+    boolean savesPositions() {
       return file != null;
     }
 

@@ -40,7 +40,7 @@ final class FollowedFile {
   record Target(
       Window window,
       Rejects rejects,
-      boolean areKept,
+      boolean savesPositions,
       LineOptions options,
       RecordOptions records,
       Charset encoding) {}
@@ -99,7 +99,7 @@ final class FollowedFile {
   static FollowedFile create(Target target, Present found, Path log, byte[] first) {
     Path name = log == null ? found.path() : log;
     FollowedFile file =
-        new FollowedFile(target, found.key(), Intake.randomId(), found.path(), name, 0);
+        new FollowedFile(target, found.key(), LineIntake.randomId(), found.path(), name, 0);
     file.head = FileHead.of(first);
     return file;
   }
@@ -278,7 +278,7 @@ final class FollowedFile {
     return isGone;
   }
 
-  /** Whether the file can be forgotten when it is gone, because no copy would be recognized. */
+  /** Whether the file can be forgotten after its deletion, because no copy would be recognized. */
   boolean isForgettable() {
     return isFormer() || isUnknown();
   }
@@ -367,7 +367,7 @@ final class FollowedFile {
       goTo(position().offset());
     } catch (IOException e) {
       stop();
-      isBehind = e instanceof NoSuchFileException; // else nobody waits for it
+      isBehind = e instanceof NoSuchFileException; // else no other file waits for it
       throw e;
     }
     isBehind = true;
@@ -565,7 +565,7 @@ final class FollowedFile {
     }
     String lineId = id + "-" + Long.toHexString(from);
     Map<String, String> headers = joiner == null ? Map.of() : joiner.headers();
-    items.add(new Item(topic, lineId, Intake.now(), 1, headers, line, receipt));
+    items.add(new Item(topic, lineId, LineIntake.now(), 1, headers, line, receipt));
   }
 
   FilePosition position() {
@@ -619,7 +619,7 @@ final class FollowedFile {
     /** While the input closes, the line may wait for the next start, which reads it again. */
     @Override
     public boolean later(Duration delay) {
-      if (!target.areKept() || !target.window().isClosed()) {
+      if (!target.savesPositions() || !target.window().isClosed()) {
         return false;
       }
       target.window().remove(length);

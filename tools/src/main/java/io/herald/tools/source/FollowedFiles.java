@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The logs that match patterns. Looks for their files, opens no more than allowed, and reads those
- * of a log in the order in which they were written. For a single thread.
+ * The logs that match patterns. Finds their files, opens no more than allowed, and reads those of a
+ * log in the order in which they were written. For a single thread.
  */
 final class FollowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(FollowedFiles.class);
@@ -71,7 +71,7 @@ final class FollowedFiles implements AutoCloseable {
    * @param patterns as for {@link FileGlob}
    * @param topic has the fields {@code file} and {@code name}
    * @param startsAtEnd whether what the files have at the first scan is left out
-   * @param idle files without news for so long are closed
+   * @param idle files without new lines for this long are closed
    * @param openMax how many may be open; others wait until one has been read to its end
    */
   FollowedFiles(
@@ -387,7 +387,7 @@ final class FollowedFiles implements AutoCloseable {
 
             @Override
             public FileVisitResult visitFileFailed(Path file, IOException e) {
-              return FileVisitResult.CONTINUE; // gone in the meantime, or not for us
+              return FileVisitResult.CONTINUE; // deleted in the meantime, or not readable
             }
 
             @Override

@@ -56,7 +56,7 @@ final class FollowedLog {
    * @param matching what the patterns match, by key
    * @param now when it began
    * @param previous when the last one began; after the first start of all, never
-   * @param skipsOld whether what is there already is left out
+   * @param skipsOld whether existing content is skipped
    */
   record Scan(Map<String, Present> matching, Instant now, Instant previous, boolean skipsOld) {
     /** The name by which a pattern matches a file; null if none does. */
@@ -106,7 +106,7 @@ final class FollowedLog {
   private final Path directory;
   private final String stem;
   private final List<FollowedFile> files = new ArrayList<>();
-  private Set<Stranger> history = Set.of(); // rotated before anybody wanted to read the log
+  private Set<Stranger> history = Set.of(); // rotated before the log was first read
   private Path name; // by which a pattern knows it; null if it matches only rotated files
   private boolean isSettled = true;
   private boolean isCalm; // whether nothing has changed since the last scan
@@ -264,7 +264,7 @@ final class FollowedLog {
       FollowedFile original = original(each, first, there);
       if (original != null) {
         known.add(each.key());
-        goOn(original, each, scan);
+        continueInCopy(original, each, scan);
       } else if (isBeingCopied(each, first, current, scan)) {
         isCalm = false;
         isCopied = true;
@@ -280,7 +280,7 @@ final class FollowedLog {
   }
 
   /** Continues in the copy once all lines that were read from the original are stored. */
-  private void goOn(FollowedFile original, Present copy, Scan scan) {
+  private void continueInCopy(FollowedFile original, Present copy, Scan scan) {
     if (original.isOpen() || !original.isStored()) {
       isCalm = false;
     } else {
@@ -321,7 +321,7 @@ final class FollowedLog {
           file.skip(each.size());
         }
         files.add(file);
-        isCalm = false; // names may have changed while we looked
+        isCalm = false; // names may have changed during the scan
       }
     }
     history = unwanted;

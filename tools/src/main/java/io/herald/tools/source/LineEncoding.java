@@ -22,8 +22,8 @@ final class LineEncoding {
    * The encoding of a file.
    *
    * @param named as the user says; null = UTF-8, or what the receiver takes for it
-   * @param first what the file begins with: it tells UTF-16 with the high byte first from the
-   *     other, which is usual where it does not
+   * @param first what the file begins with: it distinguishes big-endian from little-endian UTF-16;
+   *     the default is little-endian
    */
   static LineEncoding of(Charset named, byte[] first) {
     if (named == null) {

@@ -4,7 +4,10 @@ import java.util.Map;
 
 /** Makes messages of lines that belong together. */
 interface LineJoiner {
-  /** A line as {@link LineSplitter.Lines} has it; {@code records} hears of what it completes. */
+  /**
+   * Adds a line, as in {@link LineSplitter.Lines}; {@code records} receives the messages that it
+   * completes.
+   */
   void add(long from, long next, byte[] line, LineSplitter.Lines records);
 
   /** Completes what is waiting. */
@@ -16,7 +19,7 @@ interface LineJoiner {
   /** The offset of the first line that is waiting. */
   long from();
 
-  /** The headers of the message that {@code records} is hearing of. */
+  /** The headers of the message that {@code records} is receiving. */
   default Map<String, String> headers() {
     return Map.of();
   }

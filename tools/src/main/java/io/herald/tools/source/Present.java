@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A file that is there now.
+ * A file that exists now.
  *
  * @param key the device and inode; the path where there are none
  * @param path where it was found, perhaps through a link
@@ -19,7 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 record Present(String key, Path path, BasicFileAttributes attributes) {
   /**
    * Devices that know when a file was created. Where they do not, Java gives the time of the last
-   * change; so one file with two times tells.
+   * change; so one file whose two times differ identifies such a device.
    */
   private static final Set<String> DATED = ConcurrentHashMap.newKeySet();
 
@@ -52,7 +52,7 @@ record Present(String key, Path path, BasicFileAttributes attributes) {
   }
 
   /** Whether the file of this name is the same as before. */
-  boolean isStillThere() throws IOException {
+  boolean isSameFile() throws IOException {
     Present now = at(path);
     return now != null && now.key.equals(key);
   }

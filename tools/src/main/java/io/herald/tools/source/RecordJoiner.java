@@ -36,7 +36,7 @@ final class RecordJoiner implements LineJoiner {
     add(lineFrom, lineNext, line, lineFrom > next, records);
   }
 
-  /** The same, if somebody knows whether empty lines were in front of it. */
+  /** The same, for a caller that knows whether empty lines preceded it. */
   void add(
       long lineFrom, long lineNext, byte[] line, boolean isAfterGap, LineSplitter.Lines records) {
     if (line == null) {

@@ -51,7 +51,7 @@ public final class StdinInput implements Input {
 
   @Mixin private RecordOptions records;
 
-  private Intake intake;
+  private LineIntake intake;
   private RecordJoiner joiner; // null if each line is a message
   private final List<Item> items = new ArrayList<>(); // guarded by this, as is the joiner
   private volatile long lastReadNanos;
@@ -66,7 +66,7 @@ public final class StdinInput implements Input {
 
   @Override
   public void start(Feed feed) throws IOException {
-    intake = new Intake("standard input", options, feed);
+    intake = new LineIntake("standard input", options, feed);
     Thread thread = new Thread(() -> run(feed), "herald-stdin");
     thread.setDaemon(true); // a read cannot be interrupted
     thread.start();

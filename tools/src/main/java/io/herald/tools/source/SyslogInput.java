@@ -48,8 +48,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * Receives syslog messages. Syslog has no acknowledgements: while the output is away, TCP senders
- * wait, and datagrams are lost once the socket's buffer is full.
+ * Receives syslog messages. Syslog has no acknowledgements: while the output is unreachable, TCP
+ * senders wait, and datagrams are lost once the socket's buffer is full.
  */
 @Command(name = "syslog", description = "Receive syslog messages over UDP, TCP or TLS.")
 public final class SyslogInput implements Input {
@@ -146,7 +146,7 @@ public final class SyslogInput implements Input {
   private final ZoneId zone = ZoneId.systemDefault();
   private final LogThrottle warnings = new LogThrottle();
   private volatile SSLContext trust;
-  private Intake intake;
+  private LineIntake intake;
 
   @Override
   public void check() {
@@ -159,7 +159,7 @@ public final class SyslogInput implements Input {
   @Override
   public void start(Feed feed) throws IOException {
     check();
-    intake = new Intake("syslog", options, feed);
+    intake = new LineIntake("syslog", options, feed);
     if (udp != null) {
       listen("--udp", udp, this::receive);
     }
@@ -167,7 +167,7 @@ public final class SyslogInput implements Input {
       listen("--tcp", tcp, address -> accept(address, false));
     }
     if (tls != null) {
-      trust = trust(); // says now what is wrong with the files
+      trust = trust(); // reports invalid files at the start
       listen("--tls", tls, address -> accept(address, true));
     }
   }
@@ -331,7 +331,7 @@ public final class SyslogInput implements Input {
         items.clear();
       }
     } catch (IOException e) {
-      LOG.debug("{} has gone: {}", sender.getRemoteSocketAddress(), e.toString());
+      LOG.debug("lost the connection from {}: {}", sender.getRemoteSocketAddress(), e.toString());
     } catch (InterruptedException e) {
       LOG.debug("interrupted while reading");
     }

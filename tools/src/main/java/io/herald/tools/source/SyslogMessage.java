@@ -481,7 +481,7 @@ public record SyslogMessage(
         try {
           return ZoneId.of(name.toUpperCase(Locale.ROOT), ZONES);
         } catch (DateTimeException e) {
-          return zone; // a name that somebody has given to the zone of a device
+          return zone; // a custom zone name, configured on the device
         }
       }
       return zone;

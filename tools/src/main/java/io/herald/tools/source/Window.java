@@ -66,7 +66,7 @@ final class Window {
     }
   }
 
-  /** Closes the window; whoever waits for room returns. */
+  /** Closes the window; threads that wait for room return. */
   synchronized void close() {
     isClosed = true;
     notifyAll();

@@ -2,7 +2,7 @@ package io.herald.tools.step;
 
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
-import io.herald.tools.step.Codec.Coding;
+import io.herald.tools.step.BodyCodec.Coding;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -33,7 +33,7 @@ public final class CodingSteps {
         description = "For jwe: id of the key to use (default: the first one).")
     private String kid;
 
-    private Codec codec;
+    private BodyCodec codec;
 
     @Override
     public void start() throws IOException {
@@ -75,7 +75,7 @@ public final class CodingSteps {
             "For jwe: keys as JWK, JWK set or PEM; reloaded when a message has a new key id.")
     private Path keys;
 
-    private Codec codec;
+    private BodyCodec codec;
 
     @Override
     public void start() throws IOException {

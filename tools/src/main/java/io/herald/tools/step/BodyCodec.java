@@ -53,7 +53,7 @@ import java.util.zip.GZIPOutputStream;
 import javax.crypto.SecretKey;
 
 /** Compresses, encodes or encrypts bodies. Each implementation is loaded only if a pipe uses it. */
-interface Codec {
+interface BodyCodec {
   byte[] encode(byte[] body) throws IOException;
 
   /**
@@ -74,7 +74,7 @@ interface Codec {
     return bytes;
   }
 
-  final class Gzip implements Codec {
+  final class Gzip implements BodyCodec {
     @Override
     public byte[] encode(byte[] body) throws IOException {
       ByteArrayOutputStream packed = new ByteArrayOutputStream();
@@ -92,7 +92,7 @@ interface Codec {
     }
   }
 
-  final class Base64Text implements Codec {
+  final class Base64Text implements BodyCodec {
     @Override
     public byte[] encode(byte[] body) {
       return Base64.getEncoder().encode(body);
@@ -108,7 +108,7 @@ interface Codec {
     }
   }
 
-  final class Zstandard implements Codec {
+  final class Zstandard implements BodyCodec {
     /**
      * Loads the native library, because such an error ends the whole process later on.
      *
@@ -147,7 +147,7 @@ interface Codec {
     JWE;
 
     /** {@code keys} and {@code kid} are for {@link #JWE}; without a kid, it takes the first key. */
-    Codec codec(Path keys, String kid) throws IOException {
+    BodyCodec codec(Path keys, String kid) throws IOException {
       if (this == JWE && keys == null) {
         throw new IOException("jwe needs --keys");
       }
@@ -170,7 +170,7 @@ interface Codec {
    *   EC key       ECDH-ES+A256KW
    * </pre>
    */
-  final class Jwe implements Codec {
+  final class Jwe implements BodyCodec {
     private final Path file;
     private final DefaultJWEDecrypterFactory decrypters = new DefaultJWEDecrypterFactory();
     private final String kid;

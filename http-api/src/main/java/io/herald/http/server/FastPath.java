@@ -6,9 +6,9 @@ import io.herald.config.ClientMemory;
 
 /**
  * The fast path for publishes over HTTP, which are the bulk of a busy node's requests: simple ones
- * go straight to the broker, without Akka's HTTP and the routes. See {@link LaneConnection}.
+ * go straight to the broker, without Akka's HTTP and the routes. See {@link FastPathConnection}.
  */
-public record PublishLane(Broker broker, BrokerSettings settings, ClientMemory memory) {
+public record FastPath(Broker broker, BrokerSettings settings, ClientMemory memory) {
   /** An HTTP header with this in front of its name, in any case, becomes one of the message. */
   public static final String HEADER_PREFIX = "x-nsqext-";
 

@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 /**
  * All inputs, steps and outputs of pipes. Each is a picocli command with its own options and help.
  */
-final class Parts {
+final class PipeParts {
   /** As many as nsqd sends to one connection: outputs that store large batches need them. */
   private static final int PIPE_IN_FLIGHT = 2500;
 
@@ -68,5 +68,5 @@ final class Parts {
           MetricsOutput::new,
           NullOutput::new);
 
-  private Parts() {}
+  private PipeParts() {}
 }

@@ -19,19 +19,19 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * How somebody wants a topic to be, as in the body of {@code POST /topic/apply}:
+ * The desired state of a topic, as in the body of {@code POST /topic/apply}:
  *
  * <pre>
  * {"partitions": 4, "ordered": true, "retention-age": "168h",
  *  "channels": {"billing": {"max-attempts": 3}, "shipping": {}}}
  * </pre>
  *
- * <p>Everything may be missing. Channels without settings may be a list of names, or a text with
+ * <p>Every field is optional. Channels without settings may be a list of names, or a text with
  * commas between them.
  *
  * @param partitions at least so many; 0 = any number
  */
-record TopicDeclaration(
+record DeclarationBody(
     int partitions,
     boolean isOrdered,
     Map<String, String> settings,
@@ -41,7 +41,7 @@ record TopicDeclaration(
   private static final String CHANNELS = "channels";
 
   /** Reads JSON, or refuses it with a sentence that names what is wrong. */
-  static TopicDeclaration read(byte[] json) {
+  static DeclarationBody read(byte[] json) {
     JsonNode wanted;
     try {
       wanted = HeraldJson.MAPPER.readTree(json);
@@ -64,7 +64,7 @@ record TopicDeclaration(
         default -> settings.put(each.getKey(), text(each.getKey(), value));
       }
     }
-    return new TopicDeclaration(
+    return new DeclarationBody(
         partitions, isOrdered, checked(RuntimeSettings.TOPIC, settings, ""), channels);
   }
 
@@ -154,7 +154,7 @@ record TopicDeclaration(
     return DeclareTopic.of(partitions, settings, channels);
   }
 
-  /** What is to be changed of a topic; empty if it is as wanted, but for its partitions. */
+  /** The changes that the topic needs; empty if it matches, apart from its partitions. */
   List<String> changes(Optional<ConfigShown> topic) {
     List<String> changes = new ArrayList<>();
     if (topic.isEmpty()) {

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * has to reject an invalid request.
  *
  * <pre>
- *   socket ─► PublishRun ─► Broker.publish ─► LaneAnswer ─► socket
+ *   socket ─► PublishRun ─► Broker.publish ─► FastPathAnswer ─► socket
  *                 └─ other requests ─► SocketStage ─► Akka's HTTP ─► routes
  * </pre>
  *
@@ -46,8 +46,8 @@ import org.slf4j.LoggerFactory;
  * so that publishes keep their order. In the meantime, at most one more chunk of input is read.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
-final class LaneConnection extends ChannelInboundHandlerAdapter {
-  private static final Logger LOG = LoggerFactory.getLogger(LaneConnection.class);
+final class FastPathConnection extends ChannelInboundHandlerAdapter {
+  private static final Logger LOG = LoggerFactory.getLogger(FastPathConnection.class);
 
   /** Longer bodies are left to Akka's HTTP, which is just as fast for them. */
   private static final int BODY_BYTES_MAX = 1 << 20;
@@ -67,7 +67,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
    */
   record Timeouts(long firstRequest, long idle, long answer) {}
 
-  private final PublishLane lane;
+  private final FastPath fastPath;
   private final HttpConnection connection;
   private final Timeouts timeouts;
   private final PublishMetadata metadata;
@@ -81,7 +81,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
   private boolean isStopping;
 
   /** Whether the connection is closing or belongs to Akka's HTTP. */
-  private boolean isOver;
+  private boolean hasEnded;
 
   private Future<?> checks;
   private long turns; // counts publishes and answers
@@ -89,17 +89,18 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
   private long sinceNanos = System.nanoTime(); // time of the first check with this number of turns
   private boolean wasIncomplete; // at the previous check
   private long incompleteNanos; // time of the first check that can have found a part of the request
-  private int newBytes; // of a body, since it was last said how many have come
+  private int newBytes; // of a body, received since the last report to the connection
 
-  LaneConnection(PublishLane lane, HttpConnection connection, Timeouts timeouts) {
-    this.lane = lane;
+  FastPathConnection(FastPath fastPath, HttpConnection connection, Timeouts timeouts) {
+    this.fastPath = fastPath;
     this.connection = connection;
     this.newBytes = connection.bodyRateMin(); // a second for the first ones
     this.timeouts = timeouts;
     this.metadata = PublishMetadata.of(SocketName.of(connection.peer()));
     this.run =
         new PublishRun(
-            lane.settings().maxMsgSize(), Math.min(lane.settings().maxBodySize(), BODY_BYTES_MAX));
+            fastPath.settings().maxMsgSize(),
+            Math.min(fastPath.settings().maxBodySize(), BODY_BYTES_MAX));
   }
 
   /** Sets the action that starts Akka's HTTP, which then calls {@link #leave}. */
@@ -153,7 +154,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
    * responses.
    */
   private void serve() {
-    if (isOver || isAnswering || !context.channel().isWritable()) {
+    if (hasEnded || isAnswering || !context.channel().isWritable()) {
       return;
     }
     run.find(unread);
@@ -196,7 +197,8 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
   }
 
   private void send(TopicName topic, Publisher.Layout messages) {
-    lane.broker()
+    fastPath
+        .broker()
         .publish(topic, messages)
         .whenComplete(
             (published, failure) -> context.executor().execute(() -> answer(published, failure)));
@@ -207,19 +209,19 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
     connection.answered();
     isAnswering = false;
     turns++;
-    if (isOver) {
+    if (hasEnded) {
       return;
     }
     boolean hasAskedAll = isInputEnded && !unread.isReadable();
     boolean isLast = isStopping || hasAskedAll || !run.keepAlive();
-    String open = run.isHttp10() ? LaneAnswer.KEEP_ALIVE : "";
-    ByteBuf answers = context.alloc().ioBuffer(run.requests() * LaneAnswer.OK_BYTES_MAX);
+    String open = run.isHttp10() ? FastPathAnswer.KEEP_ALIVE : "";
+    ByteBuf answers = context.alloc().ioBuffer(run.requests() * FastPathAnswer.OK_BYTES_MAX);
     for (int n = 0; n < run.requests(); n++) {
-      String header = isLast && n == run.requests() - 1 ? LaneAnswer.CLOSE : open;
+      String header = isLast && n == run.requests() - 1 ? FastPathAnswer.CLOSE : open;
       if (failure == null) {
-        LaneAnswer.writeOk(answers, published.firstId() + run.first(n), header);
+        FastPathAnswer.writeOk(answers, published.firstId() + run.first(n), header);
       } else {
-        answers.writeBytes(LaneAnswer.bytes(refusal(failure), header));
+        answers.writeBytes(FastPathAnswer.bytes(refusal(failure), header));
       }
     }
     run.forget();
@@ -245,13 +247,13 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
 
   /** Closes the connection after everything written has been sent. */
   private void close() {
-    isOver = true;
+    hasEnded = true;
     connection.close();
   }
 
   private void stop() {
     isStopping = true;
-    if (!isAnswering && !isOver) {
+    if (!isAnswering && !hasEnded) {
       close();
     }
   }
@@ -259,7 +261,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
   /** Called periodically, so that a request costs neither a timer nor a reading of the clock. */
   private void checkTimeouts() {
     boolean isIncomplete =
-        !isAnswering && !isOver && unread.isReadable() && context.channel().isWritable();
+        !isAnswering && !hasEnded && unread.isReadable() && context.channel().isWritable();
     long now = System.nanoTime();
     long stillNanos = now - sinceNanos;
     if (turns != turnsSeen) {
@@ -267,7 +269,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
       sinceNanos = now;
       incompleteNanos = now;
     } else if (isAnswering) {
-      if (stillNanos > timeouts.answer && !isOver) {
+      if (stillNanos > timeouts.answer && !hasEnded) {
         answerLate();
       }
     } else if (isIncomplete && !wasIncomplete) {
@@ -290,13 +292,13 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
   }
 
   private void answerLate() {
-    byte[] late = LaneAnswer.bytes(Answer.error(HttpError.late(false)), "");
+    byte[] late = FastPathAnswer.bytes(Answer.error(HttpError.late(false)), "");
     context.writeAndFlush(Unpooled.wrappedBuffer(late), context.voidPromise());
     close();
   }
 
   private void handOver() {
-    isOver = true;
+    hasEnded = true;
     checks.cancel(false);
     release();
     fallback.run();
@@ -313,7 +315,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void handlerRemoved(ChannelHandlerContext removed) {
-    isOver = true;
+    hasEnded = true;
     checks.cancel(false);
     forgetUnread();
     if (!isAnswering) {
@@ -336,23 +338,23 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
     if (more <= 0 || bytes <= ClientMemory.SHORT_BYTES) {
       return true;
     }
-    boolean isThere = lane.memory().publishes().tryTake(more);
-    reservedBytes += isThere ? more : 0;
-    return isThere;
+    boolean isReserved = fastPath.memory().publishes().tryTake(more);
+    reservedBytes += isReserved ? more : 0;
+    return isReserved;
   }
 
   private void release() {
     if (reservedBytes > 0) {
-      lane.memory().publishes().giveBack(reservedBytes);
+      fastPath.memory().publishes().giveBack(reservedBytes);
       reservedBytes = 0;
     }
   }
 
   /**
-   * Writes the responses of a {@link LaneConnection}. They equal those of the routes, byte for
+   * Writes the responses of a {@link FastPathConnection}. They equal those of the routes, byte for
    * byte, so a client cannot tell which of the two has handled its request.
    */
-  private static final class LaneAnswer {
+  private static final class FastPathAnswer {
     private static final long MILLIS_PER_SECOND = 1000;
     private static final byte[] OK = "HTTP/1.1 200 OK\r\nHerald-Message-Id: ".getBytes(US_ASCII);
     private static final byte[] DATE =
@@ -378,7 +380,7 @@ final class LaneConnection extends ChannelInboundHandlerAdapter {
 
     private static volatile Now now = Now.of(0);
 
-    private LaneAnswer() {}
+    private FastPathAnswer() {}
 
     private static Now now() {
       long second = System.currentTimeMillis() / MILLIS_PER_SECOND;

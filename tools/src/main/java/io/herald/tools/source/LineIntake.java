@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
  * Passes on lines that cannot be read again, such as those of standard input or syslog.
  * Thread-safe.
  */
-final class Intake {
-  private static final Logger LOG = LoggerFactory.getLogger(Intake.class);
+final class LineIntake {
+  private static final Logger LOG = LoggerFactory.getLogger(LineIntake.class);
 
   private final String name;
   private final Feed feed;
@@ -28,7 +28,7 @@ final class Intake {
   private final AtomicLong count = new AtomicLong();
 
   /** Creates an intake; {@code name} is the source in the log, such as "standard input". */
-  Intake(String name, LineOptions options, Feed feed) throws IOException {
+  LineIntake(String name, LineOptions options, Feed feed) throws IOException {
     this.name = name;
     this.feed = feed;
     this.rank = options.rank();

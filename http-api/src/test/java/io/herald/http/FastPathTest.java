@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Plain publishes take a short way, and clients cannot tell but by the time it takes. */
-class PublishLaneTest {
+class FastPathTest {
   private static final String HOST = "Host: x\r\n";
   private static final String PUB = "POST /pub?topic=t HTTP/1.1\r\n" + HOST;
   private static final String MPUB = "POST /mpub?topic=t HTTP/1.1\r\n" + HOST;
