@@ -110,7 +110,7 @@ function peek(page, answer, state) {
       dead: 'No message was given up. The setting max-attempts says after how many deliveries that happens.'}[state]}</p>`}`;
 }
 
-/** Which part of a long list this is, and the ways to the others. */
+/** Which part of a long list this is, and links to the others. */
 function part(page, state, {skip, messages: {length: shown}, total, next}) {
   if (!skip && !next) return nothing;
   const before = skip.split(' ').flatMap(node => node.slice(node.lastIndexOf('/') + 1).split(',')).reduce((sum, n) => sum + Number(n), 0);

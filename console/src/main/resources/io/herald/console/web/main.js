@@ -41,7 +41,7 @@ let heardAt = 0; // when the stream has said anything
 let place = history.state; // names the page's place in the browser's history
 const left = new Map(); // pages that were left, by their place
 
-/** A stream that is silent for longer is dead; the node speaks every 3 s. */
+/** A stream that is silent for longer is dead; the node sends a heartbeat every 3 s. */
 const SILENCE_MAX = 10e3;
 
 const LEFT_MAX = 20;
@@ -124,7 +124,7 @@ function listen() {
   };
 }
 
-/** Begins anew when the stream has died without a word: a node that hangs, a laptop that slept. */
+/** Reconnects when the stream has died silently: a node that hangs, a laptop that slept. */
 setInterval(() => {
   if (!stream || Date.now() - heardAt < SILENCE_MAX) return;
   problem = AWAY;
@@ -147,7 +147,7 @@ function refused(refusal) {
  *
  * @param done what to say afterwards, if the page does not show it; or a function of the outcome
  * @param next the page to go to afterwards
- * @param gone whether this one is no more then
+ * @param gone whether the change deletes the subject of this page
  */
 async function run(action, {done, next, gone = false} = {}) {
   notice = undefined;
@@ -194,7 +194,7 @@ function show() {
     ${notices(login)}`, document.body);
 }
 
-/** What comes and goes lies in front of the page, so that nothing moves that somebody is about to click. */
+/** Notices overlay the page, so that nothing moves under the pointer. */
 const notices = login => html`<div class="notices">
   ${me.one_of_several && !isAloneKnown ? html`<div class="note" role="status">This is node ${nodeName(me.node)} alone. Your browser’s
     certificate lets you in here, but the console cannot use it to ask the other nodes. They have consoles of their own.
@@ -239,7 +239,7 @@ function navigate(target, replace) {
   if (!replace && page.path !== path) scrollTo(0, 0);
 }
 
-/** Remembers the page for whoever comes back to it. */
+/** Remembers the page for when the user returns to it. */
 function leave() {
   left.delete(place);
   left.set(place, {state: page.state, answer: page.answer, answeredAt: page.answeredAt, scroll: scrollY});
@@ -335,7 +335,7 @@ document.addEventListener('keydown', event => {
 addEventListener('popstate', comeBack);
 document.addEventListener('visibilitychange', start);
 
-/** Finds out who looks: in another window, somebody else may have logged in. */
+/** Checks who is logged in: in another window, another user may have logged in. */
 async function identify() {
   const now = await call('view/me');
   if (me.version && me.version !== now.version) location.reload(); // the node has been upgraded

@@ -36,7 +36,7 @@ export function draw(page, answer) {
 const standing = member => member.reachable ? member.status
   : member.status === 'lost' ? 'ended without leaving' : 'cannot be reached';
 
-/** How much of what it should have a node has. */
+/** How complete the replicas of a node are. */
 const copy = percent => percent < 0 ? '–' : percent < 100 ? `${percent} %` : 'complete';
 
 async function forget(page, member) {

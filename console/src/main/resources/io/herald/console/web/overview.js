@@ -46,7 +46,7 @@ export function draw(page, answer) {
     </div>`;
 }
 
-/** The nodes with what tells a loaded one from an idle one. */
+/** The nodes, with the figures that show their load. */
 export const nodeTable = nodes => html`<table>
   <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Up</th></tr></thead>
   <tbody>${nodes.map(node => html`<tr>

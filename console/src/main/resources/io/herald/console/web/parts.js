@@ -17,13 +17,13 @@ export const names = {};
 /** A node's name, or its address if it has none of its own. */
 export const nodeName = address => names[address] ?? address;
 
-/** A node's name with the way there, and its address on hover. */
+/** A node's name as a link, and its address on hover. */
 export const nodeLink = address => html`<a href=${`nodes/${path(address)}`} title=${address}>${nodeName(address)}</a>`;
 
 /** A text with the names of the nodes that it gives addresses of. */
 export const named = text => text.replace(/[^\s(]+:\d+/g, nodeName);
 
-/** What else a client has said of itself. */
+/** The other properties that a client has reported. */
 export const traits = client => [
   client.user_agent,
   client.hostname !== client.client_id && client.hostname,
@@ -33,7 +33,7 @@ export const traits = client => [
   client.sample_rate > 0 && `samples ${client.sample_rate} %`
 ].filter(Boolean).join(', ');
 
-/** The name of a row's topic or channel, with the way there. */
+/** The name of a row's topic or channel, as a link. */
 export const linked = row => html`<a href=${`topics/${row.channel ? path(row.topic, row.channel) : path(row.topic)}`}>${row.channel || row.topic}</a>${
   row.paused ? html`<span class="mark">paused</span>` : nothing}`;
 
@@ -283,7 +283,7 @@ export function pager(page, total, shown, limit = 50) {
   </div>`;
 }
 
-/** What nodes could not say or do, in one line. */
+/** The failures of nodes, in one line. */
 export const missed = (list = []) => list.map(each => `${nodeName(each.node)}: ${each.problem}`).join('; ');
 
 /** The same on a page, so that nobody takes a part for the whole. */

@@ -46,7 +46,7 @@ export function settings(page, names) {
       <td class="wide soft">${setting.description}</td></tr>`)}</tbody></table></div>`;
 }
 
-/** Asks before messages go that nothing brings back. */
+/** Asks for confirmation before messages are deleted for good. */
 const sure = (topic, setting, value) => ask({
   title: `${value ? `Set ${setting.name} to ${value}` : `Unset ${setting.name}`} for ${topic.topic}`,
   text: `${setting.description} Messages beyond a new limit are deleted at once and cannot be brought back. The topic has ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} and ${bytes(topic.stored_bytes)} in store.`,

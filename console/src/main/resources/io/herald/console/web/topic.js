@@ -59,7 +59,7 @@ function channels(topic) {
   </table></div>`;
 }
 
-/** How many messages partitions have got between two answers; a node may be missing in one of them. */
+/** How many messages partitions have received between two answers; a node may be missing in one of them. */
 const published = (before = {}, now) => Object.entries(now)
   .reduce((sum, [partition, next]) => sum + Math.max(0, next - (before[partition] ?? next)), 0);
 
