@@ -13,25 +13,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The messages that a node still has for consumers when it is to stop. It takes no more publishes
- * then, and stops when all are finished; until then it can be stopped as always.
+ * Waits until consumers have finished all messages of a node that is to stop. The node refuses
+ * publishes meanwhile, and a signal still stops it at any time.
  */
 final class Backlog {
   private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /** Twice, because what has just been published is counted a moment later. */
-  private static final int EMPTY_LOOKS = 2;
+  private static final int EMPTY_POLLS = 2;
 
-  private static final int LOOKS_PER_LOG = 60;
+  private static final int POLLS_PER_LOG = 60;
   private static final int NAMES_MAX = 5;
 
   private final ActorSystem<?> system;
   private final LocalBroker broker;
   private final Runnable whenFinished;
   private final AtomicBoolean isAwaited = new AtomicBoolean();
-  private int looks;
-  private int emptyLooks;
+  private int polls;
+  private int emptyPolls;
   private Cancellable timer;
 
   /** {@code whenFinished} runs once. */
@@ -61,17 +61,18 @@ final class Backlog {
     timer =
         system
             .scheduler()
-            .scheduleWithFixedDelay(Duration.ZERO, LOOK, this::look, system.executionContext());
+            .scheduleWithFixedDelay(
+                Duration.ZERO, POLL_INTERVAL, this::poll, system.executionContext());
   }
 
-  private synchronized void look() {
+  private synchronized void poll() {
     boolean isEmpty = broker.stats().unfinished().isEmpty();
-    emptyLooks = isEmpty ? emptyLooks + 1 : 0;
-    if (emptyLooks == EMPTY_LOOKS) {
+    emptyPolls = isEmpty ? emptyPolls + 1 : 0;
+    if (emptyPolls == EMPTY_POLLS) {
       timer.cancel();
       LOG.info("Consumers have finished all messages; stopping");
       whenFinished.run();
-    } else if (!isEmpty && looks++ % LOOKS_PER_LOG == 0) {
+    } else if (!isEmpty && polls++ % POLLS_PER_LOG == 0) {
       LOG.info(
           "This node accepts no more messages and stops when consumers have finished {}", left());
     }

@@ -47,12 +47,12 @@ final class ClusterKeys {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterKeys.class);
   private static final Duration QUIET = Duration.ofSeconds(30);
 
-  /** What certificates are called that come from a secret, and from none. */
+  /** The subject names of certificates that are derived from a secret, and from none. */
   private static final String SECRET = "Herald --cluster-secret";
 
   private static final String OPEN = "Herald --cluster-open";
 
-  /** What a node shows, and whom it accepts; without authorities, those with the same key. */
+  /** A node's certificate and its trusted CAs; without CAs, it trusts only its own key. */
   private record Keys(Identity own, Optional<X509TrustManager> authorities) {}
 
   private final String kind;
@@ -118,7 +118,7 @@ final class ClusterKeys {
     return new Accepted();
   }
 
-  /** Logs why nobody could connect to this node, unless there were many such lines. */
+  /** Logs why an incoming connection was refused, at a limited rate. */
   void refused(Throwable failure) {
     String ending = incoming.ending(System.nanoTime());
     if (ending != null) {
@@ -163,7 +163,10 @@ final class ClusterKeys {
     }
   }
 
-  /** Why the other node is none of this cluster. Anybody can choose the name in a certificate. */
+  /**
+   * Why the other node does not belong to this cluster. Anybody can choose the name in a
+   * certificate.
+   */
   private String difference(X509Certificate theirs) {
     String name = theirs.getSubjectX500Principal().getName().replaceFirst("^CN=", "");
     if (kind.isEmpty()) {

@@ -13,7 +13,7 @@ final class HeapSize {
 
   /**
    * What a node needs beside its heap: measured 150 MiB under load, and some for connections. With
-   * little memory, the start script has it do with less, and takes half or less for the heap.
+   * little memory, the start script reduces that, and takes half or less for the heap.
    */
   private static final long BESIDE_HEAP = 200 * MEBIBYTE;
 

@@ -53,7 +53,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           // While nodes start, it complains every 2 s that others have not got as far as this one.
           // If clients have to wait, TopicGateway says so.
           Map.entry("akka.cluster.sharding.DDataShardCoordinator", Level.OFF),
-          // Raft tells of each of its steps. Replicas says what operators need to know.
+          // Ratis logs each of its steps. Replicas logs what operators need to know.
           Map.entry("org.apache.ratis", Level.OFF),
           // Why a node has had to stop keeping copies.
           Map.entry("org.apache.ratis.server.impl.StateMachineUpdater", Level.ERROR),

@@ -17,11 +17,11 @@ public final class LogProvider implements SLF4JServiceProvider {
   private final IMarkerFactory markers = new BasicMarkerFactory();
   private final LogbackMDCAdapter diagnostics = new LogbackMDCAdapter();
 
-  /** Has SLF4J use this; call before the first logger exists. */
+  /** Makes SLF4J use this provider; call before the first logger exists. */
   static void install() {
     if (System.getProperty(LogFormat.OTHER) == null) {
       System.setProperty("slf4j.provider", LogProvider.class.getName());
-      System.setProperty("slf4j.internal.verbosity", "WARN"); // it would tell that it obeys
+      System.setProperty("slf4j.internal.verbosity", "WARN"); // or it would log the choice
     }
   }
 

@@ -81,7 +81,7 @@ final class Node {
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
-  private static final Duration LOOK_AGAIN = Duration.ofMillis(50);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
   /** The part of the drain timeout, 1/3, in which other nodes can take partitions over. */
   private static final int HAND_OVER_DIVISOR = 3;
@@ -163,12 +163,7 @@ final class Node {
       WarmUp warmUp = WarmUp.begin(broker, tls);
       backlog = new Backlog(system, broker, shutdown::request);
       cluster.announce(this::profile); // the others see how much of the store has been copied
-      await("recovering the store", shutdown.unlessEnded(store.recover()), store.recoveryLimit());
-      await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
-      learn();
-      if (settings.store().store().isShared()) {
-        awaitListed(lookup);
-      }
+      recover(lookup);
       tcp =
           bound(
               "--tcp-address",
@@ -186,15 +181,7 @@ final class Node {
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
       ProducerInfo self = self();
-      if (self.tcpPort() > 0) { // consumers elsewhere cannot reach a unix socket
-        lookup.announce(self);
-        lookupds.announce(self);
-      }
-      isListening = true;
-      HistoryTeller.start(
-          system,
-          broker.stats().storedHistory().orElseThrow(),
-          () -> cluster.others(system.address()));
+      announce(self);
       statsd = statsd(self);
       shutdown.drainWith(this::drain);
       warmUp.finish();
@@ -203,6 +190,29 @@ final class Node {
       stop();
       throw cause.isPresent() ? new CutOffException(cause.get()) : failure;
     }
+  }
+
+  /** Waits for the store, its topics and the lookup registry; the ports open after that. */
+  private void recover(LookupRegistry lookup) throws Exception {
+    await("recovering the store", shutdown.unlessEnded(store.recover()), store.recoveryLimit());
+    await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
+    learn();
+    if (settings.store().store().isShared()) {
+      awaitListed(lookup);
+    }
+  }
+
+  /** Makes this node known to consumers and other nodes, once its ports are open. */
+  private void announce(ProducerInfo self) {
+    if (self.tcpPort() > 0) { // consumers elsewhere cannot reach a unix socket
+      cluster.lookup().announce(self);
+      lookupds.announce(self);
+    }
+    isListening = true;
+    HistoryTeller.start(
+        system,
+        broker.stats().storedHistory().orElseThrow(),
+        () -> cluster.others(system.address()));
   }
 
   /** Starts a node; returns when stored topics have been recovered and all ports are bound. */
@@ -269,7 +279,7 @@ final class Node {
               "herald",
               setup.and(
                   BootstrapSetup.create(NodeConfig.of(settings, loops, store))
-                      .withClassloader(new WhatAkkaNeeds())));
+                      .withClassloader(new ResourceHidingLoader())));
       for (int loop = 0; loop < loops.count(); loop++) { // each tells whether its loop runs
         Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
         NodeActors.start(system, Behaviors.empty(), "herald-loop-" + loop, onLoop);
@@ -440,14 +450,15 @@ final class Node {
         long sofar = System.nanoTime() - begun;
         patience = Math.min(LISTED_WITHIN.toNanos(), sofar + NEXT_LISTED_WITHIN.toNanos());
       } else {
-        LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+        LockSupport.parkNanos(POLL_INTERVAL.toNanos());
       }
     }
     if (!missing.isEmpty()) {
       system
           .log()
           .warn(
-              "{} stored topics are not listed yet, such as {}; /lookup names them when they run",
+              "{} stored topics are not listed yet, such as {}; starting anyway. /lookup lists"
+                  + " each as soon as it runs",
               missing.size(),
               missing.iterator().next());
     }
@@ -515,14 +526,14 @@ final class Node {
   }
 
   /**
-   * Hides from Akka what it would read of all libraries at the start, for nothing: their manifests,
-   * to see whether the versions of its parts differ, which the build sees to; and their defaults,
-   * which {@link NodeConfig} has put into the configuration.
+   * Hides the resources that Akka would needlessly read from all libraries at the start: their
+   * manifests, to see whether the versions of its parts differ, which the build rules out; and
+   * their defaults, which {@link NodeConfig} has put into the configuration.
    */
-  private static final class WhatAkkaNeeds extends ClassLoader {
+  private static final class ResourceHidingLoader extends ClassLoader {
     private static final Set<String> HIDDEN = Set.of(JarFile.MANIFEST_NAME, "reference.conf");
 
-    WhatAkkaNeeds() {
+    ResourceHidingLoader() {
       super(Node.class.getClassLoader());
     }
 

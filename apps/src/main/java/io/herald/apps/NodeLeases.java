@@ -42,11 +42,11 @@ final class NodeLeases implements AutoCloseable {
 
   private String newSession() {
     String session = ClusterLease.session(system);
-    sessionFile.keep(session);
+    sessionFile.write(session);
     return session;
   }
 
-  /** Has the cluster's split brain resolver ask here, too. */
+  /** Makes these leases available to the cluster's split brain resolver. */
   ActorSystemSetup addTo(ActorSystemSetup setup) {
     return setup.and(new ClusterLease.Leases(leases, formerEnded));
   }
@@ -57,7 +57,7 @@ final class NodeLeases implements AutoCloseable {
         formerEnded.handle(
             (isEnded, failure) -> {
               if (failure == null && isEnded) {
-                LOG.info("Released the partitions of this node's previous run, which was killed");
+                LOG.info("Released the partitions that this node's previous run still owned");
               }
               leases.start(); // if ending it failed, its lease expires by itself
               return null;

@@ -38,7 +38,9 @@ interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
   /** Adds what the store needs to the ActorSystem's setup. */
   ActorSystemSetup addTo(ActorSystemSetup setup);
 
-  /** Starts what nodes need to know who belongs to their cluster; fails if this node does not. */
+  /**
+   * Starts what the store needs before the node joins; fails if the other nodes refuse this one.
+   */
   default void beforeJoining(ActorSystem<?> system) throws IOException, InterruptedException {}
 
   /** Opens the store for the broker; needs the ActorSystem. */
@@ -51,7 +53,7 @@ interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
     return Node.START_DEADLINE;
   }
 
-  /** How much of what this node should have it has, in percent; -1 if nodes keep no copies. */
+  /** How complete this node's replicas are, in percent; -1 if nodes keep no copies. */
   default int copyPercent() {
     return -1;
   }

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The queues that an nsqd has left on the disk. Herald does not read them, which somebody who has
- * taken over nsqd's {@code --data-path} must know.
+ * The queues that an nsqd has left on the disk. Herald does not read them, which an operator who
+ * reuses nsqd's {@code --data-path} must know.
  */
 final class NsqdQueues {
   private NsqdQueues() {}

@@ -66,9 +66,9 @@ final class PartServer {
     PartServer server = new PartServer(program, loaded);
     try {
       if (program == Program.NSQLOOKUPD) {
-        server.lookUp();
+        server.startLookupd();
       } else {
-        server.administer();
+        server.startAdmin();
       }
     } catch (Exception failure) {
       server.stop();
@@ -78,7 +78,7 @@ final class PartServer {
     return server.running();
   }
 
-  private void lookUp() throws Exception {
+  private void startLookupd() throws Exception {
     LookupRegistry lookup = cluster.lookup();
     HttpListener http =
         listen(
@@ -97,7 +97,7 @@ final class PartServer {
     http.stop(LAST_REQUESTS).toCompletableFuture().join();
   }
 
-  private void administer() throws Exception {
+  private void startAdmin() throws Exception {
     if (settings.upstream().upstreamLookupds().isEmpty()
         && settings.upstream().upstreamNsqds().isEmpty()) {
       throw new IllegalStateException(

@@ -44,11 +44,11 @@ final class ReplicatedNodeStore implements NodeStore {
   /** What an event has beside the messages of one command, and what Raft adds. */
   private static final int EVENT_ROOM_BYTES = 1 << 20;
 
-  /** What a node misses while it is away for longer, it copies from another one's store. */
+  /** The size of Raft's log; a node that lags further behind copies another node's store. */
   private static final long LOG_BYTES = 128L << 20;
 
   private static final Duration LONG = Duration.ofDays(365);
-  private static final Duration LOOK_AGAIN = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
   private final DataDirectory directory;
   private final Replicas replicas;
@@ -71,7 +71,7 @@ final class ReplicatedNodeStore implements NodeStore {
           "Waiting until DNS resolves this node's own name, {}. With --cluster-bind-address, the"
               + " node starts without that",
           own.host());
-      LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
     this.directory = directory;
     this.replicas = new Replicas(replicas(settings, directory.path(), keys));
@@ -128,12 +128,12 @@ final class ReplicatedNodeStore implements NodeStore {
     store = EmbeddedStore.of(system);
     system.classicSystem().registerOnTermination(this::close); // before the store closes
     replicas.start(store);
-    replicas.awaitPlace();
+    replicas.awaitQuorum();
   }
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    EarlyRemoval.start(system, replicas::goesOnWithout);
+    EarlyRemoval.start(system, replicas::hasQuorumWithout);
     return new EmbeddedNodeStore.ForBroker(
         system, store, new FencedLeases(leases.begin(system), replicas), Optional.of(replicas));
   }
@@ -143,7 +143,7 @@ final class ReplicatedNodeStore implements NodeStore {
     return replicas.whenComplete();
   }
 
-  /** Another node's store is copied as long as that takes. */
+  /** No real limit, because copying another node's store can take any time. */
   @Override
   public Duration recoveryLimit() {
     return LONG;
@@ -185,7 +185,7 @@ final class ReplicatedNodeStore implements NodeStore {
     return store.repairReports().stream().map(RepairReport::toString).toList();
   }
 
-  /** Gives the leases back and leaves the other copies. No actor runs any more. */
+  /** Releases the leases and stops Raft. All actors have stopped by then. */
   @Override
   public synchronized void close() {
     if (isClosed) {
@@ -196,7 +196,8 @@ final class ReplicatedNodeStore implements NodeStore {
     try {
       replicas.close();
     } catch (IOException e) {
-      LOG.warn("Could not leave the other copies of the store cleanly: {}", e.toString());
+      LOG.warn(
+          "Raft did not stop cleanly; this node catches up at its next start: {}", e.toString());
     }
   }
 }

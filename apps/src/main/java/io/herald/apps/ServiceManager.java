@@ -24,7 +24,7 @@ final class ServiceManager {
 
   private ServiceManager() {}
 
-  static void tell(String state) {
+  static void send(String state) {
     String path = System.getenv("NOTIFY_SOCKET");
     if (path == null || !path.startsWith("/")) {
       return;

@@ -130,7 +130,7 @@ final class StartCommand implements Callable<Integer> {
 
   /** A machine may be up before its DNS is. */
   private LoadedSettings load(Program program, List<String> flags) {
-    String told = "";
+    String printed = "";
     while (true) {
       try {
         return SettingsLoader.load(program, flags, environment);
@@ -138,9 +138,9 @@ final class StartCommand implements Callable<Integer> {
         if (!refused.isTemporary()) {
           throw refused;
         }
-        if (!refused.getMessage().equals(told)) {
-          told = refused.getMessage();
-          err.println("herald: waiting: " + told);
+        if (!refused.getMessage().equals(printed)) {
+          printed = refused.getMessage();
+          err.println("herald: waiting: " + printed);
         }
         LockSupport.parkNanos(START_AGAIN.toNanos());
       }
@@ -152,7 +152,7 @@ final class StartCommand implements Callable<Integer> {
     signals.started();
     server.screen().forEach(out::println);
     out.flush();
-    ServiceManager.tell(ServiceManager.READY);
+    ServiceManager.send(ServiceManager.READY);
     server
         .ended()
         .whenComplete(
@@ -167,7 +167,7 @@ final class StartCommand implements Callable<Integer> {
     boolean stoppedUnexpectedly = server.ended().toCompletableFuture().isCompletedExceptionally();
     boolean isCutOff = stoppedUnexpectedly && hasCopy;
     if (!isCutOff) { // else the process goes on, and systemd would kill it after a while
-      ServiceManager.tell(ServiceManager.STOPPING);
+      ServiceManager.send(ServiceManager.STOPPING);
     }
     Thread limit = exitAfter(isCutOff ? LONG_STOP : server.stopLimit().get());
     server.stop().run();
@@ -260,8 +260,8 @@ final class StartCommand implements Callable<Integer> {
     boolean isUnknown =
         root instanceof UnresolvedAddressException || root instanceof UnknownHostException;
     String detail = isUnknown ? "unknown host" : root.getMessage(); // Java says no more than a name
-    boolean told = detail == null || words.contains(detail);
-    String all = told ? words : words + ": " + detail;
+    boolean isIncluded = detail == null || words.contains(detail);
+    String all = isIncluded ? words : words + ": " + detail;
     return Printable.of(all.replaceAll("\\s+", " "), CAUSE_CHARACTERS_MAX);
   }
 }

@@ -77,7 +77,7 @@ final class TestNode implements AutoCloseable {
     return all;
   }
 
-  /** Has the node stop when the program that has started it is gone. */
+  /** Stops the node when the program that has started it is gone. */
   void endWithParent(Runnable stop) {
     var unused = parent.map(program -> program.onExit().thenRun(stop));
   }

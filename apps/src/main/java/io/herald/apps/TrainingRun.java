@@ -27,7 +27,7 @@ public final class TrainingRun {
   private static final int ERROR = 1;
   private static final Duration PATIENCE = Duration.ofMinutes(1);
 
-  /** Whoever has started a node waits for this first, and the node can do without it. */
+  /** Limits the delay of a node's first start; the node also runs without the archive. */
   private static final int LIMIT_MINUTES = 2;
 
   private TrainingRun() {}

@@ -53,24 +53,25 @@ final class WarmUp {
 
   /** Begins with what clients do over TCP; the node may still be starting. */
   static WarmUp begin(LocalBroker broker, Optional<ServerTls> tls) {
-    return new WarmUp(beside(() -> useTcp(broker, tls)));
+    return new WarmUp(inBackground(() -> useTcp(broker, tls)));
   }
 
   /** Goes on with HTTP, beside the rest of the start; {@code port} is that of nsqd's API. */
   void goOn(HttpSettings settings, int port) {
-    http = beside(() -> useHttp(settings.httpAddress().withPort(port), settings));
+    http = inBackground(() -> useHttp(settings.httpAddress().withPort(port), settings));
   }
 
   /** Waits for the end of the warm-up, but not for long. */
   void finish() {
     CompletableFuture.allOf(tcp, http)
-        .handle(WarmUp::tell)
+        .handle(WarmUp::logOutcome)
         .copy() // it goes on when nobody waits any more
         .completeOnTimeout(null, HELD_UP_MAX.toMillis(), TimeUnit.MILLISECONDS)
         .join();
   }
 
-  private static Void tell(Void done, Throwable failure) { // such as a port that only takes TLS
+  private static Void logOutcome(
+      Void done, Throwable failure) { // such as a port that only takes TLS
     if (failure == null) {
       LOG.debug("the warm-up is complete");
     } else {
@@ -83,7 +84,7 @@ final class WarmUp {
     void run() throws Exception;
   }
 
-  private static CompletableFuture<Void> beside(Use use) {
+  private static CompletableFuture<Void> inBackground(Use use) {
     if (!Boolean.parseBoolean(System.getProperty(WANTED, "true"))) {
       return CompletableFuture.completedFuture(null);
     }

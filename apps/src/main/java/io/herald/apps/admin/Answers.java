@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What one node has answered, or all that a request concerns. */
+/** The answers to a request, by node. */
 final class Answers {
   private final NodeClient client;
   private final Map<String, JsonNode> byNode = new LinkedHashMap<>();
@@ -28,7 +28,7 @@ final class Answers {
     }
   }
 
-  /** Writes the node into all that belongs to a partition, or is a client. */
+  /** Adds the node's name to each object that describes a partition or a client. */
   private static JsonNode marked(JsonNode answer, String node) {
     if (answer instanceof ObjectNode fields
         && (fields.has("partition") || fields.has("client_id"))) {

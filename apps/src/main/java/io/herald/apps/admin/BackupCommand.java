@@ -89,7 +89,7 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   /** Prints every few seconds how far a command is. */
-  static Restore.Progress progress(String deed, PrintStream err) {
+  static Restore.Progress progress(String action, PrintStream err) {
     return new Restore.Progress() {
       private long printedNanos = System.nanoTime();
 
@@ -97,7 +97,7 @@ public final class BackupCommand implements Callable<Integer> {
       public void read(long bytes, long total) {
         if (System.nanoTime() - printedNanos > TimeUnit.SECONDS.toNanos(2)) {
           printedNanos = System.nanoTime();
-          err.printf("%s %d of %d MiB%n", deed, bytes >> 20, total >> 20);
+          err.printf("%s %d of %d MiB%n", action, bytes >> 20, total >> 20);
         }
       }
     };

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
         "Inspect a running cluster: herald cluster status, forget, replace, remove"
             + " and detach.")
 public final class ClusterCommand extends CommandGroup {
-  private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final PrintStream out;
 
@@ -110,7 +110,7 @@ public final class ClusterCommand extends CommandGroup {
               + " continues.");
     }
     while (left > 0) {
-      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+      LockSupport.parkNanos(POLL_NANOS);
       left = client.read(client.change(target), CopiesLeft.class).copiesLeft();
     }
     out.println("All data is copied. " + node + " can be switched off.");

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
           + " data directory if you may need the other nodes again."
     })
 public final class ClusterDetachCommand implements Callable<Integer> {
-  /** Of Raft's logs in a data directory. */
+  /** The subdirectory of a data directory that holds Raft's logs. */
   public static final String COPIES = "raft";
 
   private final PrintStream out;

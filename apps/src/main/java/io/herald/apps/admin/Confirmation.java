@@ -40,17 +40,18 @@ public final class Confirmation {
   }
 
   /**
-   * Returns if a deed such as {@code delete} is confirmed. Throws a ParameterException if nobody
+   * Returns if an action such as {@code delete} is confirmed. Throws a ParameterException if nobody
    * can be asked, and a NodeException if something else is typed.
    */
-  void demand(CommandSpec spec, boolean given, String deed, Subject subject) throws NodeException {
+  void demand(CommandSpec spec, boolean given, String action, Subject subject)
+      throws NodeException {
     if (given) {
       return;
     }
     if (terminal == null) {
-      throw new ParameterException(spec.commandLine(), deed + " needs --yes without a terminal");
+      throw new ParameterException(spec.commandLine(), action + " needs --yes without a terminal");
     }
-    String question = "%s %s? Type its name, %s: ".formatted(deed, subject, subject.name());
+    String question = "%s %s? Type its name, %s: ".formatted(action, subject, subject.name());
     if (!subject.name().equals(terminal.apply(question))) {
       throw new NodeException("not confirmed; nothing was changed");
     }

@@ -59,8 +59,8 @@ public final class MessageCommand extends CommandGroup {
         subject.at("/pub").with("key", key).with("defer", defer == null ? null : millis(defer));
     NodeClient client = node.client();
     client.post(target, body.equals(STANDARD_INPUT) ? read() : body.getBytes(UTF_8));
-    String deed = node.isJson() ? "published" : "published to";
-    out.println(subject.done(deed, List.of(), node.isJson()));
+    String action = node.isJson() ? "published" : "published to";
+    out.println(subject.done(action, List.of(), node.isJson()));
   }
 
   @Command(name = "cancel", description = "Cancel a deferred message in one channel.")

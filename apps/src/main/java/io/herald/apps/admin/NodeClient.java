@@ -41,7 +41,7 @@ final class NodeClient {
   private static final int SOME_ANSWERED = 207;
 
   static {
-    // Java would repeat a POST if the connection broke, and a message would be there twice.
+    // Java would repeat a POST if the connection broke, and a message would be published twice.
     System.setProperty("sun.net.http.retryPost", "false");
   }
 
@@ -107,7 +107,7 @@ final class NodeClient {
     send(target, "POST", body, PATIENCE_WITH_CHANGES);
   }
 
-  /** Opens an answer of any length; who reads it gets an IOException if its end is missing. */
+  /** Opens an answer of any length; reading it throws an IOException if it is truncated. */
   InputStream open(RequestTarget target) throws NodeException {
     return request(target, "GET", new byte[0], PATIENCE_WITH_STREAMS);
   }
@@ -161,7 +161,7 @@ final class NodeClient {
   }
 
   private static byte[] answer(InputStream body) throws IOException {
-    if (body == null) { // an error without a word
+    if (body == null) { // an error without a body
       return new byte[0];
     }
     try (body) {

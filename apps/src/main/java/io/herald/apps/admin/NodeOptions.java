@@ -20,7 +20,7 @@ final class NodeOptions extends HttpOptions {
   @Option(names = "--json", description = "Print JSON.")
   private boolean json;
 
-  /** Asks all nodes that have something to say, unless only this one is wanted. */
+  /** Asks all nodes that the request concerns, unless only this one is wanted. */
   Answers ask(RequestTarget target) throws NodeException {
     NodeClient client = client();
     return new Answers(client, client.search(forAll(target)));
@@ -77,9 +77,9 @@ final class NodeOptions extends HttpOptions {
   }
 
   /** Makes a change and prints what was done, on all nodes that it concerned. */
-  void act(PrintStream out, Subject subject, String path, String deed) throws NodeException {
+  void act(PrintStream out, Subject subject, String path, String action) throws NodeException {
     Answers answers = change(subject.at(path));
-    out.println(subject.done(deed, List.copyOf(answers.byNode().keySet()), json));
+    out.println(subject.done(action, List.copyOf(answers.byNode().keySet()), json));
     answers.requireAll();
   }
 

@@ -69,7 +69,7 @@ final class NodeStats {
     return names;
   }
 
-  /** The channel over all nodes: counters are sums, and all clients are there. */
+  /** The channel over all nodes: counters are sums, and the lists of clients are joined. */
   JsonNode sum() {
     ObjectNode sum = null;
     for (JsonNode part : parts.values()) {

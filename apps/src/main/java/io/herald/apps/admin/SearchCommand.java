@@ -107,10 +107,10 @@ public final class SearchCommand implements Callable<Integer> {
   }
 
   /** A searched range, and how to continue behind it. */
-  private record Looked(@JsonUnwrapped Row<SearchedRange> row, String then) {
-    static Looked of(Row<SearchedRange> row, boolean isOneOfSeveral) {
+  private record RangeRow(@JsonUnwrapped Row<SearchedRange> row, String then) {
+    static RangeRow of(Row<SearchedRange> row, boolean isOneOfSeveral) {
       SearchedRange range = row.answer();
-      return new Looked(
+      return new RangeRow(
           row,
           range.isComplete()
               ? "to the end"
@@ -135,7 +135,7 @@ public final class SearchCommand implements Callable<Integer> {
             .lines());
     lines.add("");
     lines.addAll(
-        TextTable.of(found.lookedAt().stream().map(row -> Looked.of(row, areSeveral)).toList())
+        TextTable.of(found.lookedAt().stream().map(row -> RangeRow.of(row, areSeveral)).toList())
             .only(
                 "NODE",
                 "PARTITION",

@@ -76,14 +76,14 @@ record Subject(String topic, String channel) {
     return channel.isEmpty() ? topic : channel;
   }
 
-  /** Reports a deed such as {@code paused}, and on how many nodes if there are several. */
-  String done(String deed, List<String> nodes, boolean asJson) {
+  /** Reports an action such as {@code paused}, and on how many nodes if there are several. */
+  String done(String action, List<String> nodes, boolean asJson) {
     boolean isOne = nodes.size() < 2;
     if (!asJson) {
-      return deed + " " + this + (isOne ? "" : " on " + nodes.size() + " nodes");
+      return action + " " + this + (isOne ? "" : " on " + nodes.size() + " nodes");
     }
     return HeraldJson.text(
-        new Done(topic, channel.isEmpty() ? null : channel, deed, isOne ? List.of() : nodes));
+        new Done(topic, channel.isEmpty() ? null : channel, action, isOne ? List.of() : nodes));
   }
 
   @Override

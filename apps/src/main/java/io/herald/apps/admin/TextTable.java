@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * Prints records as a table. Each component is a column, {@code lagBytes} as LAG BYTES; empty and
- * unknown values are dashes. The column NODE is there only if it tells rows apart.
+ * unknown values are dashes. The column NODE is shown only if the rows differ in it.
  */
 public final class TextTable {
   private static final String GAP = "  ";

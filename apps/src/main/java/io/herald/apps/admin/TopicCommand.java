@@ -293,13 +293,13 @@ public final class TopicCommand extends CommandGroup {
     }
 
     private static String limit(AppliedSettings settings) {
-      String deed =
+      String action =
           settings.whenFull().equals(WhenFull.REJECT.toString())
               ? "publishes are refused"
               : "the oldest messages are dropped";
       return settings.limitBytes() == 0
           ? "a partition may grow without limit"
-          : "at " + settings.limitBytes() + " bytes a partition " + deed;
+          : "at " + settings.limitBytes() + " bytes a partition " + action;
     }
 
     private record ChannelRow(String node, String partition, @JsonUnwrapped ChannelLag lag) {}

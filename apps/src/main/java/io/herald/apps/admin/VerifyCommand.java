@@ -52,7 +52,7 @@ public final class VerifyCommand implements Callable<Integer> {
   private static final int DIFFERENT = 1;
   private static final int NOT_ASKED = 2;
   private static final int INCOMPLETE = 3;
-  private static final long LOOK_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
   private final PrintStream out;
   private final PrintStream err;
@@ -161,7 +161,7 @@ public final class VerifyCommand implements Callable<Integer> {
     RequestTarget target = RequestTarget.of("/verify/copies");
     Answers answers = node.ask(target.with("begin", "true"));
     while (!answers.read(CopyReport.class).stream().allMatch(CopyReport::isComplete)) {
-      LockSupport.parkNanos(LOOK_AGAIN_NANOS);
+      LockSupport.parkNanos(POLL_NANOS);
       answers = node.ask(target);
     }
     CopyReport found =

@@ -17,7 +17,7 @@ public final class AkkaStartupLog {
    * What Herald reports in fewer words: connections and members ({@link Peers}, {@link MemberLog}),
    * topics that cannot be used ({@code TopicGateway}), and a stop that takes too long.
    */
-  private static final List<String> TOLD_OTHERWISE =
+  private static final List<String> REPORTED_BY_HERALD =
       List.of(
           "akka.stream.Materializer",
           "akka.remote.artery",
@@ -33,7 +33,7 @@ public final class AkkaStartupLog {
 
   /** Turns the log off; call before the ActorSystem starts. */
   public static void silence() {
-    set(null, TOLD_OTHERWISE);
+    set(null, REPORTED_BY_HERALD);
     set(Level.OFF, LOGGERS);
     set(Level.OFF, PORTS);
   }
@@ -45,14 +45,14 @@ public final class AkkaStartupLog {
 
   /** Turns the rest of the log on again, once the node has joined. */
   public static void restore() {
-    set(null, TOLD_OTHERWISE);
+    set(null, REPORTED_BY_HERALD);
     set(null, LOGGERS); // inherits the level again
   }
 
   /** The same, but only errors of what Herald itself reports. */
   static void restoreErrors() {
     restore();
-    set(Level.ERROR, TOLD_OTHERWISE);
+    set(Level.ERROR, REPORTED_BY_HERALD);
   }
 
   private static void set(Level level, List<String> loggers) {

@@ -74,7 +74,7 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return values;
   }
 
-  /** Values that matter because nodes share partitions, which they do only with Cassandra. */
+  /** Values that matter because nodes share partitions, which they do only with a shared store. */
   private static Map<String, String> shared(Settings settings) {
     Map<String, String> points = new LinkedHashMap<>();
     points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());

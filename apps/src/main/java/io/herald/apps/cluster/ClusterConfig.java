@@ -21,7 +21,7 @@ public final class ClusterConfig {
 
   /**
    * How long the set of unreachable nodes must stay the same if they keep copies of the store: the
-   * side that Raft lets go on is known at once.
+   * side with Raft's quorum is known at once.
    */
   private static final Duration COPIES_STABLE_AFTER = Duration.ofSeconds(1);
 
@@ -82,8 +82,8 @@ public final class ClusterConfig {
   }
 
   /**
-   * Of two sides that do not see each other, the one that takes a lease in Cassandra goes on. It
-   * keeps the lease until the other side must have noticed.
+   * Of two sides of a network partition, the one that takes a lease in the store survives. It keeps
+   * the lease until the other side must have noticed.
    */
   private static void putLeaseMajority(Settings settings, Map<String, Object> values) {
     String resolver = "akka.cluster.split-brain-resolver.";
@@ -106,7 +106,7 @@ public final class ClusterConfig {
         : settings.cluster().clusterStableAfter();
   }
 
-  /** How often a node is told that another one lives. */
+  /** The interval between heartbeats. */
   static Duration heartbeatInterval(Duration failureAfter) {
     Duration third = failureAfter.dividedBy(HEARTBEATS_PER_FAILURE);
     return third.compareTo(HEARTBEAT_INTERVAL_MAX) < 0 ? third : HEARTBEAT_INTERVAL_MAX;

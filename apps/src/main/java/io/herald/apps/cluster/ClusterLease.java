@@ -27,9 +27,9 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Decides which side of a split cluster goes on: the one that takes this lease in the store that
+ * Decides which side of a split cluster survives: the one that takes this lease in the store that
  * all nodes share. Akka's split brain resolver asks for it when members have been unreachable for
- * {@code --cluster-stable-after}, and gives it back a while later.
+ * {@code --cluster-stable-after}, and releases it a while later.
  */
 public final class ClusterLease extends Lease {
   /** The configuration that names this class. */
@@ -112,7 +112,7 @@ public final class ClusterLease extends Lease {
   }
 
   /**
-   * Removes an unreachable node at once, if this side is the one that goes on. Without the lease,
+   * Removes an unreachable node at once, if this side is the one that survives. Without the lease,
    * the other side could take it as soon as it reaches the store again, and both would go on.
    *
    * @return whether the node has been removed; not if it can be reached again
@@ -140,8 +140,8 @@ public final class ClusterLease extends Lease {
   }
 
   /**
-   * Has nobody wait until the lease of a node that has died expires. Only for a store that refuses
-   * what former owners write.
+   * Ends the session of a dead node, so that no node waits for its lease to expire. Only for a
+   * store that refuses what former owners write.
    */
   static void endSession(ClassicActorSystemProvider system, Member node) {
     String ending = ending(node.uniqueAddress());
@@ -188,8 +188,7 @@ public final class ClusterLease extends Lease {
 
   /**
    * Nodes of one side agree on who can be reached. That a node can be reached is not enough: it may
-   * have removed this one while it could not. Then it does not listen to what this one tells about
-   * the cluster.
+   * have removed this one while it could not. Then it ignores this node's gossip.
    *
    * @param isUnclear is set if it can be reached, and may only not have heard the latest yet
    */
@@ -205,7 +204,7 @@ public final class ClusterLease extends Lease {
     return false;
   }
 
-  /** A name for the session of a node, by which the others know whose it is. */
+  /** A name for the session of a node, which ends with the node's unique address. */
   public static String session(ClassicActorSystemProvider system) {
     return UUID.randomUUID() + ending(Cluster.get(system).selfUniqueAddress());
   }

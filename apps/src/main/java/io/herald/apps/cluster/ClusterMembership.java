@@ -102,7 +102,7 @@ final class ClusterMembership {
     return settings.isClosed() ? "has the same --cluster-secret" : "has no --cluster-secret either";
   }
 
-  /** Each seed gives those before it as much time as nodes have to give up one that is lost. */
+  /** The delay before this seed may begin a cluster: one failover time for each seed before it. */
   private Optional<Duration> turn(List<Address> named) {
     int before = named.isEmpty() ? 0 : named.indexOf(cluster.selfAddress());
     Duration each = settings.clusterFailureAfter().plus(settings.clusterStableAfter());
@@ -122,11 +122,11 @@ final class ClusterMembership {
     if (!others.isEmpty()) {
       cluster.joinSeedNodes(others);
     }
-    lookWhoServes(leases);
+    pollLiveNodes(leases);
   }
 
-  /** Again and again, also for the operator of a node that waits; see {@link #obstacle}. */
-  private void lookWhoServes(ClusterLease.Leases leases) {
+  /** Polls the store for live nodes until this one has joined; {@link #obstacle} names them. */
+  private void pollLiveNodes(ClusterLease.Leases leases) {
     CompletionStage<Boolean> claimed =
         isItsTurn()
             ? leases.claimBeginning(ClusterView.endpoint(cluster.selfAddress()))
@@ -150,7 +150,7 @@ final class ClusterMembership {
     if (mayBegin) {
       leases.unclaimBeginning();
     }
-    LATER.execute(() -> lookWhoServes(leases));
+    LATER.execute(() -> pollLiveNodes(leases));
   }
 
   private boolean isItsTurn() {
@@ -206,7 +206,7 @@ final class ClusterMembership {
   /** What keeps this node from joining. */
   private String obstacle() {
     if (cluster.selfMember().status() == MemberStatus.removed()) {
-      return whoIsMissing();
+      return whyNotAdmitted();
     }
     String unreachable =
         StreamSupport.stream(cluster.state().getUnreachable().spliterator(), false)
@@ -217,7 +217,7 @@ final class ClusterMembership {
         : "no node can join while another is unreachable: " + unreachable;
   }
 
-  private String whoIsMissing() {
+  private String whyNotAdmitted() {
     if (others().isEmpty()) {
       return serving
           .filter(nodes -> !nodes.isEmpty())

@@ -83,7 +83,7 @@ public interface ClusterView {
    * @param lookupHttp address where consumers look up topics
    * @param partitions number of partitions that it runs
    * @param load their load in messages per second
-   * @param copyPercent how much of all messages it has; -1 if nodes do not keep copies
+   * @param copyPercent how complete its replicas are; -1 if nodes do not keep copies
    */
   public record NodeProfile(
       String name,

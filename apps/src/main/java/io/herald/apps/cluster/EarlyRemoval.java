@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Removes a dead node from the cluster once the store goes on without it. Akka's split brain
+ * Removes a dead node from the cluster once the store has a quorum without it. Akka's split brain
  * resolver, which decides all other cases, would wait up to two seconds more, in which nobody takes
  * over the node's topics. A node that is only slow has these two seconds: its operating system
  * still accepts connections for it.
@@ -52,7 +52,9 @@ public final class EarlyRemoval {
     timers.startSingleTimer(Message.CHECK, INTERVAL);
   }
 
-  /** {@code isLost} tells whether the store goes on without a node; true on one node at most. */
+  /**
+   * {@code isLost} tells whether the store has a quorum without a node; true on one node at most.
+   */
   public static void start(ActorSystem<?> system, Predicate<Endpoint> isLost) {
     Behavior<Message> watch =
         Behaviors.setup(

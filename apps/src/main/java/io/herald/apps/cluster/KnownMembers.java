@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * node finds them after a restart. Otherwise a node without seeds, which may be the seed of all
  * others, would come back as a separate cluster.
  *
- * <p>Nodes with their own disks also write what each has said of itself, as JSON behind its
- * address, so that they can say who is missing.
+ * <p>Nodes with their own disks also write each node's profile, as JSON behind its address, so that
+ * they can name missing nodes.
  */
 final class KnownMembers extends AbstractOnMessageBehavior<MemberEvent> {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
@@ -97,8 +97,8 @@ final class KnownMembers extends AbstractOnMessageBehavior<MemberEvent> {
   }
 
   /**
-   * Notes the address of this node, and returns the one that it had before, if that was another.
-   * Whoever has the data directory is the same node.
+   * Notes the address of this node, and returns the one that it had before, if that was another. A
+   * node is identified by its data directory.
    */
   static Optional<String> moved(Path directory, String address) {
     Path file = directory.resolve(OWN_FILE);

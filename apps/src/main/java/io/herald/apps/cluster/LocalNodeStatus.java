@@ -20,7 +20,7 @@ import java.util.concurrent.CompletionStage;
 public record LocalNodeStatus(
     Probes probes, ClusterView view, Runnable end, Runnable endWhenEmpty, Copies copies)
     implements NodeStatus {
-  /** Copies the store; by default, other nodes keep no copies, and there are no backups. */
+  /** Backups and replicas of the store; by default, there are neither. */
   public interface Copies {
     /** See {@link NodeStatus#backup}. */
     default InputStream backup(Set<String> topics) {
@@ -32,14 +32,14 @@ public record LocalNodeStatus(
       return List.of();
     }
 
-    /** Takes its place away from a node that is gone for good; false if it has none. */
+    /** Removes a node that is gone for good from the Raft groups; false if it is no member. */
     default CompletionStage<Boolean> free(Endpoint node) {
       return CompletableFuture.completedFuture(false);
     }
 
     /**
-     * Has other nodes take over all copies of a node. Completes with the number of those that it
-     * still has; fails with an IllegalStateException for the operator if that is impossible.
+     * Moves all copies of a node to other nodes. Completes with the number of those that it still
+     * has; fails with an IllegalStateException for the operator if that is impossible.
      */
     default CompletionStage<Integer> remove(Endpoint node) {
       return CompletableFuture.failedFuture(

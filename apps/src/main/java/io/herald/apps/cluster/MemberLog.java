@@ -43,7 +43,9 @@ final class MemberLog {
               .tell(Subscribe.create(context.getSelf(), ClusterDomainEvent.class));
           return Behaviors.receiveMessage(
               event -> {
-                log(event, cluster.selfMember());
+                if (!cluster.isTerminated()) { // then Akka reports all other members as removed
+                  log(event, cluster.selfMember());
+                }
                 return Behaviors.same();
               });
         });
@@ -54,14 +56,16 @@ final class MemberLog {
       LOG.info("{} has joined", name(up.member()));
     } else if (event instanceof UnreachableMember silent) {
       LOG.warn(
-          "{} is unreachable; other nodes take over if it does not recover", name(silent.member()));
+          "{} is unreachable from this node; unless it recovers, one side is removed from the"
+              + " cluster and the other takes over its topics",
+          name(silent.member()));
     } else if (event instanceof ReachableMember heard) {
       LOG.info("{} is reachable again", name(heard.member()));
     } else if (event instanceof MemberRemoved gone && !gone.member().equals(self)) {
       if (gone.previousStatus().equals(MemberStatus.down())) {
         LOG.warn(
-            "{} has died or cannot be reached, and has been removed; other nodes take over its topics"
-                + " and partitions",
+            "{} has been removed from the cluster, because it died or was unreachable; other nodes"
+                + " take over its topics and partitions",
             name(gone.member()));
       } else {
         LOG.info("{} has left the cluster", name(gone.member()));

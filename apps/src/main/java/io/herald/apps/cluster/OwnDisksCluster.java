@@ -85,7 +85,7 @@ final class OwnDisksCluster implements ClusterView {
               try (Socket socket = new Socket()) {
                 socket.connect(endpoint.socketAddress(), (int) CONNECT_TIMEOUT.toMillis());
               } catch (IOException nobody) {
-                peers.tell(new Peers.NobodyThere(endpoint));
+                peers.tell(new Peers.PortClosed(endpoint));
               }
             });
   }

@@ -10,7 +10,7 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Takes a node for dead when it has been silent for {@code --cluster-failure-after}, and for longer
+ * Considers a node dead when it has been silent for {@code --cluster-failure-after}, and for longer
  * if it has just started, has been slow lately, or if this machine is overloaded. On an overloaded
  * machine, nodes would otherwise remove each other again and again, and each restart adds to the
  * load. A process that has died is recognized by other means ({@link EarlyRemoval}).
@@ -33,7 +33,7 @@ public final class PatientFailureDetector implements FailureDetector {
   /** Heartbeats come at least twice a second ({@link ClusterConfig}). */
   private static final long LATE_NANOS = Duration.ofMillis(700).toNanos();
 
-  /** With so many threads that wait for each processor, patience doubles. */
+  /** Above this load per processor, the tolerated silence grows in proportion. */
   private static final double BUSY = 2;
 
   private final long silenceNanos;

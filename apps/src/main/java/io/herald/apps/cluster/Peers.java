@@ -2,7 +2,6 @@ package io.herald.apps.cluster;
 
 import akka.Done;
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
@@ -14,6 +13,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
 import io.herald.protocol.text.GoDuration;
@@ -53,8 +53,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final String REFUSED =
       "Refused a node that tried to join the cluster, because its settings differ: {} there";
 
-  private static final String PATH = "/system/" + NAME;
-
   /** How often to check for changes of the registry. */
   private static final Duration TICK = Duration.ofMillis(100);
 
@@ -65,7 +63,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Duration START_PATIENCE = Duration.ofSeconds(10);
 
   /** How long to try an address that was never a member and is not configured. */
-  private static final Duration HEARSAY = Duration.ofMinutes(1);
+  private static final Duration UNCONFIRMED_ADDRESS_TTL = Duration.ofMinutes(1);
 
   /** How long a node that has moved announces that it left its former address. */
   private static final Duration MOVING = Duration.ofMinutes(1);
@@ -110,7 +108,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   record ForgetEverywhere(String node, ActorRef<Forgotten> replyTo) implements Command {}
 
   /** The endpoint does not accept connections, so the start need not wait for it. */
-  record NobodyThere(Endpoint endpoint) implements Command {}
+  record PortClosed(Endpoint endpoint) implements Command {}
 
   private record Merged(Page page) implements Command {}
 
@@ -196,8 +194,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 if (message instanceof Greeting greeting
                     && greeting.seenRun() != self.incarnation()) {
                   LOG.warn(REFUSED, ClusterAgreement.differences(greeting.agreement(), config));
-                  ActorRefResolver.get(context.getSystem())
-                      .<Command>resolveActorRef(greeting.from().address() + PATH)
+                  NodeActors.on(context.getSystem(), greeting.from().address(), NAME)
                       .tell(
                           new Greeting(
                               self,
@@ -234,7 +231,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       forget(forget.address());
     } else if (command instanceof ForgetEverywhere forget) {
       forget.replyTo().tell(forgetEverywhere(forget.node()));
-    } else if (command instanceof NobodyThere nobody) {
+    } else if (command instanceof PortClosed nobody) {
       awaited.remove(address(nobody.endpoint()));
       endStartIfLearned();
     } else if (command == StartIsOver.INSTANCE) {
@@ -368,7 +365,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer peer = peers.get(address);
     boolean isBareSeed = peer != null && peer.isSeed() && !peer.isMember();
     if (peer != null && !isBareSeed && !isReachable(peer, System.nanoTime())) {
-      LOG.info("{} was removed by herald cluster forget", address);
+      LOG.info(
+          "Forgot the node at {}: it was removed by herald cluster forget, or has a new address",
+          address.substring(address.indexOf('@') + 1));
       remove(address);
     }
   }
@@ -405,12 +404,16 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     peers
         .values()
-        .removeIf(peer -> !peer.isSeed() && !peer.isMember() && peer.isSilentFor(HEARSAY, now));
+        .removeIf(
+            peer ->
+                !peer.isSeed()
+                    && !peer.isMember()
+                    && peer.isSilentFor(UNCONFIRMED_ADDRESS_TTL, now));
   }
 
   /**
    * Otherwise the others would list this node twice for minutes, and send consumers to an address
-   * where nobody is. They only believe it when that address has been silent for a while.
+   * that is no longer in use. They drop it only when that address has been silent for a while.
    */
   private void leaveFormerAddress(long now) {
     if (formerAddress.isPresent() && now - startedAt < MOVING.toNanos()) {
@@ -471,7 +474,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         address,
         added ->
             new Peer(
-                ActorRefResolver.get(getContext().getSystem()).resolveActorRef(added + PATH),
+                NodeActors.on(getContext().getSystem(), added, NAME),
                 isSeed,
                 before,
                 System.nanoTime()));
@@ -512,7 +515,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (!current.equals(listed)) {
       logReachability(current);
       listed = current;
-      tellRegistry(current);
+      updateRegistryMembers(current);
     }
     if (!toRemember.equals(remembered)) {
       remembered = toRemember;
@@ -520,7 +523,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  private void tellRegistry(Map<NodeId, Boolean> current) {
+  private void updateRegistryMembers(Map<NodeId, Boolean> current) {
     Set<NodeId> present = new HashSet<>(current.keySet());
     present.add(setup.self());
     Set<NodeId> serving = new HashSet<>(Set.of(setup.self()));

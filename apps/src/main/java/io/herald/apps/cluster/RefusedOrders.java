@@ -11,10 +11,10 @@ import java.util.Set;
 import scala.Option;
 
 /**
- * Akka lets every node stop any actor of another one, which nodes of Herald never do. So these read
- * such orders as something that changes nothing; herald-node.conf puts them in the place of Akka's
- * serializers. Akka's own way, {@code untrusted-mode}, also drops what nodes need to watch each
- * other's actors.
+ * Akka lets every node stop any actor of another one, which nodes of Herald never do. These
+ * serializers turn such commands into harmless messages; herald-node.conf puts them in the place of
+ * Akka's serializers. Akka's own way, {@code untrusted-mode}, also drops what nodes need to watch
+ * each other's actors.
  */
 final class RefusedOrders {
   private RefusedOrders() {}
@@ -36,7 +36,7 @@ final class RefusedOrders {
     }
   }
 
-  /** What Akka does with actors. */
+  /** Akka's system messages; only those of death watch are accepted. */
   static final class ToActors extends SystemMessageSerializer {
     ToActors(ExtendedActorSystem system) {
       super(system);

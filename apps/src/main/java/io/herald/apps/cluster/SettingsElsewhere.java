@@ -4,7 +4,6 @@ import static java.util.stream.Collectors.toSet;
 
 import akka.actor.Address;
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
@@ -133,9 +132,9 @@ public record SettingsElsewhere(
   }
 
   private CompletionStage<Found> ask(Address node, TopicName topic) {
-    ActorRef<Ask> there = ActorRefResolver.get(system).resolveActorRef(node + "/system/" + NAME);
+    ActorRef<Ask> remote = NodeActors.on(system, node.toString(), NAME);
     return AskPattern.<Ask, Found>ask(
-            there, replyTo -> new Ask(topic, replyTo), ANSWER_WITHIN, system.scheduler())
+            remote, replyTo -> new Ask(topic, replyTo), ANSWER_WITHIN, system.scheduler())
         .exceptionally(silent -> Found.NOTHING);
   }
 }

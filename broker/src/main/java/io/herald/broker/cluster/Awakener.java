@@ -38,14 +38,14 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
   interface Command {}
 
   /**
-   * Another node takes over. Akka's own order to stop is a signal, which an {@link
+   * Another node takes over. Akka's own stop message is a signal, which an {@link
    * AbstractOnMessageBehavior} ignores unless it says that it does not handle it.
    */
   enum Stop implements Command {
     INSTANCE
   }
 
-  private enum Look implements Command {
+  private enum ListTopics implements Command {
     INSTANCE
   }
 
@@ -79,8 +79,8 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
   private final BiConsumer<TopicName, ActorRef<PartitionReply>> waker;
 
   private final Set<TopicName> waiting = new LinkedHashSet<>();
-  private int underWay;
-  private boolean isLooking;
+  private int starting;
+  private boolean isListing;
 
   private Awakener(
       ActorContext<Command> context,
@@ -97,7 +97,7 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
         .tell(
             Subscribe.create(
                 context.messageAdapter(MemberRemoved.class, NodeGone::new), MemberRemoved.class));
-    timers.startTimerWithFixedDelay(Look.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
+    timers.startTimerWithFixedDelay(ListTopics.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
   }
 
   static Behavior<Command> create(
@@ -111,28 +111,28 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
     if (command == Stop.INSTANCE) {
       return Behaviors.stopped();
     } else if (command instanceof Found found) {
-      isLooking = false;
+      isListing = false;
       waiting.addAll(found.topics());
       wakeNext();
     } else if (command == Woken.INSTANCE) {
-      underWay--;
+      starting--;
       wakeNext();
     } else if (command instanceof NotRead notRead) {
-      isLooking = false;
+      isListing = false;
       getContext()
           .getLog()
           .warn(
               "cannot list the topics in the store, so those without clients do not start;"
                   + " retrying: {}",
               notRead.failure().toString());
-      timers.startSingleTimer("again", Look.INSTANCE, AFTER_FAILURE);
-    } else if (!isLooking) {
-      look();
+      timers.startSingleTimer("again", ListTopics.INSTANCE, AFTER_FAILURE);
+    } else if (!isListing) {
+      listTopics();
     }
     return this;
   }
 
-  private void look() {
+  private void listTopics() {
     getContext()
         .pipeToSelf(
             store
@@ -141,15 +141,15 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
                 .map(Topics::topicName)
                 .runWith(Sink.seq(), getContext().getSystem()),
             (topics, failure) -> failure == null ? new Found(topics) : new NotRead(failure));
-    isLooking = true;
+    isListing = true;
   }
 
   private void wakeNext() {
     Iterator<TopicName> next = waiting.iterator();
-    while (underWay < AT_ONCE && next.hasNext()) {
+    while (starting < AT_ONCE && next.hasNext()) {
       TopicName topic = next.next();
       next.remove();
-      underWay++;
+      starting++;
       waker.accept(topic, collector());
     }
   }

@@ -1,7 +1,6 @@
 package io.herald.broker.cluster;
 
 import akka.actor.Address;
-import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
@@ -41,19 +40,16 @@ public final class HistoryTeller {
     system.systemActorOf(
         NodeActors.lasting(
             Behaviors.<Told>receiveMessage(
-                told -> {
-                  history.add(told.node(), told.step());
+                sample -> {
+                  history.add(sample.node(), sample.step());
                   return Behaviors.same();
                 })),
         NAME,
         Props.empty().withDispatcherFromConfig(StoredHistory.DISPATCHER));
-    ActorRefResolver resolver = ActorRefResolver.get(system);
     history.sendTo(
         step -> {
-          Told told = new Told(history.self(), step.busiest(NAMES_MAX));
-          others
-              .get()
-              .forEach(node -> resolver.<Told>resolveActorRef(node + "/system/" + NAME).tell(told));
+          Told sample = new Told(history.self(), step.busiest(NAMES_MAX));
+          others.get().forEach(node -> NodeActors.on(system, node.toString(), NAME).tell(sample));
         });
   }
 }

@@ -22,7 +22,8 @@ import scala.jdk.javaapi.FutureConverters;
 
 /**
  * Runs topics, or partitions, on the home node of their part of the store ({@link StoreParts}).
- * Topics and partitions must not share one, because it remembers what is away from home.
+ * Topics and partitions each need an instance of their own, because it remembers since when a shard
+ * has been on another node.
  */
 final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
   /**
@@ -30,12 +31,12 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
    * store some seconds before the cluster notices its death. Moving its shards in this time would
    * wait for an answer of the dead node.
    */
-  private static final long AWAY_NANOS_MIN = TimeUnit.SECONDS.toNanos(15);
+  private static final long MISPLACED_NANOS_MIN = TimeUnit.SECONDS.toNanos(15);
 
   private final Address self;
   private final StoreParts parts;
   private final LongSupplier nanoTime;
-  private final Map<String, Long> awaySince = new HashMap<>(); // shards
+  private final Map<String, Long> misplacedSince = new HashMap<>(); // shards
 
   HomeAllocation(Address self, StoreParts parts, LongSupplier nanoTime) {
     this.self = self;
@@ -70,13 +71,13 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
     Map<String, Collection<String>> shards = new HashMap<>();
     current.forEach(
         (region, hosted) -> shards.put(node(region), CollectionConverters.asJava(hosted)));
-    return LivingRegions.ifAllLive(current.keySet(), () -> longAway(shards, inProgress));
+    return LivingRegions.ifAllLive(current.keySet(), () -> shardsToMove(shards, inProgress));
   }
 
   /** Returns the shards to move home. */
-  synchronized Set<String> longAway(
+  synchronized Set<String> shardsToMove(
       Map<String, ? extends Collection<String>> shards, Set<String> inProgress) {
-    Set<String> away = new HashSet<>();
+    Set<String> misplaced = new HashSet<>();
     shards.forEach(
         (node, hosted) ->
             hosted.stream()
@@ -86,13 +87,14 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
                             .home(Integer.parseInt(shard))
                             .filter(home -> !home.equals(node) && shards.containsKey(home))
                             .isPresent())
-                .forEach(away::add));
+                .forEach(misplaced::add));
     long now = nanoTime.getAsLong();
-    awaySince.keySet().retainAll(away);
-    away.forEach(shard -> awaySince.putIfAbsent(shard, now));
-    away.removeIf(
-        shard -> inProgress.contains(shard) || now - awaySince.get(shard) < AWAY_NANOS_MIN);
-    return away;
+    misplacedSince.keySet().retainAll(misplaced);
+    misplaced.forEach(shard -> misplacedSince.putIfAbsent(shard, now));
+    misplaced.removeIf(
+        shard ->
+            inProgress.contains(shard) || now - misplacedSince.get(shard) < MISPLACED_NANOS_MIN);
+    return misplaced;
   }
 
   private String node(ActorRef region) {

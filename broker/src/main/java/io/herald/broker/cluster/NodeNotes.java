@@ -47,7 +47,7 @@ import java.util.function.UnaryOperator;
 public final class NodeNotes {
   private final Cluster cluster;
   private final Optional<Path> lostFile; // empty if lost nodes are forgotten
-  private final ActorRef<Command> teller;
+  private final ActorRef<Command> publisher;
   private final AtomicReference<Map<String, String>> notes = new AtomicReference<>(Map.of());
 
   /** The ids of nodes that have left properly. There are few, and ids are never reused. */
@@ -66,9 +66,9 @@ public final class NodeNotes {
       ActorSystem<?> system, String name, Supplier<String> own, Optional<Path> lostFile) {
     this.cluster = Cluster.get(system);
     this.lostFile = lostFile;
-    this.teller =
+    this.publisher =
         system.systemActorOf(
-            Teller.create(name, own, this),
+            NotePublisher.create(name, own, this),
             name,
             Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
@@ -110,7 +110,7 @@ public final class NodeNotes {
 
   /** Drops the text of a node that does not answer, on all nodes. */
   public void forget(String address) {
-    teller.tell(new Forget(address));
+    publisher.tell(new Forget(address));
   }
 
   private static String id(UniqueAddress node) {
@@ -140,7 +140,7 @@ public final class NodeNotes {
   /**
    * Publishes the text of this node. On the leader, also removes the texts of nodes that have left.
    */
-  private static final class Teller extends AbstractOnMessageBehavior<Command> {
+  private static final class NotePublisher extends AbstractOnMessageBehavior<Command> {
     private static final Duration TICK = Duration.ofSeconds(1);
 
     private final Key<LWWMap<String, String>> key;
@@ -149,10 +149,10 @@ public final class NodeNotes {
     private final ReplicatorMessageAdapter<Command, LWWMap<String, String>> replicator;
     private final Cluster cluster;
     private final SelfUniqueAddress self;
-    private String told = "";
+    private String published = "";
     private List<String> written; // content of lostFile; null before the first write
 
-    private Teller(
+    private NotePublisher(
         ActorContext<Command> context,
         ReplicatorMessageAdapter<Command, LWWMap<String, String>> replicator,
         Key<LWWMap<String, String>> key,
@@ -166,7 +166,7 @@ public final class NodeNotes {
       this.known = known;
       this.cluster = known.cluster;
       this.self = DistributedData.get(context.getSystem()).selfUniqueAddress();
-      known.lostFile.filter(file -> isFirst()).ifPresent(this::remember);
+      known.lostFile.filter(file -> isFirst()).ifPresent(this::loadLost);
     }
 
     static Behavior<Command> create(String name, Supplier<String> own, NodeNotes known) {
@@ -189,7 +189,7 @@ public final class NodeNotes {
                                             MemberExited.class));
                                 timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
                                 context.getSelf().tell(Tick.INSTANCE);
-                                return new Teller(context, adapter, key, own, known);
+                                return new NotePublisher(context, adapter, key, own, known);
                               })));
       return Behaviors.supervise(running).onFailure(SupervisorStrategy.restart());
     }
@@ -209,7 +209,7 @@ public final class NodeNotes {
     }
 
     /** Loads the nodes that were lost when this one last ran. Each line has an id and a text. */
-    private void remember(Path file) {
+    private void loadLost(Path file) {
       try {
         for (String line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
           String[] words = line.split(" ", 2);
@@ -225,7 +225,7 @@ public final class NodeNotes {
       }
     }
 
-    private void keepLost(Path file) {
+    private void storeLost(Path file) {
       List<String> lines = new ArrayList<>();
       known.lostById().forEach((id, text) -> lines.add(id + " " + text));
       if (!lines.equals(written)) {
@@ -275,15 +275,15 @@ public final class NodeNotes {
     private void onTick() {
       String now = own.get();
       boolean isKnown = known.of(self.uniqueAddress()).filter(now::equals).isPresent();
-      if (!now.equals(told) || !isKnown) {
-        told = now;
+      if (!now.equals(published) || !isKnown) {
+        published = now;
         update(notes -> notes.put(self, NodeNotes.id(self.uniqueAddress()), now));
       }
       if (cluster.selfAddress().equals(cluster.state().getLeader())) {
         removeDeparted();
       }
       if (cluster.selfMember().status().equals(MemberStatus.up())) { // or it sees no other node
-        known.lostFile.ifPresent(this::keepLost);
+        known.lostFile.ifPresent(this::storeLost);
       }
     }
 

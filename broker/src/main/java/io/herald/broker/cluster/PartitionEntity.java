@@ -187,7 +187,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (isReady()) {
       onReadyCommand(command);
     } else if (command != Wake.INSTANCE && !early.contains(command)) { // some are repeated
-      keepForLater(command);
+      stash(command);
     }
     return this;
   }
@@ -196,7 +196,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     return phase == Phase.LIVE || phase == Phase.REMOVING;
   }
 
-  private void keepForLater(Command command) {
+  private void stash(Command command) {
     if (early.isFull()) {
       getContext()
           .getLog()

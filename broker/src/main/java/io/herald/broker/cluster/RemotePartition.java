@@ -56,7 +56,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
 
   private record Answered(AppendReply reply) implements TopicPartition.Command {}
 
-  /** The partition's actor is there. */
+  /** The partition's actor has responded. */
   private enum SignOfLife implements TopicPartition.Command {
     INSTANCE
   }
@@ -270,7 +270,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     private final long id;
     private ActorRef<Channel.Command> channel; // null until subscribed
     private long settlements;
-    private long told;
+    private long received; // messages from the channel
     private boolean hasEnded; // the connection has been informed
 
     private RemoteConsumer(
@@ -330,10 +330,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     public Behavior<Object> onMessage(Object message) {
       if (message instanceof Channel.Command command) {
         return onCommand(command);
-      } else if (message instanceof ConnectionMessage told) {
-        return onTold(told);
+      } else if (message instanceof ConnectionMessage fromChannel) {
+        return onChannelMessage(fromChannel);
       } else if (message instanceof Channel.Checked checked) {
-        boolean isComplete = checked.isComplete() && checked.told() == told;
+        boolean isComplete = checked.isComplete() && checked.told() == received;
         return isComplete ? this : Behaviors.stopped();
       } else if (message == Tick.INSTANCE) {
         onTick();
@@ -352,12 +352,12 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       return command instanceof Channel.Unsubscribe ? ended() : this;
     }
 
-    private Behavior<Object> onTold(ConnectionMessage message) {
+    private Behavior<Object> onChannelMessage(ConnectionMessage message) {
       if (message instanceof Deliver
           || message instanceof SettleFailed
           || message instanceof ReadySet
           || message instanceof MoreWaits) {
-        told++;
+        received++;
         connection.tell(message);
       } else if (message instanceof Subscribed subscribed) {
         return onSubscribed(subscribed);

@@ -180,7 +180,7 @@ final class StreamLayouts {
       at = end;
     }
     if (at != frames.length) {
-      throw new IllegalArgumentException(frames.length - at + " bytes are of no slice");
+      throw new IllegalArgumentException(frames.length - at + " bytes belong to no slice");
     }
     return new Deliver(partition, slices);
   }

@@ -167,7 +167,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       if (ended.topic().equals(topic)) {
         topic = null;
         attach();
-        checkInAWhile();
+        scheduleCheck();
       }
     } else if (message instanceof PartitionEnded ended) {
       onPartitionEnded(ended);
@@ -230,7 +230,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
           .ifPresent(reason -> topics.tell(new Topics.OpenRefused(name, reason)));
     }
     if (topic == null || isDeleting || Arrays.asList(partitions).contains(null)) {
-      checkInAWhile();
+      scheduleCheck();
     }
   }
 
@@ -240,7 +240,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       getContext()
           .getLog()
           .warn(
-              "topic {}: {} for {} s; its clients wait{}",
+              "topic {}: {} for {} s; its clients wait while this node retries{}",
               name,
               phase == Phase.ATTACHING
                   ? "no node has answered for it"
@@ -250,7 +250,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  private void checkInAWhile() {
+  private void scheduleCheck() {
     if (!isChecking) {
       isChecking = true;
       getContext().scheduleOnce(CHECK, getContext().getSelf(), Check.INSTANCE);
@@ -304,7 +304,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       partitions = Arrays.copyOf(partitions, spec.partitions());
     }
     locate();
-    checkInAWhile();
+    scheduleCheck();
     if (phase != Phase.ATTACHING) {
       return this;
     }
@@ -347,7 +347,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       silent.remove(ended.partition().actor());
       publish();
       locate(ended.index());
-      checkInAWhile();
+      scheduleCheck();
     }
   }
 
@@ -386,10 +386,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
     if (command instanceof Topic.Delete) {
       isDeleting = true;
-      checkInAWhile();
+      scheduleCheck();
     }
     if (phase == Phase.ATTACHING) {
-      keepForLater(command);
+      stash(command);
     } else if (command instanceof Topic.Subscribe subscribe) {
       subscribe(subscribe);
     } else {
@@ -398,7 +398,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return this;
   }
 
-  private void keepForLater(Topic.Command command) {
+  private void stash(Topic.Command command) {
     if (!early.isFull()) {
       early.stash(command);
     } else if (command instanceof Topic.Asked asked) {

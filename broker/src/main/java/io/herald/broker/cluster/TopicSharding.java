@@ -3,7 +3,6 @@ package io.herald.broker.cluster;
 import akka.Done;
 import akka.actor.PoisonPill;
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
@@ -71,7 +70,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
   /** Asks a node for its partitions of a topic; there is one answer for each partition. */
   record WhatRuns(TopicName topic, ActorRef<TopicGateway.Hosted> replyTo) implements NodeMessage {}
 
-  private static final Duration LOOK_AGAIN = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
   private final ActorSystem<?> system;
   private final TopicContext shared;
@@ -217,8 +216,8 @@ public final class TopicSharding implements Topics.ClusterTopics {
 
   /**
    * Stops the regions as soon as they have no topics and partitions. A region that has messages for
-   * a partition that no node takes any more, because all are stopping, would wait for a taker until
-   * the limit of its shutdown.
+   * a partition that no node takes any more, because all are stopping, would wait for a new owner
+   * until the limit of its shutdown.
    */
   public void stopRegionsWhenEmpty() {
     for (EntityRoute<?> route : List.of(partitions, topics)) {
@@ -235,7 +234,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
             Behaviors.withTimers(
                 timers -> {
                   timers.startTimerWithFixedDelay(
-                      ShardRegion.getShardRegionStateInstance(), LOOK_AGAIN);
+                      ShardRegion.getShardRegionStateInstance(), POLL_INTERVAL);
                   context.watch(Adapter.<Object>toTyped(region));
                   return Behaviors.receive(Object.class)
                       .onMessage(
@@ -296,11 +295,10 @@ public final class TopicSharding implements Topics.ClusterTopics {
 
   /** Asks all nodes that can be reached, this one too, which partitions of a topic they run. */
   void askAllNodes(TopicName topic, ActorRef<TopicGateway.Hosted> replyTo) {
-    ActorRefResolver refs = ActorRefResolver.get(system);
     CurrentClusterState state = Cluster.get(system).state();
     for (Member member : state.getMembers()) {
       if (!state.getUnreachable().contains(member)) {
-        refs.<WhatRuns>resolveActorRef(member.address() + "/system/" + HOSTED)
+        NodeActors.on(system, member.address().toString(), HOSTED)
             .tell(new WhatRuns(topic, replyTo));
       }
     }
@@ -370,7 +368,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
     private final EntityTypeKey<C> type;
     private final ShardingMessageExtractor<ShardingEnvelope<C>, C> shards;
     private volatile ActorRef<ShardingEnvelope<C>> region;
-    private volatile ActorRef<ShardingEnvelope<C>> way;
+    private volatile ActorRef<ShardingEnvelope<C>> entry;
 
     EntityRoute(
         ActorSystem<?> system,
@@ -391,12 +389,12 @@ public final class TopicSharding implements Topics.ClusterTopics {
       region =
           ClusterSharding.get(system)
               .init(placement.map(accepted::withAllocationStrategy).orElse(accepted));
-      way = region;
+      entry = region;
     }
 
     /** This node's region, and the proxy if there is one. */
     Set<akka.actor.ActorRef> regions() {
-      return Set.copyOf(List.of(Adapter.toClassic(region), Adapter.toClassic(way)));
+      return Set.copyOf(List.of(Adapter.toClassic(region), Adapter.toClassic(entry)));
     }
 
     akka.actor.ActorRef region() {
@@ -405,14 +403,14 @@ public final class TopicSharding implements Topics.ClusterTopics {
 
     /** Switches to the proxy before the region stops, so that commands still reach the entities. */
     void bypassRegion() {
-      way =
+      entry =
           Adapter.toTyped(
               akka.cluster.sharding.ClusterSharding.get(Adapter.toClassic(system))
                   .startProxy(type.name(), Optional.empty(), classic(shards)));
     }
 
     void tell(String entityId, C command) {
-      way.tell(new ShardingEnvelope<>(entityId, command));
+      entry.tell(new ShardingEnvelope<>(entityId, command));
     }
 
     private static <C> ShardRegion.MessageExtractor classic(

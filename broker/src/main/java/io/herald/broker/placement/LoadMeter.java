@@ -29,7 +29,7 @@ public final class LoadMeter {
   private Map<Partition, Double> work = Map.of(); // total since its start, in messages
   private Map<Integer, Double> shardLoads = Map.of();
   private double load;
-  private long lookedAt;
+  private long measuredAt;
 
   public LoadMeter(
       BrokerStats stats,
@@ -42,30 +42,30 @@ public final class LoadMeter {
     this.idleLoad = idleLoad;
     this.intervalNanos = interval.toNanos();
     this.nanoTime = nanoTime;
-    this.lookedAt = nanoTime.getAsLong();
+    this.measuredAt = nanoTime.getAsLong();
   }
 
   /** The node's load in messages per second, without the fixed load of partitions. */
   public synchronized double load() {
-    look();
+    measure();
     return load;
   }
 
   /** The loads of the shards that have been on this node long enough to be measured. */
   public synchronized Map<Integer, Double> shardLoads() {
-    look();
+    measure();
     return shardLoads;
   }
 
-  private void look() {
+  private void measure() {
     long now = nanoTime.getAsLong();
-    if (now - lookedAt < intervalNanos) {
+    if (now - measuredAt < intervalNanos) {
       return;
     }
-    double seconds = (now - lookedAt) / NANOS_PER_SECOND;
+    double seconds = (now - measuredAt) / NANOS_PER_SECOND;
     Map<Partition, Double> before = work;
     work = work();
-    lookedAt = now;
+    measuredAt = now;
     load = 0;
     Map<Integer, Double> loads = new HashMap<>();
     work.forEach(

@@ -74,7 +74,7 @@ public final class PlacementRule {
       if (move == null) {
         break;
       }
-      share(shares, move.from()).give(move.shard(), move.load(), share(shares, move.to()));
+      share(shares, move.from()).moveShard(move.shard(), move.load(), share(shares, move.to()));
       restingRounds.put(move.shard(), limits.restRounds() + 1);
       moves.add(move);
     }
@@ -193,7 +193,7 @@ public final class PlacementRule {
     }
 
     /** Moves a shard to another node. */
-    void give(int shard, double shardLoad, NodeShare to) {
+    void moveShard(int shard, double shardLoad, NodeShare to) {
       shards.remove(shard);
       load -= shardLoad;
       to.shards.add(shard);

@@ -76,6 +76,6 @@ record Bodies(byte[] frames, int count) implements WireWriter.Bulk {
         return length;
       }
     }
-    throw new IllegalArgumentException("no length of a body");
+    throw new IllegalArgumentException("the length of a body is missing or too large");
   }
 }

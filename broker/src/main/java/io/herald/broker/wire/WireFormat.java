@@ -41,7 +41,7 @@ public final class WireFormat {
     Layout<T> layout = new Layout<>(type, manifest, write, read);
     if (byClass.putIfAbsent(type, layout) != null
         || byManifest.putIfAbsent(manifest, layout) != null) {
-      throw new IllegalArgumentException("twice: " + manifest);
+      throw new IllegalArgumentException("layout registered twice: " + manifest);
     }
   }
 

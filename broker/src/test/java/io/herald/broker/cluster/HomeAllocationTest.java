@@ -31,12 +31,12 @@ class HomeAllocationTest {
   @Test
   void aShardGoesHomeWhenItHasBeenAwayForLong() {
     Map<String, Set<String>> shards = Map.of("a:1", Set.of(), "b:1", Set.of(SHARD));
-    assertThat(homes.longAway(shards, Set.of())).isEmpty();
+    assertThat(homes.shardsToMove(shards, Set.of())).isEmpty();
     now += TimeUnit.SECONDS.toNanos(14);
-    assertThat(homes.longAway(shards, Set.of())).isEmpty();
+    assertThat(homes.shardsToMove(shards, Set.of())).isEmpty();
     now += TimeUnit.SECONDS.toNanos(1);
-    assertThat(homes.longAway(shards, Set.of(SHARD))).isEmpty();
-    assertThat(homes.longAway(shards, Set.of())).containsExactly(SHARD);
+    assertThat(homes.shardsToMove(shards, Set.of(SHARD))).isEmpty();
+    assertThat(homes.shardsToMove(shards, Set.of())).containsExactly(SHARD);
   }
 
   /** The first node is the home of everything; the second one can use it, too. */

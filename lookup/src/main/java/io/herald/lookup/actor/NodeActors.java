@@ -3,6 +3,7 @@ package io.herald.lookup.actor;
 import akka.actor.ActorIdentity;
 import akka.actor.Identify;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.BehaviorInterceptor;
@@ -29,7 +30,7 @@ public final class NodeActors implements Extension {
   /** Time limit for an answer. */
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
-  /** Time for which answers count, so that any number of questions costs little. */
+  /** How long a result is cached, so that frequent checks cost little. */
   private static final Duration FRESH = Duration.ofMillis(100);
 
   private static final ExtensionId<NodeActors> ID =
@@ -48,7 +49,7 @@ public final class NodeActors implements Extension {
 
   private NodeActors() {}
 
-  /** Those of one ActorSystem. */
+  /** The instance of an ActorSystem. */
   public static NodeActors of(ActorSystem<?> system) {
     return system.registerExtension(ID);
   }
@@ -59,7 +60,12 @@ public final class NodeActors implements Extension {
     return needed(system, system.systemActorOf(lasting(behavior), name, props));
   }
 
-  /** Has {@link #trouble} ask an actor, too. */
+  /** The actor that a node has started under this name; {@code node} is its cluster address. */
+  public static <M> ActorRef<M> on(ActorSystem<?> system, String node, String name) {
+    return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
+  }
+
+  /** Adds an actor to those that {@link #trouble} checks. */
   public static <M> ActorRef<M> needed(ActorSystem<?> system, ActorRef<M> actor) {
     of(system).actors.add(actor);
     return actor;
@@ -117,7 +123,7 @@ public final class NodeActors implements Extension {
             .asJava()
             .getLog()
             .error(
-                "{}: dropped a message that failed ({}), and goes on with the next one",
+                "{}: dropped a message that failed ({}); continuing with the next one",
                 context.asJava().getSelf().path().name(),
                 message.getClass().getSimpleName(),
                 failure);

@@ -226,7 +226,7 @@ public final class Nsqlookupds {
                       + " them",
                   topic,
                   lookupd,
-                  failure);
+                  failure.toString());
               return Set.of();
             });
   }

@@ -16,14 +16,14 @@ import java.util.TreeSet;
  * no command.
  */
 final class RegistrationDiff {
-  private final Map<String, Set<String>> channelsHere = new HashMap<>();
-  private final Map<String, Set<String>> channelsTold = new HashMap<>();
+  private final Map<String, Set<String>> ownChannels = new HashMap<>();
+  private final Map<String, Set<String>> registeredChannels = new HashMap<>();
   private final Set<String> changedTopics = new LinkedHashSet<>();
 
   /** The node has a topic, or a channel and its topic. */
   void add(Registration registration) {
     Set<String> channels =
-        channelsHere.computeIfAbsent(registration.topic(), topic -> new TreeSet<>());
+        ownChannels.computeIfAbsent(registration.topic(), topic -> new TreeSet<>());
     if (registration.isChannel()) {
       channels.add(registration.channel());
     }
@@ -33,20 +33,20 @@ final class RegistrationDiff {
   /** The node no longer has a channel, or a topic with all its channels. */
   void remove(Registration registration) {
     if (registration.isChannel()) {
-      channelsHere
+      ownChannels
           .getOrDefault(registration.topic(), new TreeSet<>())
           .remove(registration.channel());
     } else {
-      channelsHere.remove(registration.topic());
+      ownChannels.remove(registration.topic());
     }
     changedTopics.add(registration.topic());
   }
 
   /** The connection has ended, upon which nsqlookupd removes what was registered through it. */
   void disconnected() {
-    channelsTold.clear();
+    registeredChannels.clear();
     changedTopics.clear();
-    changedTopics.addAll(channelsHere.keySet());
+    changedTopics.addAll(ownChannels.keySet());
   }
 
   /** The next commands, which count as carried out; ends after the topic that reaches enough. */
@@ -62,28 +62,28 @@ final class RegistrationDiff {
 
   /** Registering a channel also registers its topic, and unregistering a topic its channels. */
   private void update(String topic, List<String> commands) {
-    Set<String> here = channelsHere.get(topic);
-    Set<String> told = channelsTold.get(topic);
-    if (here == null) {
-      if (channelsTold.remove(topic) != null) {
+    Set<String> own = ownChannels.get(topic);
+    Set<String> registered = registeredChannels.get(topic);
+    if (own == null) {
+      if (registeredChannels.remove(topic) != null) {
         commands.add("UNREGISTER " + topic);
       }
       return;
     }
-    if (told == null && here.isEmpty()) {
+    if (registered == null && own.isEmpty()) {
       commands.add("REGISTER " + topic);
     }
-    Set<String> before = told == null ? Set.of() : told;
+    Set<String> before = registered == null ? Set.of() : registered;
     for (String channel : before) {
-      if (!here.contains(channel)) {
+      if (!own.contains(channel)) {
         commands.add("UNREGISTER " + topic + " " + channel);
       }
     }
-    for (String channel : here) {
+    for (String channel : own) {
       if (!before.contains(channel)) {
         commands.add("REGISTER " + topic + " " + channel);
       }
     }
-    channelsTold.put(topic, new TreeSet<>(here));
+    registeredChannels.put(topic, new TreeSet<>(own));
   }
 }

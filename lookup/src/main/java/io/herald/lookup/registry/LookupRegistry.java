@@ -44,7 +44,7 @@ public final class LookupRegistry implements Directory {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration LEARN_TIMEOUT = Duration.ofSeconds(15);
   private static final Duration READ_TIMEOUT = Duration.ofSeconds(3);
-  private static final int REPLICA_LOOKS_MAX = 100;
+  private static final int REPLICA_POLLS_MAX = 100;
   private static final Executor SOON = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
 
   private final ActorSystem<?> system;
@@ -100,7 +100,7 @@ public final class LookupRegistry implements Directory {
    * yet. Nodes that do not answer within seconds are skipped.
    */
   public CompletionStage<Done> learnAll() {
-    return awaitReplicas(REPLICA_LOOKS_MAX)
+    return awaitReplicas(REPLICA_POLLS_MAX)
         .thenCompose(
             counted ->
                 CompletableFuture.allOf(
@@ -114,7 +114,7 @@ public final class LookupRegistry implements Directory {
   }
 
   /** Waits until the replicator knows all members, which it does later than the cluster. */
-  private CompletionStage<Void> awaitReplicas(int looksLeft) {
+  private CompletionStage<Void> awaitReplicas(int pollsLeft) {
     long members =
         StreamSupport.stream(Cluster.get(system).state().getMembers().spliterator(), false)
             .filter(member -> member.status() == MemberStatus.up())
@@ -126,10 +126,10 @@ public final class LookupRegistry implements Directory {
             system.scheduler())
         .thenCompose(
             known ->
-                known.n() >= members || looksLeft == 0
+                known.n() >= members || pollsLeft == 0
                     ? CompletableFuture.completedFuture(null)
                     : CompletableFuture.runAsync(() -> {}, SOON)
-                        .thenCompose(pause -> awaitReplicas(looksLeft - 1)));
+                        .thenCompose(pause -> awaitReplicas(pollsLeft - 1)));
   }
 
   private CompletableFuture<Void> learn(int index) {

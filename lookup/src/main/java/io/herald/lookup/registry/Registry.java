@@ -314,7 +314,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private void onTick() {
     Instant now = clock.instant();
-    heard.forEach((serial, last) -> tellSignOfLife(serial, last, now));
+    heard.forEach((serial, last) -> replicateLiveness(serial, last, now));
     if (++ticks % ticksPerTidying == 0) {
       tidy(now);
     }
@@ -324,17 +324,17 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   /** Replicates when a producer falls silent or returns, and its last PING once in a while. */
-  private void tellSignOfLife(long serial, Instant last, Instant now) {
-    ProducerSlot.ProducerState told =
+  private void replicateLiveness(long serial, Instant last, Instant now) {
+    ProducerSlot.ProducerState replicated =
         replica.parts().producer(new ProducerId(setup.self(), serial));
-    if (serial == ProducerId.OWN_BROKER || told == null) {
+    if (serial == ProducerId.OWN_BROKER || replicated == null) {
       return;
     }
     boolean silent = Duration.between(last, now).compareTo(rules.inactiveProducerTimeout()) > 0;
-    Duration age = Duration.between(Instant.ofEpochMilli(told.lastSeenMillis()), last);
-    if (silent != told.silent() || age.compareTo(rules.lastSeenInterval()) >= 0) {
+    Duration age = Duration.between(Instant.ofEpochMilli(replicated.lastSeenMillis()), last);
+    if (silent != replicated.silent() || age.compareTo(rules.lastSeenInterval()) >= 0) {
       ProducerSlot.ProducerState state =
-          new ProducerSlot.ProducerState(told.producer(), last.toEpochMilli(), silent);
+          new ProducerSlot.ProducerState(replicated.producer(), last.toEpochMilli(), silent);
       replica.write(serial, state, now);
       flushSoon();
     }

@@ -19,7 +19,7 @@ final class RegistryMembers {
   private Optional<String> leader = Optional.empty();
   private Instant lastChange;
 
-  /** A node serves publishers from its start; a cluster that has not let it in yet says so. */
+  /** This node counts as serving until a cluster event says otherwise. */
   RegistryMembers(NodeId self, Instant now) {
     this.self = self;
     this.up.add(self);
@@ -92,8 +92,8 @@ final class RegistryMembers {
       return members.remove(node);
     }
     boolean serves = status == MemberStatus.up() || status == MemberStatus.weaklyUp();
-    boolean otherwise = serves ? up.add(node) : up.remove(node);
-    return members.add(node) || otherwise;
+    boolean hasChanged = serves ? up.add(node) : up.remove(node);
+    return members.add(node) || hasChanged;
   }
 
   /**

@@ -31,7 +31,7 @@ public final class RegistryView {
   private final Map<Long, Instant> heard;
   private final Map<Registration, Long> ownDeletions;
   private final RegistryRules rules;
-  private volatile TopicIndex index; // null until somebody needs it
+  private volatile TopicIndex index; // null until first used
 
   /**
    * {@code heard} has the last PINGs of this node's producers by serial, and {@code ownDeletions}
@@ -89,9 +89,9 @@ public final class RegistryView {
   }
 
   /**
-   * If one node has all of a topic, another one that serves it, too. A consumer that knows both
-   * goes on when the first one stops or dies. Otherwise, it would ask again only after a minute,
-   * which is the default of NSQ's clients.
+   * If all partitions of a topic run on one node, a second node that also serves it. A consumer
+   * that knows both goes on when the first one stops or dies. Otherwise, it would ask again only
+   * after a minute, which is the default of NSQ's clients.
    */
   private Optional<ProducerId> deputy(Set<ProducerId> registered) {
     List<ProducerId> brokers =
@@ -254,7 +254,7 @@ public final class RegistryView {
 
   /**
    * Leaves out a second registration of the same broker: with another node, or with its own node,
-   * as copied flags of nsqd may have it.
+   * which happens if it was started with an nsqd's flags.
    */
   private static NavigableMap<ProducerId, ProducerInfo> eachOnce(
       NavigableMap<ProducerId, ProducerInfo> all) {
@@ -302,8 +302,10 @@ public final class RegistryView {
     if (id.serial() == ProducerId.OWN_BROKER) {
       return now; // this node's broker is active by definition
     }
-    Instant told = Instant.ofEpochMilli(parts.producer(id).lastSeenMillis());
-    return id.owner().equals(nodes.self()) ? heard.getOrDefault(id.serial(), told) : told;
+    Instant replicated = Instant.ofEpochMilli(parts.producer(id).lastSeenMillis());
+    return id.owner().equals(nodes.self())
+        ? heard.getOrDefault(id.serial(), replicated)
+        : replicated;
   }
 
   /** An index over all topics, computed at most once per snapshot. */

@@ -33,7 +33,7 @@ final class Replica {
     this(self, rowsMax, PartRevisions.NONE, 0);
   }
 
-  /** A copy that goes on from an earlier one, with a higher revision. */
+  /** A replica that continues an earlier one, with a higher revision. */
   Replica(NodeId self, int rowsMax, PartRevisions earlier, long revision) {
     this.self = self;
     this.rowsMax = rowsMax;

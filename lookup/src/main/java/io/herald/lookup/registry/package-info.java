@@ -5,7 +5,8 @@
  * <p>{@link io.herald.lookup.registry.LookupRegistry} is the entry point. A change takes this path:
  *
  * <pre>
- *   LookupRegistry -> Registry (actor) -> Replica: applies the change, collects the changed parts
+ *   LookupRegistry
+ *     '-------> Registry (actor) -> Replica: applies the change, collects the changed parts
  *                 |   when the mailbox is empty:
  *                 |-> publishes a RegistryView, which HTTP threads read directly
  *                 |-> Replicator: one update per changed part -> gossip of deltas -> other nodes

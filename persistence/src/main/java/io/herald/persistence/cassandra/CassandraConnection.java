@@ -82,15 +82,15 @@ public final class CassandraConnection implements AutoCloseable {
 
   /** Why none of the addresses answers; empty if one does. */
   private static String obstacle(CassandraContact contact) {
-    String words = "";
+    String lastProblem = "";
     for (InetSocketAddress address : contact.socketAddresses()) {
       Optional<String> problem = CqlProbe.problem(address);
       if (problem.isEmpty()) {
         return "";
       }
-      words = problem.get();
+      lastProblem = problem.get();
     }
-    return words;
+    return lastProblem;
   }
 
   private static CqlSession connect(CassandraContact contact) {
@@ -106,12 +106,13 @@ public final class CassandraConnection implements AutoCloseable {
   private static CassandraConnection inDatacenter(CassandraConnection connection)
       throws CassandraException {
     String wanted = connection.contact.datacenter();
-    SortedMap<String, Long> there = connection.nodesByDatacenter();
-    if (!there.containsKey(wanted)) {
+    SortedMap<String, Long> datacenters = connection.nodesByDatacenter();
+    if (!datacenters.containsKey(wanted)) {
       connection.close();
       throw new CassandraException(
           "Cassandra at %s has no data centre %s (--cassandra-datacenter), it has %s"
-              .formatted(connection.contact.where(), wanted, String.join(", ", there.keySet())));
+              .formatted(
+                  connection.contact.where(), wanted, String.join(", ", datacenters.keySet())));
     }
     return connection;
   }

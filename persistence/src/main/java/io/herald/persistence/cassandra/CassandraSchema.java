@@ -53,10 +53,10 @@ public final class CassandraSchema {
             writeVersion(contact.keyspace(), TABLES, VERSION));
   }
 
-  /** The version of the tables that are there; none if there is no schema. */
+  /** The version of the existing tables; none if there is no schema. */
   public OptionalInt version() {
-    KeyspaceMetadata there = keyspaceMetadata();
-    return there == null || there.getTable(VERSION_TABLE).isEmpty()
+    KeyspaceMetadata found = keyspaceMetadata();
+    return found == null || found.getTable(VERSION_TABLE).isEmpty()
         ? OptionalInt.empty()
         : versionOf(TABLES);
   }
@@ -82,8 +82,8 @@ public final class CassandraSchema {
 
   /** The keyspace's replication as Cassandra writes it; empty if there is no keyspace. */
   public Map<String, String> replication() {
-    KeyspaceMetadata there = keyspaceMetadata();
-    return there == null ? Map.of() : new TreeMap<>(there.getReplication());
+    KeyspaceMetadata found = keyspaceMetadata();
+    return found == null ? Map.of() : new TreeMap<>(found.getReplication());
   }
 
   /**
@@ -91,7 +91,7 @@ public final class CassandraSchema {
    *
    * @param replicationFactor of a new keyspace; 0: three if there are so many nodes, else one
    * @return what was done, one line per step
-   * @throws CassandraException if a newer Herald's schema is there, or Cassandra refuses
+   * @throws CassandraException if the schema is that of a newer Herald, or Cassandra refuses
    */
   public List<String> apply(int replicationFactor) throws CassandraException {
     // The driver would read the whole schema after each change, when no other change has followed
@@ -134,7 +134,7 @@ public final class CassandraSchema {
       throw new CassandraException(
           "the schema is not complete yet: "
               + CassandraConnection.reason(slow)
-              + "; run this command again, it goes on from there",
+              + "; run this command again to continue",
           slow);
     } catch (DriverException failure) {
       throw new CassandraException(
@@ -156,42 +156,42 @@ public final class CassandraSchema {
     if (keyspaceMetadata() == null) {
       throw new CassandraException("Cassandra has no keyspace " + keyspace + "; " + apply);
     }
-    OptionalInt there = version();
-    if (there.isEmpty()) {
+    OptionalInt found = version();
+    if (found.isEmpty()) {
       throw new CassandraException("keyspace " + keyspace + " has no schema; " + apply);
     }
-    if (there.getAsInt() < VERSION) {
+    if (found.getAsInt() < VERSION) {
       throw new CassandraException(
           "the schema in keyspace %s has version %d, but this release needs %d; %s"
-              .formatted(keyspace, there.getAsInt(), VERSION, apply));
+              .formatted(keyspace, found.getAsInt(), VERSION, apply));
     }
-    if (there.getAsInt() > VERSION) {
-      throw new CassandraException(isNewer(there.getAsInt()));
+    if (found.getAsInt() > VERSION) {
+      throw new CassandraException(isNewer(found.getAsInt()));
     }
     checkEvents();
   }
 
   /** Events of another format could be misread. */
   private void checkEvents() throws CassandraException {
-    OptionalInt there = versionOf(EVENTS);
-    if (there.isEmpty() || there.getAsInt() != EVENT_FORMAT) {
+    OptionalInt found = versionOf(EVENTS);
+    if (found.isEmpty() || found.getAsInt() != EVENT_FORMAT) {
       throw new CassandraException(
           "keyspace "
               + keyspace
               + " has "
-              + (there.isEmpty()
+              + (found.isEmpty()
                   ? "data of a development version in it"
-                  : "data of format " + there.getAsInt())
+                  : "data of format " + found.getAsInt())
               + ", but this release reads format "
               + EVENT_FORMAT
               + ": start with another --cassandra-keyspace, or with the release that wrote it");
     }
   }
 
-  private String isNewer(int there) {
+  private String isNewer(int found) {
     return ("the schema in keyspace %s has version %d, but this release supports only %d: use a newer"
             + " Herald")
-        .formatted(keyspace, there, VERSION);
+        .formatted(keyspace, found, VERSION);
   }
 
   /**

@@ -76,7 +76,7 @@ final class LeaseSession {
     private final LeaseSession session;
     private final long epoch;
     private final CompletableFuture<Done> loss = new CompletableFuture<>();
-    private volatile boolean isGivenBack;
+    private volatile boolean isReleased;
 
     HeldLease(LeaseTime time, LeaseSession session, long epoch) {
       this.time = time;
@@ -95,11 +95,11 @@ final class LeaseSession {
 
     @Override
     public boolean isValid() {
-      return !isGivenBack && session.isValidAt(time.nanoTime());
+      return !isReleased && session.isValidAt(time.nanoTime());
     }
 
-    void giveBack() {
-      isGivenBack = true;
+    void markReleased() {
+      isReleased = true;
     }
 
     /** Runs the tasks of {@link #whenLost}, because another node has ended the session. */

@@ -38,7 +38,7 @@ public final class SessionFile {
   }
 
   /** Records the session of this process. */
-  public void keep(String session) {
+  public void write(String session) {
     try {
       if (Files.notExists(file)) {
         Files.createFile(file);
@@ -60,8 +60,8 @@ public final class SessionFile {
     }
     try {
       List<String> lines = Files.readAllLines(file);
-      boolean isBelieved = lines.size() == 2 && lines.get(1).equals(identity());
-      return isBelieved ? Optional.of(lines.get(0)) : Optional.empty();
+      boolean isOriginal = lines.size() == 2 && lines.get(1).equals(identity());
+      return isOriginal ? Optional.of(lines.get(0)) : Optional.empty();
     } catch (IOException e) {
       LOG.info(
           "Cannot read {} ({}); waiting for the lease of this node's previous run to expire",

@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The parts of a store, each of which one node reaches faster than the others: what belongs to a
- * part should run there.
+ * The parts of a store: its Raft groups. The topics and partitions of a part should run on its
+ * leader, the part's home, which writes to it fastest.
  */
 public interface StoreParts {
   /** The number of a part, from 0; the same on all nodes. */
@@ -22,14 +22,14 @@ public interface StoreParts {
    */
   List<String> users(int part);
 
-  /** Finds other homes for what is at home on this node, which is about to stop. */
+  /** Transfers the leadership of all parts to other nodes, because this one is about to stop. */
   CompletionStage<Done> leave();
 
   /**
    * Compares what all nodes have stored, which may take hours.
    *
-   * @param isNew whether to begin, unless that is being done at the moment
-   * @return what has been found by the comparison that began last
+   * @param isNew whether to start a comparison, unless one is running
+   * @return the findings of the latest comparison so far
    */
   CopyComparison compareCopies(boolean isNew);
 

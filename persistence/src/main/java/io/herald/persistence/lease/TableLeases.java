@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 public final class TableLeases implements Leases {
   private static final Logger LOG = LoggerFactory.getLogger(TableLeases.class);
   private static final int RENEWALS_PER_LEASE = 4;
-  private static final int LOOKS_PER_LEASE = 8;
+  private static final int RETRIES_PER_LEASE = 8;
 
   /** A live node has certainly renewed its session within half a lease. */
   private static final int SIGNS_PER_LEASE = 2;
@@ -76,7 +76,7 @@ public final class TableLeases implements Leases {
   /** Begins a session and keeps renewing it. */
   public void start() {
     time.execute(this::begin);
-    time.execute(this::lookAtOthers);
+    time.execute(this::watchSessions);
   }
 
   /**
@@ -95,7 +95,7 @@ public final class TableLeases implements Leases {
             return;
           }
           session.ended();
-          answered(
+          send(
               () -> table.end(session.id(), session.renewals()),
               (done, failure) -> closed.complete(Done.getInstance()));
         });
@@ -111,7 +111,7 @@ public final class TableLeases implements Leases {
    */
   public CompletionStage<Set<String>> others() {
     CompletableFuture<Set<String>> found = new CompletableFuture<>();
-    time.execute(() -> lookForOthers(null, found));
+    time.execute(() -> findLiveSessions(null, found));
     return found;
   }
 
@@ -119,14 +119,14 @@ public final class TableLeases implements Leases {
   public void endOthers(Predicate<String> isDead) {
     time.execute(
         () ->
-            answered(
+            send(
                 table::sessions,
                 (all, failure) -> {
                   if (failure == null) {
                     all.forEach(
                         (id, renewals) -> {
                           if (isDead.test(id)) {
-                            answered(() -> table.end(id, renewals), (ended, unclear) -> {});
+                            send(() -> table.end(id, renewals), (ended, unclear) -> {});
                           }
                         });
                   }
@@ -145,7 +145,7 @@ public final class TableLeases implements Leases {
     CompletableFuture<Boolean> claimed = new CompletableFuture<>();
     time.execute(
         () ->
-            answered(
+            send(
                 () -> table.owner(key),
                 (before, failure) -> {
                   if (failure != null) {
@@ -165,7 +165,7 @@ public final class TableLeases implements Leases {
       Optional<LeaseTable.Owner> from,
       CompletableFuture<Boolean> claimed) {
     Claim wanted = new Claim(key, new LeaseTable.Owner(epochAfter(from), claimant));
-    answered(
+    send(
         () -> table.change(key, from, wanted.owner()),
         (changed, failure) -> {
           boolean isOurs = failure == null && changed;
@@ -189,24 +189,24 @@ public final class TableLeases implements Leases {
 
   private void endClaim() {
     claim.ifPresent(
-        ended -> answered(() -> table.forget(ended.key(), ended.owner()), (done, failure) -> {}));
+        ended -> send(() -> table.forget(ended.key(), ended.owner()), (done, failure) -> {}));
     claim = Optional.empty();
   }
 
   /**
-   * Looks twice.
+   * Reads the sessions twice; those that were renewed in between are alive.
    *
-   * @param before what the first look has found; null before it
+   * @param before the result of the first read; null before it
    */
-  private void lookForOthers(Map<String, Long> before, CompletableFuture<Set<String>> found) {
+  private void findLiveSessions(Map<String, Long> before, CompletableFuture<Set<String>> found) {
     if (isClosed) {
       return; // the node is stopping, and nobody waits for the result
     }
-    answered(
+    send(
         table::sessions,
         (now, failure) -> {
           if (failure != null || (before == null && !now.isEmpty())) {
-            time.after(lease.dividedBy(SIGNS_PER_LEASE), () -> lookForOthers(now, found));
+            time.after(lease.dividedBy(SIGNS_PER_LEASE), () -> findLiveSessions(now, found));
             return;
           }
           Map<String, Long> others = new HashMap<>(now);
@@ -227,31 +227,31 @@ public final class TableLeases implements Leases {
   public CompletionStage<Ownership> acquire(String key, long above) {
     Acquisition acquired = new Acquisition();
     acquired.above = above;
-    time.execute(() -> look(key, acquired));
+    time.execute(() -> tryAcquire(key, acquired));
     return acquired;
   }
 
   /**
    * Like {@link #acquire}, but gives up if the owner is another live node.
    *
-   * @param isFriend selects sessions from which ownership is taken over at once, even if their
+   * @param mayPreempt selects sessions from which ownership is taken over at once, even if their
    *     nodes are alive
    * @return cancelled if another live node is the owner
    */
-  public CompletionStage<Ownership> acquireUnlessHeld(String key, Predicate<String> isFriend) {
+  public CompletionStage<Ownership> acquireUnlessHeld(String key, Predicate<String> mayPreempt) {
     Acquisition acquired = new Acquisition();
-    acquired.givesWay = true;
-    acquired.isFriend = isFriend;
-    time.execute(() -> look(key, acquired));
+    acquired.yieldsToLiveOwner = true;
+    acquired.mayPreempt = mayPreempt;
+    time.execute(() -> tryAcquire(key, acquired));
     return acquired;
   }
 
   @Override
   public CompletionStage<Done> release(String key, Ownership ownership) {
     HeldLease owned = (HeldLease) ownership;
-    owned.giveBack();
+    owned.markReleased();
     CompletableFuture<Done> released = new CompletableFuture<>();
-    time.execute(() -> give(key, owned, released));
+    time.execute(() -> releaseRow(key, owned, released));
     return released;
   }
 
@@ -260,7 +260,7 @@ public final class TableLeases implements Leases {
     CompletableFuture<Done> forgotten = new CompletableFuture<>();
     time.execute(
         () ->
-            answered(
+            send(
                 () ->
                     table
                         .owner(key)
@@ -288,16 +288,16 @@ public final class TableLeases implements Leases {
     }
     String id = sessionIds.get();
     long sentAt = time.nanoTime();
-    answered(
+    send(
         () -> table.begin(id, node),
         (done, failure) -> {
           if (failure != null) {
-            hasFailed("obtain a lease for this node", failure);
+            onFailure("obtain a lease for this node", failure);
             time.after(lease.dividedBy(RENEWALS_PER_LEASE), this::begin);
           } else if (!isClosed) {
             session = new LeaseSession(id, lease, sentAt);
             endClaim(); // from now on, others see the session
-            hasAnswered();
+            onSuccess();
             renewLater(sentAt);
           }
         });
@@ -314,20 +314,20 @@ public final class TableLeases implements Leases {
       return;
     }
     long sentAt = time.nanoTime();
-    answered(
+    send(
         () -> table.renew(session.id(), session.renewals()),
         (renewal, failure) -> {
           if (failure == null) {
             onRenewed(renewal, sentAt);
           } else if (!isClosed) {
-            hasFailed("renew this node's lease", failure);
+            onFailure("renew this node's lease", failure);
             renewLater(sentAt);
           }
         });
   }
 
   /** Logs only the first of several failures in a row. */
-  private void hasFailed(String what, Throwable failure) {
+  private void onFailure(String what, Throwable failure) {
     failedRenewals.increment();
     if (!isFailing) {
       isFailing = true;
@@ -336,7 +336,7 @@ public final class TableLeases implements Leases {
     }
   }
 
-  private void hasAnswered() {
+  private void onSuccess() {
     if (isFailing) {
       isFailing = false;
       LOG.info("This node's lease is being renewed again");
@@ -347,7 +347,7 @@ public final class TableLeases implements Leases {
     if (isClosed) {
       return;
     }
-    hasAnswered();
+    onSuccess();
     if (renewal.isEnded()) {
       session.ended();
       LOG.warn(
@@ -373,32 +373,32 @@ public final class TableLeases implements Leases {
    * Watches all sessions all the time, so that a dead node has already been silent for long enough
    * when another node wants what it owned.
    */
-  private void lookAtOthers() {
+  private void watchSessions() {
     if (isClosed) {
       return;
     }
-    answered(
+    send(
         table::recentSessions,
         (all, failure) -> {
           if (failure == null) {
             watches.keySet().retainAll(all.keySet());
-            all.forEach(this::lookAtOther);
+            all.forEach(this::watchSession);
           }
-          time.after(lease.dividedBy(RENEWALS_PER_LEASE), this::lookAtOthers);
+          time.after(lease.dividedBy(RENEWALS_PER_LEASE), this::watchSessions);
         });
   }
 
-  private void lookAtOther(String id, long renewals) {
+  private void watchSession(String id, long renewals) {
     SessionWatch watch = watchOf(id);
     if (watch.isSilent(renewals, time.nanoTime())
         && watch.isAbandoned()
         && session != null
         && !id.equals(session.id())) {
-      answered(
+      send(
           () -> table.end(id, renewals),
           (ended, failure) -> {
             if (failure == null && ended && watches.remove(id) != null) {
-              LOG.info("Ended lease {} of a node that has left", id);
+              LOG.info("Ended lease {}, which its node has not renewed for a long time", id);
             }
           });
     }
@@ -408,20 +408,20 @@ public final class TableLeases implements Leases {
     return watches.computeIfAbsent(id, watched -> new SessionWatch(lease));
   }
 
-  private void look(String key, Acquisition acquired) {
+  private void tryAcquire(String key, Acquisition acquired) {
     if (acquired.isDone()) { // cancelled by the caller
       giveUp(key, acquired);
       return;
     }
     if (isClosed || session == null || !session.isValidAt(time.nanoTime())) {
-      lookLater(key, acquired); // without a valid session, this node cannot own anything
+      retryLater(key, acquired); // without a valid session, this node cannot own anything
       return;
     }
-    answered(
+    send(
         () -> table.owner(key),
         (owner, failure) -> {
           if (failure != null) {
-            lookLater(key, acquired);
+            retryLater(key, acquired);
           } else if (owner.isEmpty()
               || owner.get().isNobody()
               || owner.get().session().equals(session.id())) {
@@ -432,17 +432,17 @@ public final class TableLeases implements Leases {
         });
   }
 
-  private void lookLater(String key, Acquisition acquired) {
+  private void retryLater(String key, Acquisition acquired) {
     if (isClosed) {
       return; // the node is stopping, and nobody waits for the result
     }
-    time.after(lease.dividedBy(LOOKS_PER_LEASE), () -> look(key, acquired));
+    time.after(lease.dividedBy(RETRIES_PER_LEASE), () -> tryAcquire(key, acquired));
   }
 
   private void take(String key, Optional<LeaseTable.Owner> from, Acquisition acquired) {
     LeaseSession mine = session;
     long epoch = Math.max(epochAfter(from), acquired.above + 1);
-    answered(
+    send(
         () -> table.change(key, from, new LeaseTable.Owner(epoch, mine.id())),
         (changed, failure) -> {
           HeldLease taken = new HeldLease(time, mine, epoch);
@@ -450,13 +450,13 @@ public final class TableLeases implements Leases {
           if (failure == null && changed && taken.isValid()) {
             HeldLease before = held.put(key, taken);
             if (before != null) {
-              before.giveBack(); // this node has acquired the key again
+              before.markReleased(); // this node has acquired the key again
             }
             if (!acquired.complete(taken)) {
               giveUp(key, acquired);
             }
           } else {
-            lookLater(key, acquired);
+            retryLater(key, acquired);
           }
         });
   }
@@ -464,61 +464,63 @@ public final class TableLeases implements Leases {
   /** Releases what was acquired, or may have been, for a caller that has cancelled. */
   private void giveUp(String key, Acquisition acquired) {
     if (acquired.maybeTaken != null) {
-      acquired.maybeTaken.giveBack();
-      give(key, acquired.maybeTaken, new CompletableFuture<>());
+      acquired.maybeTaken.markReleased();
+      releaseRow(key, acquired.maybeTaken, new CompletableFuture<>());
     }
   }
 
   /** Checks whether the owner is alive. All keys of one owner share a {@link SessionWatch}. */
   private void watch(String key, LeaseTable.Owner owner, Acquisition acquired) {
-    answered(
+    send(
         () -> table.renewals(owner.session()),
         (renewals, failure) -> {
           if (failure != null) {
-            lookLater(key, acquired);
+            retryLater(key, acquired);
           } else if (renewals.isEmpty()) {
             watches.remove(owner.session());
             take(key, Optional.of(owner), acquired);
-          } else if (acquired.isFriend.test(owner.session())) {
+          } else if (acquired.mayPreempt.test(owner.session())) {
             take(key, Optional.of(owner), acquired);
-          } else if (acquired.givesWay
+          } else if (acquired.yieldsToLiveOwner
               && acquired.hasRenewed(owner.session(), renewals.getAsLong())) {
             acquired.cancel(false);
             giveUp(key, acquired);
           } else if (watchOf(owner.session()).isSilent(renewals.getAsLong(), time.nanoTime())) {
             endOther(key, owner, renewals.getAsLong(), acquired);
           } else {
-            lookLater(key, acquired);
+            retryLater(key, acquired);
           }
         });
   }
 
   private void endOther(String key, LeaseTable.Owner owner, long renewals, Acquisition acquired) {
-    answered(
+    send(
         () -> table.end(owner.session(), renewals),
         (ended, failure) -> {
           if (failure == null && ended) {
             LOG.warn(
-                "Lease {} has expired; taking over its topics and partitions", owner.session());
+                "Lease {} has expired: its node has not renewed it in time. Ended it, so that"
+                    + " other nodes take over its topics and partitions",
+                owner.session());
             watches.remove(owner.session());
             take(key, Optional.of(owner), acquired);
           } else {
-            lookLater(key, acquired);
+            retryLater(key, acquired);
           }
         });
   }
 
   /** Retries, because otherwise no other node could acquire the key while this one is alive. */
-  private void give(String key, HeldLease owned, CompletableFuture<Done> released) {
+  private void releaseRow(String key, HeldLease owned, CompletableFuture<Done> released) {
     held.remove(key, owned);
     LeaseTable.Owner mine = new LeaseTable.Owner(owned.epoch(), owned.session().id());
-    answered(
+    send(
         () -> table.change(key, Optional.of(mine), new LeaseTable.Owner(owned.epoch(), "")),
         (done, failure) -> {
           if (failure == null || isClosed || owned.session().isEnded()) {
             finish(released, failure);
           } else {
-            time.after(lease.dividedBy(LOOKS_PER_LEASE), () -> give(key, owned, released));
+            time.after(lease.dividedBy(RETRIES_PER_LEASE), () -> releaseRow(key, owned, released));
           }
         });
   }
@@ -535,7 +537,7 @@ public final class TableLeases implements Leases {
    * Sends a request, and handles its answer or failure on the lease thread. An exception when
    * sending it counts as a failed request.
    */
-  private <T> void answered(Supplier<CompletionStage<T>> request, BiConsumer<T, Throwable> next) {
+  private <T> void send(Supplier<CompletionStage<T>> request, BiConsumer<T, Throwable> next) {
     CompletionStage<T> stage;
     try {
       stage = request.get();
@@ -553,14 +555,14 @@ public final class TableLeases implements Leases {
      */
     HeldLease maybeTaken;
 
-    /** An epoch that is too low. */
+    /** The new epoch must be higher than this. */
     long above;
 
     /** Whether to give up as soon as the owner turns out to be alive. */
-    boolean givesWay;
+    boolean yieldsToLiveOwner;
 
     /** Selects sessions from which ownership is taken over at once. */
-    Predicate<String> isFriend = session -> false;
+    Predicate<String> mayPreempt = session -> false;
 
     private String ownerBefore = "";
     private long renewalsBefore;
@@ -587,7 +589,7 @@ public final class TableLeases implements Leases {
     private final long abandonedNanos;
     private long renewals = -1;
     private long since;
-    private long lookedAt;
+    private long checkedAt;
 
     SessionWatch(Duration lease) {
       this.patienceNanos = lease.toNanos() + lease.toNanos() / 10;
@@ -601,11 +603,11 @@ public final class TableLeases implements Leases {
      * @return whether the session may be ended, provided that the number is still the same then
      */
     boolean isSilent(long nowRenewals, long now) {
-      if (nowRenewals != renewals || now - lookedAt > patienceNanos / 2) {
+      if (nowRenewals != renewals || now - checkedAt > patienceNanos / 2) {
         renewals = nowRenewals;
         since = now;
       }
-      lookedAt = now;
+      checkedAt = now;
       return now - since >= patienceNanos;
     }
 
@@ -614,7 +616,7 @@ public final class TableLeases implements Leases {
      * session is removed even if no other node wants what it owns.
      */
     boolean isAbandoned() {
-      return lookedAt - since >= abandonedNanos;
+      return checkedAt - since >= abandonedNanos;
     }
   }
 }

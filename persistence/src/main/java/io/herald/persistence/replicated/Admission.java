@@ -15,25 +15,25 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules by which a disk comes to the others that keep copies, and leaves them. They know no
- * clocks, and only what the nodes say of themselves.
+ * The rules by which a disk joins and leaves the Raft groups. They use no clock, only the status
+ * that each node reports.
  *
  * <ul>
- *   <li>In a new cluster, nobody has anything. The first seed begins it as soon as it has seen all
- *       of them, so there is never a second one beside disks that are only away.
- *   <li>A node that has a store begins a cluster with it, alone. The others copy what it has.
- *   <li>A disk that is new to the cluster copies what the members have, and becomes one of them by
- *       a change of the group's configuration, in place of a disk that its node has lost. Until
- *       then Raft does not count on it, and it has no vote.
+ *   <li>In a new cluster, no node has data. The first seed founds it once all seeds have answered,
+ *       so a second cluster is never founded while the disks of the first are merely offline.
+ *   <li>A node that already has a store founds a cluster alone. The others copy its store.
+ *   <li>A new disk copies the members' data and then becomes a member by a change of the group's
+ *       configuration, replacing any disk that its node has lost. Until then it has no vote and
+ *       does not count towards a quorum.
  * </ul>
  */
 final class Admission {
   private Admission() {}
 
   /**
-   * What a node does that has no cluster yet.
+   * The decision for a node that has no cluster yet.
    *
-   * @param cluster where it belongs; empty if it has to wait, or cannot belong to any
+   * @param cluster the cluster to join; empty if the node has to wait or is refused
    * @param isRefused whether waiting does not help
    * @param reason a sentence for the operator, if there is no cluster
    */
@@ -51,26 +51,26 @@ final class Admission {
     }
   }
 
-  /** What a node does about its copy of a group. */
+  /** A node's next step for its replica of a group. */
   enum Step {
     /** It is a member. */
     STAY,
-    /** Nobody leads the group, as far as this node knows. */
+    /** The group has no leader, as far as this node knows. */
     WAIT,
     /** It makes a copy, and asks the leader to become a member. */
     COPY,
-    /** The others have copies enough. */
+    /** The group has enough replicas on other nodes. */
     PASS,
-    /** Most members have agreed to go on without it. */
+    /** A committed configuration no longer includes it. */
     LEAVE
   }
 
   /**
    * Finds the cluster of a node that belongs to none yet.
    *
-   * @param hasStore whether it has messages from a time without others
+   * @param hasStore whether it has data from running as a single node
    * @param seeds all nodes that keep copies, by the settings of this one
-   * @param others what the other nodes say, as far as they answer
+   * @param others the status of each other node that has answered
    */
   static Entry enter(
       NodeStatus own, boolean hasStore, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
@@ -78,11 +78,11 @@ final class Admission {
     if (stranger.isPresent()) {
       return stranger.get();
     }
-    Optional<NodeStatus> there =
+    Optional<NodeStatus> clustered =
         others.values().stream().filter(other -> other.cluster().isPresent()).findFirst();
-    if (there.isPresent()) {
-      Cluster cluster = there.get().cluster().orElseThrow();
-      Endpoint node = there.get().self().node();
+    if (clustered.isPresent()) {
+      Cluster cluster = clustered.get().cluster().orElseThrow();
+      Endpoint node = clustered.get().self().node();
       if (hasStore) {
         return Entry.refused(bothHaveData(node));
       }
@@ -90,8 +90,7 @@ final class Admission {
               || parts(cluster, others.values())
                   .anyMatch(part -> part.leads() && part.number() == 0)
           ? Entry.into(cluster)
-          : Entry.waiting(
-              "Waiting until enough nodes are there of the cluster that " + node + " belongs to");
+          : Entry.waiting("Waiting until the cluster that " + node + " belongs to has a leader");
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
@@ -103,14 +102,15 @@ final class Admission {
       return Entry.waiting(
           "Waiting for "
               + names(missing, " and ")
-              + ": all nodes must be there to begin a cluster");
+              + ": a new cluster needs an answer from every seed");
     }
     List<Member> founders =
         seeds.stream()
             .map(seed -> seed.equals(own.self().node()) ? own.self() : others.get(seed).self())
             .toList();
     if (Set.copyOf(founders).size() < founders.size()) { // DNS may still know former addresses
-      return Entry.waiting("Waiting until " + names(seeds, " and ") + " lead to different nodes");
+      return Entry.waiting(
+          "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
     }
     Member first = // by its own address, which others may spell in another way
         founders.stream()
@@ -166,8 +166,8 @@ final class Admission {
   }
 
   /**
-   * What the other nodes of a cluster say. What strangers have of their groups must not count: a
-   * node would delete its own copy because theirs goes on without it.
+   * The statuses of the nodes in the same cluster. Those of other clusters must not count: this
+   * node would delete its replica because their groups do not list it as a member.
    */
   static Map<Endpoint, NodeStatus> peers(
       String name, Cluster cluster, Map<Endpoint, NodeStatus> others) {
@@ -178,10 +178,10 @@ final class Admission {
   }
 
   /**
-   * What a node does about its copy of a group next.
+   * Decides a node's next step for its replica of a group.
    *
-   * @param own what it has; empty if it has no copy
-   * @param others what the other nodes have
+   * @param own the status of its replica; empty if it has none
+   * @param others the statuses of the replicas on other nodes
    * @param isWanted whether it should have a copy, by {@link Placement}
    */
   static Step next(
@@ -195,18 +195,18 @@ final class Admission {
     if (leader.isEmpty()) {
       return Step.WAIT;
     }
-    return own.isPresent() || isWanted || hasLost(self, leader.get().members())
+    return own.isPresent() || isWanted || replacesLostDisk(self, leader.get().members())
         ? Step.COPY
         : Step.PASS;
   }
 
   /**
-   * Whether a cluster goes on without a disk, so that this one can forget what it has. A copy that
-   * is damaged may still be the best one that there is.
+   * Whether every group has a quorum without a disk, so that its data may be deleted. Until then, a
+   * damaged replica may still be the most complete one.
    */
-  static boolean goesOnWithout(Member self, Cluster cluster, Collection<NodeStatus> others) {
+  static boolean hasQuorumWithout(Member self, Cluster cluster, Collection<NodeStatus> others) {
     return parts(cluster, others)
-            .filter(part -> part.goesOnWithout(self))
+            .filter(part -> part.hasQuorumWithout(self))
             .mapToInt(GroupStatus::number)
             .distinct()
             .count()
@@ -214,12 +214,12 @@ final class Admission {
   }
 
   /**
-   * Whether a disk has less of a group than others have seen there: it was restored from a backup,
-   * or has not kept what it had confirmed. They may count on that.
+   * Whether a disk lacks entries that it has acknowledged: it was restored from a backup, or has
+   * lost writes. The other members may rely on these entries.
    *
    * @param last the last entry that it has; −1 if it has none
    */
-  static boolean hasForgotten(Member self, int number, long last, Collection<NodeStatus> others) {
+  static boolean hasLostEntries(Member self, int number, long last, Collection<NodeStatus> others) {
     return others.stream()
         .flatMap(other -> other.parts().stream())
         .anyMatch(part -> part.number() == number && part.hasConfirmed(self, last + 1));
@@ -232,8 +232,8 @@ final class Admission {
   }
 
   /**
-   * Whether a node that has nothing yet waits for a cluster that nobody has any more. It can belong
-   * to another one then.
+   * Whether a node without data is waiting for a cluster of which no seed has data any more. It may
+   * then join another one.
    */
   static boolean isGone(NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
     return own.cluster().isEmpty()
@@ -242,20 +242,20 @@ final class Admission {
         && others.values().stream().allMatch(other -> other.cluster().isEmpty());
   }
 
-  /** The one that leads a group, if there is any; two only while the former one has not noticed. */
+  /** The leader of a group, if any. Of two, the one with less committed is a deposed leader. */
   static Optional<GroupStatus> leader(Collection<GroupStatus> parts) {
     return parts.stream()
         .filter(GroupStatus::leads)
         .max(Comparator.comparingLong(GroupStatus::committed));
   }
 
-  /** Whether a node had a copy on a disk that is gone. */
-  static boolean hasLost(Member self, List<Member> members) {
+  /** Whether the group lists this node with a disk that it no longer has. */
+  static boolean replacesLostDisk(Member self, List<Member> members) {
     return !members.contains(self)
         && members.stream().anyMatch(member -> member.node().equals(self.node()));
   }
 
-  /** The members of a group after a disk has taken its place. */
+  /** The members of a group after a disk has joined, replacing its node's former disk. */
   static List<Member> with(Member self, List<Member> members) {
     List<Member> all =
         members.stream()
@@ -266,12 +266,12 @@ final class Admission {
   }
 
   /**
-   * What the nodes wait for that has most of the data, so that nobody deletes the best copy.
+   * Explains why a group has no leader, so that the operator does not delete the best replica.
    *
-   * @param known the members of the group that all nodes belong to; empty if this node is new
+   * @param known the members of the group; if empty, those of the first group are taken
    * @param answers of the nodes that can be reached
    */
-  static String whyNobodyLeads(
+  static String whyNoLeader(
       Member self, List<Member> known, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
     List<Member> members =
         Stream.concat(
@@ -294,24 +294,30 @@ final class Admission {
         renewed.add(member.node());
       }
     }
-    int there = members.size() - silent.size() - renewed.size();
-    if (2 * there > members.size()) {
+    return whyNoLeader(members.size(), silent, renewed);
+  }
+
+  private static String whyNoLeader(int members, List<Endpoint> silent, List<Endpoint> renewed) {
+    int quorum = members / 2 + 1;
+    int missing = quorum - (members - silent.size() - renewed.size());
+    if (missing <= 0) {
       return "Waiting until the nodes that keep copies agree on a leader";
     }
     String lost =
-        renewed.isEmpty()
-            ? ""
-            : ". %s cannot help with a new disk. Delete no data directory"
-                .formatted(names(renewed, " and "));
-    if (silent.isEmpty()) {
-      return "Most disks with copies are gone" + lost + "; see herald cluster detach";
+        "%s came back with a new disk and cannot vote. Do not delete any data directory"
+            .formatted(names(renewed, " and "));
+    if (missing > silent.size()) {
+      return "No leader can be elected: %s; see herald cluster detach".formatted(lost);
     }
-    return "Waiting for "
-        + names(silent, renewed.isEmpty() && members.size() <= Placement.COPIES ? " or " : " and ")
-        + (members.size() <= Placement.COPIES
-            ? ": two of the three nodes that keep copies must be there"
-            : ": more than half of the nodes that keep copies must be there")
-        + lost;
+    String awaited =
+        missing == 1
+            ? names(silent, " or ")
+            : (missing < silent.size() ? missing + " of " : "") + names(silent, " and ");
+    return renewed.isEmpty()
+        ? "Waiting for %s: a leader needs the votes of %d of the %d nodes that keep copies"
+            .formatted(awaited, quorum, members)
+        : "Waiting for %s, which may have data that the running nodes lack: %s"
+            .formatted(awaited, lost);
   }
 
   static String names(Collection<Endpoint> nodes, String last) {

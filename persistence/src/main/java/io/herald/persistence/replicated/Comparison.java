@@ -21,22 +21,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares the groups that this node leads with their copies on other nodes, some megabytes at a
- * time, and keeps what was found last. All nodes go on writing meanwhile. So whoever is asked
- * second answers when it has applied at least what the first one had applied, and must have all
- * that the first one has. What it lacks may have been deleted in between, and is looked at again.
+ * Compares the groups that this node leads with their replicas on other nodes, a few megabytes at a
+ * time, and keeps the latest result. All nodes continue to write meanwhile. So the node that is
+ * asked second answers once it has applied at least as much as the first, and must have every event
+ * that the first one has. Events that it lacks may have been deleted in between, so they are
+ * compared again.
  */
 final class Comparison {
   private static final Logger LOG = LoggerFactory.getLogger(Comparison.class);
   private static final int DIFFERENCES_MAX = 1000;
-  private static final int LOOKS = 3;
+  private static final int ATTEMPTS_MAX = 3;
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Members members;
   private final Executor thread; // may be busy for hours
   private CopyComparison last = new CopyComparison(true, List.of(), List.of());
 
-  /** That a node has not applied an entry of Raft's log yet. */
+  /** The node has not applied an entry of Raft's log yet. */
   static final class BehindException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -46,12 +47,12 @@ final class Comparison {
   }
 
   /**
-   * What a node has of a log.
+   * A piece of a log as one node has stored it.
    *
    * @param index the last entry of Raft's log that it had applied before it read that
    */
   record Piece(long index, LogSum sum) {
-    /** Whether a node that has been asked before has nothing in the same piece but this. */
+    /** Whether this piece contains exactly the events of one that another node has read earlier. */
     boolean hasAllOf(Piece earlier, long from) {
       return sum.checksum() == earlier.sum.checksum()
           && sum.highest() >= earlier.sum.to()
@@ -60,7 +61,7 @@ final class Comparison {
   }
 
   /**
-   * How far the logs on a node go.
+   * The highest sequence number of each log on a node.
    *
    * @param index the last entry of Raft's log that it had applied before
    */
@@ -106,106 +107,110 @@ final class Comparison {
     try {
       for (Membership group : members.groups()) {
         for (Member other : group.leads() ? group.others() : List.<Member>of()) {
-          var there = new RemoteReplica(group.group(), other);
+          var remote = new RemoteReplica(group.group(), other);
           try {
-            compare(group.machine().orElseThrow(), there);
+            compare(group.machine().orElseThrow(), remote);
           } catch (IOException | RuntimeException e) {
             LOG.warn(
-                "Cannot compare the copies here with those on {}: {}", name(there), e.toString());
-            found(false, Optional.of(name(there)), Optional.empty());
+                "Cannot compare this node's copies with those on {}: {}",
+                name(remote),
+                e.toString());
+            addResult(false, Optional.of(name(remote)), Optional.empty());
           }
         }
       }
     } finally { // or there would never be another comparison
-      found(true, Optional.empty(), Optional.empty());
+      addResult(true, Optional.empty(), Optional.empty());
     }
   }
 
-  private static String name(RemoteReplica there) {
-    return there.member().node().toString();
+  private static String name(RemoteReplica remote) {
+    return remote.member().node().toString();
   }
 
   private String self() {
     return members.self().node().toString();
   }
 
-  /** Compares all logs, and leaves at least half of the time to others. */
-  private void compare(ReplicaMachine here, RemoteReplica there) throws IOException {
-    Map<String, Long> missing = missing(here, there);
+  /** Compares all logs, pausing for half of the time. */
+  private void compare(ReplicaMachine local, RemoteReplica remote) throws IOException {
+    Map<String, Long> missing = missing(local, remote);
     if (!missing.isEmpty()) { // or deleted meanwhile
-      missing.keySet().retainAll(missing(here, there).keySet());
+      missing.keySet().retainAll(missing(local, remote).keySet());
     }
     for (Map.Entry<String, Long> log : missing.entrySet()) {
-      long from = here.highest(log.getKey()) + 1;
-      LogSum theirs = there.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
-      differs(difference(self(), log.getKey(), from, theirs, "missing"));
-      here.lacks(log.getKey(), log.getValue());
+      long from = local.highest(log.getKey()) + 1;
+      LogSum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
+      report(difference(self(), log.getKey(), from, theirs, "missing"));
+      local.lacks(log.getKey(), log.getValue());
     }
-    for (String id : here.lengths().byId().keySet()) {
+    for (String id : local.lengths().byId().keySet()) {
       for (long from = 1; from > 0; ) {
         long begun = System.nanoTime();
-        from = compare(here, there, id, from);
+        from = compare(local, remote, id, from);
         LockSupport.parkNanos(System.nanoTime() - begun);
       }
     }
   }
 
-  /** The logs that go further on the other node, and how far. */
-  private static Map<String, Long> missing(ReplicaMachine here, RemoteReplica there)
+  /** The logs that are longer on the other node, with their highest sequence numbers. */
+  private static Map<String, Long> missing(ReplicaMachine local, RemoteReplica remote)
       throws IOException {
-    Lengths theirs = there.lengths();
-    awaitApplied(here, theirs.index());
+    Lengths theirs = remote.lengths();
+    awaitApplied(local, theirs.index());
     Map<String, Long> missing = new TreeMap<>(theirs.byId());
     missing
         .entrySet()
         .removeIf(
             log -> {
-              long own = here.highest(log.getKey());
+              long own = local.highest(log.getKey());
               return own < 0 || own >= log.getValue(); // damaged ones are being copied already
             });
     return missing;
   }
 
-  private static void awaitApplied(ReplicaMachine here, long index) throws IOException {
+  private static void awaitApplied(ReplicaMachine local, long index) throws IOException {
     var unused =
-        RemoteReplica.patiently(
-            () -> here.appliedTo(index), PATIENCE_NANOS, BehindException.class::isInstance);
+        RemoteReplica.withRetries(
+            () -> local.appliedTo(index), PATIENCE_NANOS, BehindException.class::isInstance);
   }
 
   /** Compares a piece, and returns where the next one begins; 0 at the end. */
-  private long compare(ReplicaMachine here, RemoteReplica there, String id, long from)
+  private long compare(ReplicaMachine local, RemoteReplica remote, String id, long from)
       throws IOException {
     Piece mine = null;
     Piece theirs = null;
-    for (int looks = 0; looks < LOOKS && (looks == 0 || !theirs.hasAllOf(mine, from)); looks++) {
-      long index = looks == 0 ? 0 : theirs.index();
-      awaitApplied(here, index);
+    for (int attempt = 0;
+        attempt < ATTEMPTS_MAX && (attempt == 0 || !theirs.hasAllOf(mine, from));
+        attempt++) {
+      long index = attempt == 0 ? 0 : theirs.index();
+      awaitApplied(local, index);
       Piece first;
       try {
-        first = here.piece(id, from, Long.MAX_VALUE, index);
+        first = local.piece(id, from, Long.MAX_VALUE, index);
       } catch (IOException damaged) {
-        differs(new CopyDifference(self(), id, from, 0, -1, -1, damaged.getMessage()));
+        report(new CopyDifference(self(), id, from, 0, -1, -1, damaged.getMessage()));
         return 0;
       }
       mine = first;
       try {
         theirs =
-            RemoteReplica.patiently(
-                () -> there.piece(id, from, first.sum().to(), first.index()),
+            RemoteReplica.withRetries(
+                () -> remote.piece(id, from, first.sum().to(), first.index()),
                 PATIENCE_NANOS,
                 BehindException.class::isInstance);
       } catch (StateMachineException damaged) {
-        differs(new CopyDifference(name(there), id, from, 0, -1, -1, damaged.getMessage()));
+        report(new CopyDifference(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
         return 0;
       }
     }
     LogSum sum = mine.sum();
     if (theirs.sum().highest() < sum.to()) {
-      differs(difference(name(there), id, theirs.sum().highest() + 1, sum, "missing"));
-      there.lacks(id, sum.highest());
+      report(difference(name(remote), id, theirs.sum().highest() + 1, sum, "missing"));
+      remote.lacks(id, sum.highest());
       return 0;
     } else if (!theirs.hasAllOf(mine, from)) {
-      differs(difference(name(there), id, from, sum, "not the same as on " + self()));
+      report(difference(name(remote), id, from, sum, "not the same as on " + self()));
     }
     return sum.to() < sum.highest() ? sum.to() + 1 : 0;
   }
@@ -219,18 +224,17 @@ final class Comparison {
     return new CopyDifference(node, id, from, events.to(), first, last, what);
   }
 
-  private void differs(CopyDifference difference) {
+  private void report(CopyDifference difference) {
     LOG.error(
-        "Events {} to {} of {} on {} are {}",
-        difference.fromEvent(),
-        difference.toEvent(),
+        "Copies differ: {} on {}, from event {}: {}. herald verify --copies lists all differences",
         difference.persistenceId(),
         difference.node(),
+        difference.fromEvent(),
         difference.what());
-    found(false, Optional.empty(), Optional.of(difference));
+    addResult(false, Optional.empty(), Optional.of(difference));
   }
 
-  private synchronized void found(
+  private synchronized void addResult(
       boolean isComplete, Optional<String> silent, Optional<CopyDifference> difference) {
     last =
         new CopyComparison(

@@ -13,14 +13,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /**
- * How a node copies what another one has stored: page by page. A page is a row of changes, each
- * behind its length of 4 bytes; the last page is empty. A page that gets lost is asked for again,
- * so pages have numbers.
+ * Copies another node's store page by page. A page is a sequence of changes, each preceded by its
+ * length of 4 bytes; the last page is empty. A page that gets lost is asked for again, so pages
+ * have numbers.
  */
 final class Copying {
   private static final int PAGE_BYTES = 2 << 20;
 
-  /** Those that other nodes read at the same time: of whole groups, and of damaged logs. */
+  /** Maximum number of concurrent copies, of whole groups or of damaged logs. */
   private static final int COPIES_MAX = 4;
 
   /** A node that has not asked for a page for so long has ended, or has copied everything. */
@@ -33,10 +33,10 @@ final class Copying {
     ByteBuffer ask(long page) throws IOException;
   }
 
-  /** The copies that other nodes read here. */
+  /** Serves the copies that other nodes read from this one. */
   static final class Source {
     private final EmbeddedStore store;
-    private final Map<Long, Reading> reading = // the one first that nobody has read for longest
+    private final Map<Long, Reading> reading = // least recently read first
         new LinkedHashMap<>(COPIES_MAX, 1, true);
     private long copyNumber;
 
@@ -79,7 +79,7 @@ final class Copying {
           .orElse(0);
     }
 
-    /** About how much a copy that has just begun will be. */
+    /** The approximate size of a copy that has just begun. */
     synchronized long bytes(long number) {
       return reading.get(number).bytes;
     }

@@ -24,16 +24,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the copy of a stopped node a store of its own, with all that had reached this node: what is
- * in Raft's log and perhaps not in the store is applied there, and the log is deleted.
+ * Turns the replica of a stopped node into a standalone store. Entries of Raft's log that may not
+ * be in the store yet are applied to it; then the log is deleted.
  */
 public final class Detachment {
   private static final Logger LOG = LoggerFactory.getLogger(Detachment.class);
 
-  /** A file that is there from the first change on: the copy may have what no other has. */
+  /** Created before the first change: from then on, this replica may differ from all others. */
   private static final String BEGUN = "detaching";
 
-  /** With this, the store waits for its missing events, as it does beside other copies. */
+  /** Makes the store report missing events instead of skipping them, as it does in a cluster. */
   public static final Replication NO_OTHERS =
       new Replication() {
         @Override
@@ -59,7 +59,7 @@ public final class Detachment {
   }
 
   /**
-   * Does it; if it fails or is interrupted, it can be repeated.
+   * Detaches the replica; can be repeated after a failure or an interruption.
    *
    * @param store opened with {@link #NO_OTHERS}
    * @param directory of Raft's logs
@@ -77,7 +77,7 @@ public final class Detachment {
     return detachment.changes;
   }
 
-  /** Whether a copy has been changed for a store of its own, which is not complete yet. */
+  /** Whether a detachment has changed the replica and has not completed. */
   public static boolean hasBegun(Path directory) {
     return Files.exists(directory.resolve(BEGUN));
   }
@@ -120,7 +120,7 @@ public final class Detachment {
     return groups;
   }
 
-  /** Whether the others have relied on this disk at the end. */
+  /** Whether this disk is a member in the group's last configuration. */
   private boolean isMember(Member self, Path group) throws IOException {
     Path first = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
     List<LogEntryProto> last = new ArrayList<>();
@@ -150,7 +150,7 @@ public final class Detachment {
           applied,
           entry -> {
             if (entry.getIndex() > applied && entry.hasStateMachineLogEntry()) {
-              make(entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(), leases);
+              apply(entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(), leases);
             }
           });
     }
@@ -177,12 +177,12 @@ public final class Detachment {
     }
   }
 
-  private void make(ByteBuffer entry, LeaseRows leases) {
+  private void apply(ByteBuffer entry, LeaseRows leases) {
     try {
       List<CompletableFuture<?>> all = Proposal.apply(entry, store, leases);
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-          .exceptionally(refused -> null) // what is there already; the store knows of all else
+          .exceptionally(refused -> null) // duplicates; the store records all other failures
           .join();
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
       LOG.debug("skipped as on all nodes", malformed);

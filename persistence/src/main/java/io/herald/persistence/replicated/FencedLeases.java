@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Leases with fencing: whoever gets one has also got everything that its former owner has stored,
- * and that one can store nothing any more, whatever its clock says.
+ * Leases with fencing: a new owner has applied everything that the former owner has stored, and the
+ * former owner's writes are rejected from then on, whatever its clock says.
  */
 public final class FencedLeases implements Leases {
   private static final Logger LOG = LoggerFactory.getLogger(FencedLeases.class);
@@ -25,7 +25,7 @@ public final class FencedLeases implements Leases {
   private final BiFunction<String, Long, CompletableFuture<Long>> fence;
   private final Executor afterPause;
 
-  /** Adds the copies of this node to its leases. */
+  /** Fences the leases through this node's replicas. */
   public FencedLeases(Leases leases, Replicas replicas) {
     this(leases, replicas::fence, CompletableFuture.delayedExecutor(200, TimeUnit.MILLISECONDS));
   }
@@ -57,9 +57,9 @@ public final class FencedLeases implements Leases {
   }
 
   /**
-   * Again and again, while most nodes cannot be reached and somebody waits. Epochs begin with the
-   * time. If a clock was ahead before the topic was deleted, there may have been a later one, and
-   * the lease needs another epoch.
+   * Fences the former owner; retries while there is no quorum and the caller still waits. Epochs
+   * begin with the time. If a clock was ahead before the topic was deleted, there may have been a
+   * later one, and the lease needs another epoch.
    */
   private void catchUp(
       String key, Ownership ownership, CompletableFuture<Ownership> ready, int attempt) {
@@ -75,8 +75,8 @@ public final class FencedLeases implements Leases {
               } else if (failure != null && !ready.isDone()) {
                 if (attempt == ATTEMPTS_QUIET) {
                   LOG.warn(
-                      "{} cannot start on this node yet, which has not caught up with the leader:"
-                          + " {}",
+                      "{} cannot start on this node yet ({}); retrying until its lease is valid"
+                          + " and its Raft group has a leader",
                       key,
                       failure.toString());
                 }

@@ -18,20 +18,20 @@ import java.util.stream.IntStream;
 import org.apache.ratis.protocol.RaftGroupId;
 
 /**
- * Who this node is among those that keep copies, in a file beside Raft's logs. It changes when the
- * node begins or finds its cluster, and when it has lost what it had stored.
+ * This node's member id and cluster, stored in a file beside Raft's logs. It changes when the node
+ * begins or finds its cluster, and when it has lost what it had stored.
  *
  * @param changeBytesMax the largest change that this disk must be able to read, whatever today's
  *     settings say
- * @param cluster empty before the first start beside others
- * @param begins whether this disk begins the cluster with others, and may lack some of its groups.
- *     Later, a group that is not there is one that it has left
+ * @param cluster empty until the node has founded or found one
+ * @param begins whether this disk is founding the cluster, and may not have created all of its
+ *     groups yet. Afterwards, a missing group is one that it has left
  */
 record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, boolean begins) {
   private static final String FILE = "identity.json";
 
   /**
-   * A cluster, which begins once.
+   * A cluster, as it was founded.
    *
    * @param id unlike that of any other cluster, also of one with the same name
    * @param parts the number of Raft groups, which never changes
@@ -76,7 +76,9 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
     return new Identity(self, changeBytesMax, Optional.of(found), found.founders().contains(self));
   }
 
-  /** What others may know: a cluster counts only when this disk has something of it. */
+  /**
+   * The status for other nodes; it names the cluster only if this disk founds it or has data of it.
+   */
   NodeStatus status(String name, List<GroupStatus> parts) {
     return new NodeStatus(
         name,
@@ -96,7 +98,7 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
         Member.create(self.node(), random), changeBytesMax, Optional.empty(), false);
   }
 
-  /** The same when all groups that it begins are on the disk. */
+  /** The same identity after all groups that it founds have been created on the disk. */
   Identity begun() {
     return new Identity(self, changeBytesMax, cluster, false);
   }

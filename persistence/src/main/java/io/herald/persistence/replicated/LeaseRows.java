@@ -23,8 +23,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The tables of {@link LeaseTable} as every node has them. Before it answers a question, a node
- * catches up with the others, so that the answer is true at that moment.
+ * Each node's replica of the tables of {@link LeaseTable}. A node catches up with the leader before
+ * it answers a query, so reads are linearizable.
  */
 final class LeaseRows {
   /** The first byte of an operation here; changes of the store begin with other ones. */
@@ -46,7 +46,7 @@ final class LeaseRows {
   private final Map<String, Writer> writers = new HashMap<>();
 
   /**
-   * Who may write what a lease is for.
+   * The only process that may write a topic or partition.
    *
    * @param epoch of its lease
    * @param run of the node
@@ -107,9 +107,10 @@ final class LeaseRows {
   }
 
   /**
-   * Whether a change comes from the owner of what it concerns. A former one may not know yet that
-   * it is none any more: its clock may have stood still. Its own changes may come late as well,
-   * when what they deleted has been created again. What is deleted has no owner.
+   * Whether a change comes from the owner of its topic or partition. A former owner may not know
+   * yet that it has lost the lease, because its clock may have stood still. The owner's own changes
+   * may arrive late as well, after what they deleted has been created again. A deleted topic or
+   * partition has no owner.
    *
    * @param key the name of the lease
    * @param number of the proposal
@@ -121,14 +122,14 @@ final class LeaseRows {
   }
 
   /**
-   * Has only the sender of this operation change what a lease is for, from then on, unless the
-   * lease has got a later owner. Answers with the epoch of whoever may change it now.
+   * An operation that makes its sender the only writer of a topic or partition, unless the lease
+   * already has a later owner. Its result is the epoch of the current writer.
    */
   static ByteBuffer writerOf(String key, long epoch) {
     return operation(Kind.WRITER, key, out -> out.writeLong(epoch));
   }
 
-  /** Forgets who writes what has been deleted. */
+  /** Forgets the writer of a deleted topic or partition. */
   synchronized void deleted(String key) {
     writers.remove(key);
   }
@@ -233,8 +234,8 @@ final class LeaseRows {
 
     @SuppressWarnings("unchecked") // what run answers to this kind
     private static <T> CompletionStage<T> ask(
-        Function<ByteBuffer, CompletableFuture<?>> whom, Kind kind, String key, Fields fields) {
-      return whom.apply(operation(kind, key, fields)).thenApply(answer -> (T) answer);
+        Function<ByteBuffer, CompletableFuture<?>> route, Kind kind, String key, Fields fields) {
+      return route.apply(operation(kind, key, fields)).thenApply(answer -> (T) answer);
     }
 
     @Override

@@ -17,7 +17,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 record Member(String disk, Endpoint node) {
   private static final char AT = '@';
 
-  /** One whose disk nobody has seen before. */
+  /** A member with a new disk id. */
   static Member create(Endpoint node, RandomGenerator random) {
     return new Member(Long.toHexString(random.nextLong()), node);
   }

@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The nodes that keep copies, group by group, and how they come and go ({@link Placement}).
+ * The members of all Raft groups, and how nodes are added and removed ({@link Placement}).
  *
  * @param seeds the nodes that should keep copies, by the settings of this one
  */
@@ -41,7 +41,7 @@ record Members(
   private static final int REMOVAL_ATTEMPTS = 30;
   private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** All nodes that keep copies, whether they are there or not; empty if they are not known. */
+  /** All nodes that keep copies, reachable or not; empty if they are not known. */
   List<Endpoint> nodes() {
     return groups.isEmpty() ? List.of() : groups.get(0).nodes();
   }
@@ -58,7 +58,7 @@ record Members(
     return all;
   }
 
-  /** Asks the leader, or else whoever has a copy. */
+  /** Asks the leader, or else any node with a replica. */
   private List<String> idsElsewhere(Membership group) throws IOException {
     var silent = new IOException("no node answers for a part of the store");
     for (Member node :
@@ -72,9 +72,10 @@ record Members(
     throw silent;
   }
 
-  /** Whether enough nodes are there to go on. */
-  boolean areLed() {
-    return !groups.isEmpty() && groups.stream().allMatch(group -> group.isLed() || canWait(group));
+  /** Whether every group that this node needs has a leader. */
+  boolean haveLeaders() {
+    return !groups.isEmpty()
+        && groups.stream().allMatch(group -> group.hasLeader() || canWait(group));
   }
 
   /**
@@ -82,10 +83,10 @@ record Members(
    * groups have the same members.
    */
   boolean canWait(Membership group) {
-    return !group.isLed() && group.number() > 0 && groups.size() > Placement.COPIES;
+    return !group.hasLeader() && group.number() > 0 && groups.size() > Placement.COPIES;
   }
 
-  /** Has a member leave that is one too many, if all others have undamaged copies. */
+  /** Removes a surplus member from a group, if all other replicas are intact. */
   void removeSurplus(Membership group, Placement placement) throws IOException {
     Optional<Endpoint> surplus = placement.surplus(group.number());
     boolean isOwn = surplus.equals(Optional.of(self.node()));
@@ -97,11 +98,14 @@ record Members(
       return;
     }
     if (isOwn && group.leads()) {
-      var unused = group.group().giveTo(group.member(placement.leader(group.number())));
+      var unused =
+          group
+              .group()
+              .transferLeadershipTo(group.member(placement.preferredLeader(group.number())));
     } else if (isOwn && !isUsed(group)) {
       group.remove(self.node());
       leave(group);
-    } else if (!isOwn && !group.group().answers(group.member(surplus.get()))) {
+    } else if (!isOwn && !group.group().isResponsive(group.member(surplus.get()))) {
       group.remove(surplus.get()); // it has been switched off
     }
   }
@@ -115,8 +119,8 @@ record Members(
     return true;
   }
 
-  /** Forgets which nodes had to leave, when they have. */
-  void forgetGone(Placement placement) {
+  /** Deletes the removal marks of nodes that are no longer members. */
+  void forgetRemoved(Placement placement) {
     if (groups.get(0).leads()) {
       placement.leaving().stream()
           .filter(gone -> !nodes().contains(gone))
@@ -132,7 +136,7 @@ record Members(
         .anyMatch(key -> partOf.applyAsInt(key) == group.number());
   }
 
-  /** Deletes this node's copy of a group that others have. */
+  /** Deletes this node's replica of a group of which it is no longer a member. */
   private void leave(Membership group) {
     try {
       LOG.info(
@@ -143,13 +147,13 @@ record Members(
     }
   }
 
-  /** Lets this node take part in the groups as far as it may, by what the others say. */
+  /** Joins and leaves groups according to the statuses of the other nodes. */
   void update(Map<Endpoint, NodeStatus> answers) {
     Placement placement = placement();
     Set<Integer> wanted = new HashSet<>(placement.missing(self.node()));
     wanted.add(0);
     if (answers.keySet().containsAll(groups.get(0).others().stream().map(Member::node).toList())) {
-      placement.fairer(self.node()).ifPresent(wanted::add);
+      placement.groupToRebalance(self.node()).ifPresent(wanted::add);
     }
     for (Membership group : groups) {
       try {
@@ -164,20 +168,22 @@ record Members(
     }
   }
 
-  /** Why this node cannot be one of them; empty if it can. */
+  /** Why this node cannot be a member; empty if it can. */
   Optional<String> refusal() {
     return groups.get(0).isExcluded()
         ? Optional.of(
-            ("the copies are kept by other nodes now, and no more by %s. To let this node take the"
-                    + " place of one of them, move its data directory away, and start it again")
+            ("this node (%s) has been removed from the nodes that keep copies. To add it again, move"
+                    + " its data directory away and restart it")
                 .formatted(self.node()))
         : Optional.empty();
   }
 
-  /** What this node waits for before it has its place, in a sentence. */
+  /** What keeps this node from starting, in a sentence. */
   String obstacle(Map<Endpoint, NodeStatus> answers) {
-    Optional<Member> leader = groups.get(0).leader();
-    if (leader.equals(Optional.of(self))) {
+    Membership group =
+        groups.stream().filter(each -> !each.hasPlace()).findFirst().orElse(groups.get(0));
+    Optional<Member> leader = group.leader();
+    if (leader.equals(Optional.of(self))) { // and it is the group's only member
       List<Endpoint> others = new ArrayList<>(nodes().size() > 1 ? nodes() : seeds);
       others.remove(self.node());
       return "Waiting until "
@@ -186,10 +192,10 @@ record Members(
     }
     return leader
         .map(copied -> "Copying the store of " + copied.node())
-        .orElseGet(() -> Admission.whyNobodyLeads(self, groups.get(0).members(), seeds, answers));
+        .orElseGet(() -> Admission.whyNoLeader(self, group.members(), seeds, answers));
   }
 
-  /** Who has copies now, and should have them. */
+  /** The current members of each group, from which the desired ones are calculated. */
   Placement placement() {
     boolean isNew = !nodes().contains(self.node());
     return new Placement(
@@ -198,7 +204,7 @@ record Members(
         isNew ? Set.copyOf(seeds) : Set.of());
   }
 
-  /** The nodes that are to have no copies any more. */
+  /** The nodes that are marked for removal. */
   private Set<Endpoint> leaving() {
     return leasesOf(LEAVING::equals, false)
         .map(Endpoint::parse)
@@ -212,23 +218,23 @@ record Members(
   }
 
   /**
-   * Takes its place away from a node that is gone for good, so that a new one can have it.
+   * Removes a node that is gone for good from all groups, so that a new one can replace it.
    *
-   * @return whether that node had a place
+   * @return whether that node was a member
    */
   boolean free(Endpoint gone) {
-    boolean hadPlace = false;
+    boolean wasMember = false;
     for (Membership group : groups) {
       if (group.nodes().contains(gone)) {
-        hadPlace = true;
-        removePatiently(group, gone);
+        wasMember = true;
+        removeWithRetries(group, gone);
       }
     }
-    return hadPlace;
+    return wasMember;
   }
 
-  /** Tries again while others elect a leader. */
-  private static void removePatiently(Membership group, Endpoint gone) {
+  /** Retries while a leader is being elected. */
+  private static void removeWithRetries(Membership group, Endpoint gone) {
     for (int attempt = 1; group.nodes().contains(gone); attempt++) {
       try {
         group.remove(gone);
@@ -243,7 +249,7 @@ record Members(
   }
 
   /**
-   * Notes for all nodes that one is to leave, so that others copy what it has.
+   * Marks a node for removal, so that other nodes take over its replicas.
    *
    * @return completes with the number of groups of which it still has copies
    * @throws IllegalStateException with a sentence for the operator, if it cannot leave

@@ -29,15 +29,15 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.IOUtils;
 
 /**
- * This node's part in a group, and who else belongs to it. Whether this disk is a member is what
- * Raft's configuration says; all else is how it comes and goes ({@link Admission}).
+ * This node's membership in one Raft group. Raft's configuration says whether this disk is a
+ * member; {@link Admission} decides when it joins and leaves.
  *
  * <pre>
- *            Step.COPY            most members agree
+ *            Step.COPY            change committed
  *  nothing ───────────► copying ─────────────────────► member
  *    ▲ ▲                   │                             │
  *    │ └───────────────────┘ Step.PASS                   │
- *    └───────────────────────────────────────────────────┘ Step.LEAVE, or copies enough without it
+ *    └───────────────────────────────────────────────────┘ Step.LEAVE, or enough other replicas
  * </pre>
  */
 final class Membership {
@@ -80,7 +80,7 @@ final class Membership {
     return machine;
   }
 
-  /** Sets it; null if the group does not run here any more. */
+  /** Sets the state machine; null if the group no longer runs on this node. */
   void machine(ReplicaMachine created) {
     machine = Optional.ofNullable(created);
   }
@@ -99,7 +99,7 @@ final class Membership {
     return false;
   }
 
-  /** What this disk has; empty if it has no copy. */
+  /** The status of this disk's replica; empty if it has none. */
   Optional<GroupStatus> part() {
     if (hasWithdrawn || server == null) {
       return Optional.empty();
@@ -123,7 +123,10 @@ final class Membership {
     }
   }
 
-  /** All nodes hear of what others know to be committed; a leader, of all that they have. */
+  /**
+   * The last index that each member is known to have: its commit index, or on the leader its match
+   * index.
+   */
   static Map<String, Long> confirmed(RaftServer.Division own) {
     Map<String, Long> confirmed = new HashMap<>();
     own.getCommitInfos()
@@ -143,27 +146,27 @@ final class Membership {
     return RaftPeerId.valueOf(peer).toString();
   }
 
-  /** Whether the others rely on what this disk has. */
+  /** Whether this disk is a voting member. */
   boolean isMember() {
     return part().filter(own -> own.members().contains(self)).isPresent();
   }
 
-  /** Whether other nodes have copies enough, and this one has none. */
+  /** Whether the group has enough replicas on other nodes, and none on this one. */
   boolean isElsewhere() {
     return step == Admission.Step.PASS;
   }
 
-  /** Whether the others have taken this disk out while it was away. */
+  /** Whether this disk was removed from the group while it was offline. */
   boolean isExcluded() {
     return step == Admission.Step.LEAVE;
   }
 
-  /** Whether a group runs to which this disk belongs, or will when it has copied everything. */
+  /** Whether the group has a leader and more than one member, or does not need this node. */
   boolean hasPlace() {
     return isElsewhere() || (members().size() > 1 && leader().isPresent());
   }
 
-  /** Has this node only see what the others do, because it cannot keep copies any more. */
+  /** Makes this node a mere observer of the group, because it has stopped replicating. */
   void withdraw() {
     hasWithdrawn = true;
     step = Admission.Step.PASS;
@@ -216,11 +219,11 @@ final class Membership {
     return group.leader().equals(self.disk());
   }
 
-  boolean isLed() {
-    return isMember() ? group.isLed() : leader().isPresent();
+  boolean hasLeader() {
+    return isMember() ? group.hasLeader() : leader().isPresent();
   }
 
-  /** Takes note of what the others say, and does what follows from it. */
+  /** Records the statuses of the other replicas, and joins the group if this node should. */
   void update(Collection<GroupStatus> others, boolean isWanted) throws IOException {
     seenLeader = Admission.leader(others);
     if (hasWithdrawn) {
@@ -234,12 +237,12 @@ final class Membership {
       if (!isJoined()) {
         join(List.of());
       }
-      askForPlace();
+      requestMembership();
     }
   }
 
   /**
-   * Has Raft run the group on this node.
+   * Starts the group in this node's Raft server.
    *
    * @param founders the first members, if this disk is one of them. Otherwise it gets entries, but
    *     has no vote before the members' configuration says so
@@ -288,7 +291,7 @@ final class Membership {
   }
 
   /** Asks the leader to make this disk a member as soon as it has copied everything. */
-  private void askForPlace() throws IOException {
+  private void requestMembership() throws IOException {
     long now = System.nanoTime();
     Optional<GroupStatus> leader = seenLeader;
     if (leader.isPresent() && now - askedNanos >= ASK_AGAIN_NANOS) {
@@ -298,7 +301,7 @@ final class Membership {
     }
   }
 
-  /** Has the leader take a node's place away, unless others have come or gone meanwhile. */
+  /** Asks the leader to remove a node, unless the members have changed meanwhile. */
   void remove(Endpoint node) throws IOException {
     List<Member> members = members();
     Member leader =

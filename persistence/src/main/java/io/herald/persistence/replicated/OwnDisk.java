@@ -22,46 +22,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's disk before Raft runs on it: who it is, and whether the others can rely on what it
- * has.
+ * Checks this node's disk before Raft starts: its identity, and whether it still has everything
+ * that it has acknowledged.
  */
 record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
   private static final Logger LOG = LoggerFactory.getLogger(OwnDisk.class);
-  private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final int LOOKS_PER_LOG = 30;
+  private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final int POLLS_PER_LOG = 30;
 
   /**
-   * Finds out who this node is. If it has lost something, waits until the others go on without it.
+   * Reads or creates this node's identity. After a loss of data, waits until the other nodes have a
+   * quorum without it.
    *
-   * @throws IllegalStateException with a reason for the operator, if it cannot be one of them
+   * @throws IllegalStateException with a reason for the operator, if it cannot be a member
    */
   Identity identify() throws IOException {
     Path directory = settings.directory();
     Endpoint self = settings.self();
-    Map<Endpoint, NodeStatus> there = statuses.askAround(self, others());
+    Map<Endpoint, NodeStatus> answers = statuses.askAround(self, others());
     int bytesMax = // whatever they have stored has to fit into Raft's log here
         IntStream.concat(
                 IntStream.of(settings.changeBytesMax()),
-                there.values().stream().mapToInt(NodeStatus::changeBytesMax))
+                answers.values().stream().mapToInt(NodeStatus::changeBytesMax))
             .max()
             .getAsInt();
     if (Files.notExists(directory)) {
-      var first =
-          new Identity(
-              Member.create(self, ThreadLocalRandom.current()), bytesMax, Optional.empty(), false);
-      if (!store.ids().isEmpty()) {
-        Admission.Entry entry =
-            Admission.enter(
-                first.status(settings.cluster(), List.of()), true, settings.members(), there);
-        first =
-            first.in(entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason())));
-      }
-      Path next = directory.resolveSibling(directory.getFileName() + ".new");
-      PrivateDirectory.create(next);
-      first.write(next);
-      Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
-      PrivateDirectory.sync(directory.getParent());
-      return first;
+      return create(bytesMax, answers);
     }
     PrivateDirectory.create(directory);
     Identity known = Identity.read(directory);
@@ -75,11 +61,11 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
     if (hasNothing(own)
         && store.ids().isEmpty()
         && (own.cluster().isPresent()
-            || Admission.hasForgotten(own.self(), 0, -1, there.values()))) {
+            || Admission.hasLostEntries(own.self(), 0, -1, answers.values()))) {
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
     }
-    Optional<String> loss = findLoss(own, there.values());
+    Optional<String> loss = findLoss(own, answers.values());
     if (loss.isPresent()) {
       awaitOthers(own.self(), own.cluster().orElseThrow(), loss.get());
       own = own.renewed(ThreadLocalRandom.current());
@@ -93,11 +79,31 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
     return own;
   }
 
+  /** The identity of a new disk; its directory appears atomically. */
+  private Identity create(int bytesMax, Map<Endpoint, NodeStatus> answers) throws IOException {
+    Path directory = settings.directory();
+    Member self = Member.create(settings.self(), ThreadLocalRandom.current());
+    var first = new Identity(self, bytesMax, Optional.empty(), false);
+    if (!store.ids().isEmpty()) {
+      Admission.Entry entry =
+          Admission.enter(
+              first.status(settings.cluster(), List.of()), true, settings.members(), answers);
+      first =
+          first.in(entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason())));
+    }
+    Path next = directory.resolveSibling(directory.getFileName() + ".new");
+    PrivateDirectory.create(next);
+    first.write(next);
+    Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
+    PrivateDirectory.sync(directory.getParent());
+    return first;
+  }
+
   private List<Endpoint> others() {
     return settings.members().stream().filter(each -> !each.equals(settings.self())).toList();
   }
 
-  /** Why the others must not rely on this disk any more; empty if it has all it ever had. */
+  /** Describes the data that this disk has lost; empty if it has lost none. */
   private Optional<String> findLoss(Identity own, Collection<NodeStatus> others)
       throws IOException {
     if (own.cluster().isPresent() && hasNothing(own)) {
@@ -114,9 +120,9 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
       try {
         long durable = ReplicaMachine.durable(files, new LeaseRows(), (id, highest) -> {});
         long last = RaftFiles.read(files, durable, (index, entry) -> {});
-        if (Admission.hasForgotten(own.self(), groups.indexOf(files), last, others)) {
+        if (Admission.hasLostEntries(own.self(), groups.indexOf(files), last, others)) {
           return Optional.of(
-              "This disk has less than it once had, as if it were restored from a backup");
+              "This disk lacks data that it has acknowledged, as if it were restored from a backup");
         }
       } catch (RaftFiles.DamagedException damaged) {
         return Optional.of(damaged.getMessage());
@@ -126,24 +132,25 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
   }
 
   /**
-   * Keeps a damaged copy until the others go on without it: it may be the best one. Just after a
-   * crash, a leader may still count on this node.
+   * Keeps a damaged replica until the others have a quorum without it: it may be the best one. Just
+   * after a crash, a leader may still count on this node.
    */
   private void awaitOthers(Member self, Cluster cluster, String loss)
       throws InterruptedIOException {
     long begun = System.nanoTime();
-    for (int looks = 0; System.nanoTime() - begun < settings.failureAfter().toNanos(); looks++) {
-      if (!Admission.goesOnWithout(
+    for (int polls = 0; System.nanoTime() - begun < settings.failureAfter().toNanos(); polls++) {
+      if (!Admission.hasQuorumWithout(
           self, cluster, statuses.askAround(settings.self(), others()).values())) {
         begun = System.nanoTime();
       }
-      if (looks % LOOKS_PER_LOG == 0) {
+      if (polls % POLLS_PER_LOG == 0) {
         LOG.warn(
-            "{}. Waiting until other nodes lead the cluster, to copy everything from them. If they"
-                + " are gone for good, see herald cluster detach",
+            "{}. Keeping this copy until the other nodes have a leader and a complete majority"
+                + " without it, then copying everything from them. Do not delete any data"
+                + " directory. If they are gone for good, see herald cluster detach",
             loss);
       }
-      LockSupport.parkNanos(LOOK_NANOS);
+      LockSupport.parkNanos(POLL_NANOS);
       if (Thread.interrupted()) {
         throw new InterruptedIOException("stopped while it waited for other nodes");
       }

@@ -14,12 +14,13 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Who should have a copy of which group. The first group, which has the leases, is on all nodes;
- * each other one is on three. Every node comes to the same result, and acts on what concerns it.
+ * Calculates which nodes should have a replica of which group. The first group, which has the
+ * leases, is on all nodes; each other one is on three. Every node comes to the same result, and
+ * acts on what concerns it.
  *
- * @param members who has a copy now, by group; empty if that is not known
- * @param leaving nodes that are to have no copies any more
- * @param expected nodes that are about to come
+ * @param members the nodes that have a replica now, by group; empty if that is not known
+ * @param leaving nodes that are marked for removal
+ * @param expected nodes that are about to join
  */
 record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoint> expected) {
   static final int COPIES = 3;
@@ -39,7 +40,7 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
     return groups == COPIES ? Math.floorMod(hash, groups) : 1 + Math.floorMod(hash, groups - 1);
   }
 
-  /** Who begins a group in a new cluster. */
+  /** The first members of a group in a new cluster. */
   static List<Endpoint> founders(int group, List<Endpoint> nodes) {
     List<Endpoint> sorted = nodes.stream().sorted(BY_NAME).toList();
     return group == 0 || nodes.size() <= COPIES
@@ -61,7 +62,7 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
     return nodes;
   }
 
-  /** How many copies each node has that not all have. */
+  /** The number of replicas on each node, without the first group. */
   private Map<Endpoint, Integer> loads() {
     Map<Endpoint, Integer> loads = new HashMap<>();
     members.stream()
@@ -76,7 +77,7 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
         .thenComparing(BY_NAME);
   }
 
-  /** The groups with too few copies of which a node should make one. */
+  /** The under-replicated groups that a node should join. */
   Set<Integer> missing(Endpoint node) {
     Set<Integer> missing = new HashSet<>();
     Set<Endpoint> nodes = nodes();
@@ -98,10 +99,10 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
   }
 
   /**
-   * The group of which a node should make a copy because others have more copies than it; empty
-   * while any group has too few or too many.
+   * The group that a node should join because it has fewer replicas than others; empty while any
+   * group has too few or too many members.
    */
-  Optional<Integer> fairer(Endpoint node) {
+  Optional<Integer> groupToRebalance(Endpoint node) {
     Set<Endpoint> nodes = nodes();
     if (!isKnown()
         || nodes.size() <= COPIES
@@ -123,7 +124,7 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
         : Optional.empty();
   }
 
-  /** The member that a group should lose, because it has copies enough without it. */
+  /** The member to remove from a group that has enough replicas without it. */
   Optional<Endpoint> surplus(int group) {
     Set<Endpoint> all = members.get(group);
     Map<Endpoint, Integer> loads = loads();
@@ -143,8 +144,8 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
         : Optional.empty();
   }
 
-  /** Who should lead a group, so that each node leads about as many. */
-  Endpoint leader(int group) {
+  /** The preferred leader of a group, chosen so that all nodes lead about equally many. */
+  Endpoint preferredLeader(int group) {
     Map<Endpoint, Integer> led = new HashMap<>();
     Endpoint leader = null;
     for (int each = 0; each <= group; each++) {

@@ -16,7 +16,7 @@ import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.util.AwaitForSignal;
 
 /**
- * Ratis's own way to send a follower what is in the log, without its two races. After either of
+ * Ratis's appender, which sends log entries to a follower, without its two races. After either of
  * them, a publisher would wait for the next heartbeat, which is half a second.
  */
 final class PromptAppender extends GrpcLogAppender {
@@ -34,8 +34,8 @@ final class PromptAppender extends GrpcLogAppender {
   }
 
   /**
-   * Ratis calls this when somebody reads, and then waits for the answer to this or a later call. It
-   * has triggered a heartbeat before, which may already have been sent as an earlier one.
+   * Ratis calls this for each read, and then waits for the answer to this or a later call. It has
+   * triggered a heartbeat before, which may already have been sent as an earlier one.
    */
   @Override
   public long getCallId() {
@@ -79,7 +79,7 @@ final class PromptAppender extends GrpcLogAppender {
     }
   }
 
-  /** Ratis's own one loses a signal that comes just before somebody waits. */
+  /** Ratis's own class loses a signal that arrives just before a thread waits for it. */
   static final class Signal extends AwaitForSignal {
     private final Semaphore signals = new Semaphore(0);
 

@@ -14,7 +14,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
 /**
- * Changes that go through Raft as one entry of its log, and those who wait for each of them.
+ * Changes that go through Raft as one entry of its log, with a future for the result of each.
  *
  * <pre>
  *  0  run      8  drawn at random when the node that proposes it has started
@@ -29,8 +29,8 @@ final class Proposal implements Message {
   private final List<Change> changes;
   private final ByteString content;
 
-  /** A change that somebody waits for. */
-  record Change(String persistenceId, ByteBuffer bytes, CompletableFuture<Object> made) {
+  /** A change, and the future that completes when this node has applied it. */
+  record Change(String persistenceId, ByteBuffer bytes, CompletableFuture<Object> outcome) {
     Change(String persistenceId, ByteBuffer bytes) {
       this(persistenceId, bytes, new CompletableFuture<>());
     }
@@ -52,8 +52,8 @@ final class Proposal implements Message {
   }
 
   /**
-   * Makes the changes of an entry of Raft's log, alike on every node: one that cannot be read, or
-   * comes from a former owner, fails on all of them, for its sender alone.
+   * Applies the changes in an entry of Raft's log, with the same result on every node: one that
+   * cannot be read, or comes from a former owner, fails on all of them, for its sender alone.
    *
    * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
    *     IndexOutOfBoundsException}
@@ -111,11 +111,11 @@ final class Proposal implements Message {
     return content;
   }
 
-  /** This node makes one of the changes, which most nodes have on their disks. */
-  void complete(int index, CompletableFuture<?> making) {
-    CompletableFuture<Object> waiting = changes.get(index).made();
+  /** Passes on the result of a committed change that this node is applying. */
+  void complete(int index, CompletableFuture<?> applying) {
+    CompletableFuture<Object> waiting = changes.get(index).outcome();
     var unused =
-        making.whenComplete(
+        applying.whenComplete(
             (result, failure) -> {
               if (failure == null) {
                 waiting.complete(result);
@@ -125,8 +125,8 @@ final class Proposal implements Message {
             });
   }
 
-  /** Nobody knows whether the changes are made. */
+  /** Fails all changes; it is unknown whether they are committed. */
   void failed(Throwable cause) {
-    changes.forEach(change -> change.made().completeExceptionally(cause));
+    changes.forEach(change -> change.outcome().completeExceptionally(cause));
   }
 }

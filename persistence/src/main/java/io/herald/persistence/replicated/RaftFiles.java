@@ -43,10 +43,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Has the log and the votes of a group survive a power cut. Ratis forces to the disk what it writes
- * into a file, but never the file's name: a new segment of its log would be gone with all entries
- * in it, and a vote would be forgotten, so that two nodes could lead. After a crash, Ratis also
- * takes for durable whatever it can read.
+ * Makes the log and the votes of a group survive a power cut. Ratis forces to the disk what it
+ * writes into a file, but never the file's name: a new segment of its log would be gone with all
+ * entries in it, and a vote would be forgotten, so that two nodes could lead. After a crash, Ratis
+ * also takes for durable whatever it can read.
  */
 final class RaftFiles implements StateMachine.DataApi {
   private static final Logger LOG = LoggerFactory.getLogger(RaftFiles.class);
@@ -54,7 +54,7 @@ final class RaftFiles implements StateMachine.DataApi {
   private static final int CHUNK_BYTES = 1 << 20;
   private static final int SEGMENT_HEADER_BYTES = 8;
 
-  /** Ratis's file with the last vote of this node, and what is kept of it in case it is lost. */
+  /** Ratis's file with the last vote of this node, and Herald's backup of it. */
   private static final String VOTE = "raft-meta";
 
   private static final String KEPT_VOTE = "vote";
@@ -105,8 +105,8 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Writes down who begins a group, before it runs. Ratis does that only when the members have
-   * elected a leader; a disk that stops before would never take part again.
+   * Stores the first members of a group before it starts. Ratis does that only when the members
+   * have elected a leader; a disk that stops before would never take part again.
    */
   void begin(List<Member> founders) throws IOException {
     Path file = directory.resolve(CONFIGURATION);
@@ -237,7 +237,7 @@ final class RaftFiles implements StateMachine.DataApi {
     return segment.getInt() == (int) checksum.getValue() ? entry : null;
   }
 
-  /** That an entry of Raft's log cannot be read, although it had been forced to the disk. */
+  /** An entry of Raft's log cannot be read, although it had been forced to the disk. */
   static final class DamagedException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -286,7 +286,7 @@ final class RaftFiles implements StateMachine.DataApi {
     };
   }
 
-  /** Has this node remember whom it has voted for, itself or another one. */
+  /** Makes this node's last vote durable, whether for itself or for another node. */
   void syncVote() throws IOException {
     if (!isIntact(directory.resolve(VOTE))) {
       throw new IOException("the vote could not be written");
@@ -296,7 +296,7 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Puts the last vote back that has counted. On a full disk, Ratis replaces it by an empty file,
+   * Restores the last vote that was durable. On a full disk, Ratis replaces it by an empty file,
    * and cannot start again. Must be called before Ratis reads the file.
    */
   static void restoreVote(Path group) throws IOException {
@@ -330,11 +330,10 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Lets Raft answer only for the disk that is here, and not for one that was here before: the
-   * others would count on what that one has stored.
+   * Refuses Raft requests that are addressed to a former disk of this node: the other members would
+   * count on the entries that it had stored.
    *
-   * <p>Sends a vote when it is durable; otherwise it is a refusal. Answers before the vote itself,
-   * on who would get it, bind nobody.
+   * <p>Grants a vote only once it is durable. Pre-votes are not binding, so they need not be.
    */
   record Gate(Path directory, Supplier<Member> self) implements ServerInterceptor {
     @Override
@@ -403,7 +402,9 @@ final class RaftFiles implements StateMachine.DataApi {
             .syncVote();
         return vote;
       } catch (IOException e) {
-        LOG.warn("This node does not vote, because its disk fails: {}", e.toString());
+        LOG.warn(
+            "Refused to vote in a Raft election, because the vote cannot be stored on disk: {}",
+            e.toString());
         return vote.toBuilder().setServerReply(reply.toBuilder().setSuccess(false)).build();
       }
     }

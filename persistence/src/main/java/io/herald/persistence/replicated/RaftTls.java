@@ -124,7 +124,7 @@ public record RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwabl
   /** Error Prone wants the answer of each future to be used. */
   private static void unused(Future<?> ignored) {}
 
-  /** Somebody who only looks whether the port is open is not worth a line. */
+  /** Reports TLS failures only, so that port checks are not logged. */
   private void report(Throwable failure) {
     if (failure instanceof SSLException) {
       refused.accept(failure);

@@ -51,7 +51,7 @@ final class RemotePart implements Backup.Part {
   @Override
   public ByteBuffer page() throws IOException {
     requests++;
-    return RemoteReplica.patiently(
+    return RemoteReplica.withRetries(
         () -> member.backup(backup, requests, topics),
         PATIENCE_NANOS,
         failure -> !(failure instanceof StateMachineException));

@@ -13,7 +13,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 
-/** The copy of a group on another node. */
+/** A client for the replica of a group on another node. */
 record RemoteReplica(ReplicaGroup group, Member member) {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -61,9 +61,10 @@ record RemoteReplica(ReplicaGroup group, Member member) {
   /**
    * Repeats a question until it is answered.
    *
-   * @param mayPass whether another attempt can help after this failure
+   * @param isRetryable whether another attempt can help after this failure
    */
-  static <T> T patiently(Blocking<T> question, long patienceNanos, Predicate<Exception> mayPass)
+  static <T> T withRetries(
+      Blocking<T> question, long patienceNanos, Predicate<Exception> isRetryable)
       throws IOException {
     long begun = System.nanoTime();
     while (true) {
@@ -71,7 +72,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
         return question.run();
       } catch (IOException | RuntimeException failure) {
         boolean isLate = System.nanoTime() - begun > patienceNanos;
-        if (!mayPass.test(failure) || (isLate && failure instanceof BehindException)) {
+        if (!isRetryable.test(failure) || (isLate && failure instanceof BehindException)) {
           throw failure;
         } else if (isLate) {
           throw new IOException("a node that has a part of the store does not answer", failure);
@@ -94,7 +95,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     return Json.read(answer, type);
   }
 
-  /** Whether nothing is damaged there, and the disk is not slow. */
+  /** Whether that replica is fit to lead: intact, on a disk that is not slow, and not stopping. */
   boolean mayLead() throws IOException {
     return ask(Boolean.class, Kind.MAY_LEAD, "");
   }
@@ -107,7 +108,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
   /**
    * Begins a copy of a log, and returns its number.
    *
-   * @param highest how far the log must go at least
+   * @param highest the sequence number that the log must reach at least
    * @param index the entry of Raft's log that the node must have applied
    * @return {@link ReplicaMachine#NO_COPY} if the log is damaged there, too
    */
@@ -145,7 +146,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     return ask(Kind.BACKUP, topics, backup, request);
   }
 
-  /** Has the node delete the checkpoints. */
+  /** Asks the node to delete the checkpoints of a backup. */
   void endBackup(long backup) throws IOException {
     var unused = ask(Boolean.class, Kind.END_BACKUP, "", backup);
   }

@@ -43,15 +43,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One of the groups among which topics and partitions are shared out: who leads it, and what this
- * node proposes to it. While entries are under way, further changes collect for the next one.
+ * One of the Raft groups over which topics and partitions are distributed: its leader, and this
+ * node's proposals to it. While entries are in flight, further changes are batched for the next
+ * one.
  *
- * <p>A proposal whose answer is lost is sent again. That is harmless: what has been made is not
- * made a second time, because events have numbers, and leases change by compare-and-set.
+ * <p>A proposal whose answer is lost is sent again. That is harmless: no change is applied twice,
+ * because events have numbers, and leases change by compare-and-set.
  */
 final class ReplicaGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
-  private static final int UNDER_WAY_MAX = 4;
+  private static final int IN_FLIGHT_MAX = 4;
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long TRANSFER_MILLIS = 3000;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -76,7 +77,7 @@ final class ReplicaGroup {
   // Guarded by this.
   private final Queue<Proposal.Change> waiting = new ArrayDeque<>();
   private final Set<String> changing = new HashSet<>(); // what entries under way change
-  private int underWay;
+  private int inFlight;
   private long calls;
   private boolean isClosed;
 
@@ -104,8 +105,8 @@ final class ReplicaGroup {
     this.proposer = Executors.newSingleThreadExecutor(new DaemonThread("herald-replica-" + number));
   }
 
-  /** Sets the largest entry that all members can take. What waits and is larger fails. */
-  void takes(int bytesMax) {
+  /** Sets the largest entry that all members accept; fails queued changes that are larger. */
+  void limitEntryBytes(int bytesMax) {
     List<Proposal.Change> tooLarge;
     synchronized (this) {
       entryBytesMax = bytesMax;
@@ -121,7 +122,7 @@ final class ReplicaGroup {
 
   private void refuse(Proposal.Change change) {
     change
-        .made()
+        .outcome()
         .completeExceptionally(
             new IOException(
                 "a change of %d bytes is too large for a node that keeps copies, whose limit is %d"
@@ -138,55 +139,59 @@ final class ReplicaGroup {
     return id;
   }
 
-  /** The cluster address of the node that leads; empty if there is none. */
+  /** The leader's {@link Member#disk}; empty if there is no leader. */
   String leader() {
     return leader;
   }
 
   /** Whether there is a leader, or another one is being elected. */
-  boolean isLed() {
+  boolean hasLeader() {
     return !leader.isEmpty() || System.nanoTime() - leaderSince < electionNanos;
   }
 
   /**
-   * Ratis tells who leads, but not that nobody does any more.
+   * Polls the leader, because Ratis reports a new leader, but not the loss of one.
    *
    * @return false if Raft has ended the group on this node, after an error or because the node is
    *     no member any more
    */
-  boolean followLeader() throws IOException {
+  boolean refreshLeader() throws IOException {
     DivisionInfo info = server.getDivision(id).getInfo();
     boolean isRunning = !info.getLifeCycleState().isClosingOrClosed();
     String now = isRunning && info.getLeaderId() != null ? info.getLeaderId().toString() : "";
     if (!now.equals(leader)) {
-      leaderIs(now);
+      onLeaderChanged(now);
     }
     return isRunning;
   }
 
-  void leaderIs(String peer) {
+  void onLeaderChanged(String peer) {
     leader = peer;
     leaderSince = System.nanoTime();
     leaderHasChanged.run();
   }
 
-  /** Answers everybody who waits: Raft has ended here, and never tells what comes of it. */
+  /**
+   * Fails all proposals in flight: Raft has stopped on this node and will not report their outcome.
+   */
   void withdraw() {
-    leaderIs("");
+    onLeaderChanged("");
     var ended = new IOException("this node has stopped keeping copies");
     proposals.values().forEach(proposal -> proposal.failed(ended));
     proposals.clear();
   }
 
-  /** What an entry of Raft's log was here, if this run of this node has proposed it and waits. */
+  /**
+   * Takes the proposal behind an entry of Raft's log; null unless this process still waits for it.
+   */
   Proposal proposal(long ofRun, long number) {
     return ofRun == run ? proposals.remove(number) : null;
   }
 
   /**
-   * Completes with the result when most nodes have the change on disk and this one has made it.
+   * Completes with the result when the change is committed and this node has applied it.
    *
-   * @param persistenceId changes of the same one are made in the order of these calls; empty for
+   * @param persistenceId changes of the same one are applied in the order of these calls; empty for
    *     changes that need no order
    */
   CompletableFuture<Object> replicate(String persistenceId, ByteBuffer bytes) {
@@ -196,12 +201,12 @@ final class ReplicaGroup {
         return CompletableFuture.failedFuture(new IOException("the store is closed"));
       } else if (isTooLarge(change)) {
         refuse(change);
-        return change.made();
+        return change.outcome();
       }
       waiting.add(change);
       proposeLater();
     }
-    return change.made();
+    return change.outcome();
   }
 
   /** Asks the machine of this group on another node. */
@@ -221,19 +226,19 @@ final class ReplicaGroup {
   }
 
   /** Whether this node has led the group for a while. */
-  boolean isSettledHere() {
+  boolean isStableLeader() {
     return leader.equals(server.getId().toString())
         && System.nanoTime() - leaderSince > SETTLED_NANOS;
   }
 
   /**
-   * Gives the leadership to another node, if this one has it, and the other one answers and has an
-   * undamaged copy; returns whether it has worked.
+   * Transfers the leadership to a follower that is responsive, in sync and fit to lead; returns
+   * whether that has succeeded.
    */
-  boolean giveTo(Member other) {
+  boolean transferLeadershipTo(Member other) {
     try {
-      return answers(other)
-          && hasAll(other)
+      return isResponsive(other)
+          && isInSync(other)
           && new RemoteReplica(this, other).mayLead()
           && server
               .transferLeadership(
@@ -246,14 +251,14 @@ final class ReplicaGroup {
     }
   }
 
-  /** Whether a follower has all that is committed. While a leader waits, it takes no changes. */
-  private boolean hasAll(Member follower) throws IOException {
+  /** Whether a follower has all committed entries; a transfer blocks writes until it does. */
+  private boolean isInSync(Member follower) throws IOException {
     RaftServer.Division own = server.getDivision(id);
     long committed = own.getRaftLog().getLastCommittedIndex(); // before others confirm more
     return Membership.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed;
   }
 
-  /** Looks how this node's disk gets on with Raft's log. */
+  /** Marks this node's disk as slow if the flush of Raft's log makes no progress. */
   void watchDisk() throws IOException {
     RaftLog log = server.getDivision(id).getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
@@ -266,20 +271,17 @@ final class ReplicaGroup {
     }
   }
 
-  /** Whether it holds up all others if this node leads. */
+  /** Whether this node's disk was slow recently, which delays all members while it leads. */
   boolean hasSlowDisk() {
     return System.nanoTime() - slowUntil < 0;
   }
 
-  /**
-   * Gives the leadership to the first one that can take it, if this node has it; returns whether
-   * that has worked.
-   */
-  boolean giveToAny(List<Member> others) {
-    return others.stream().anyMatch(this::giveTo);
+  /** Transfers the leadership to the first follower that can take it; returns whether one did. */
+  boolean transferLeadershipToAny(List<Member> others) {
+    return others.stream().anyMatch(this::transferLeadershipTo);
   }
 
-  /** This node is about to stop: others no longer give it the leadership. */
+  /** This node is about to stop: others no longer transfer leadership to it. */
   void retire() {
     isStopping = true;
   }
@@ -289,25 +291,27 @@ final class ReplicaGroup {
   }
 
   /** Whether a follower has just answered. */
-  boolean answers(Member follower) throws IOException {
+  boolean isResponsive(Member follower) throws IOException {
     return followers()
         .anyMatch(
-            each -> each.getId().getId().equals(follower.id().toByteString()) && answers(each));
+            each ->
+                each.getId().getId().equals(follower.id().toByteString()) && isResponsive(each));
   }
 
-  /** Whether this node leads, and goes on with others while this follower does not answer. */
-  boolean goesOnWithout(Member follower) throws IOException {
+  /** Whether this node leads, this follower does not respond, and the others are a quorum. */
+  boolean hasQuorumWithout(Member follower) throws IOException {
     List<ServerRpcProto> followers = followers().toList();
-    long answering = followers.stream().filter(this::answers).count();
+    long answering = followers.stream().filter(this::isResponsive).count();
     return server.getDivision(id).getInfo().isLeaderReady()
         && 2 * (answering + 1) > followers.size() + 1
         && followers.stream()
             .anyMatch(
                 each ->
-                    each.getId().getId().equals(follower.id().toByteString()) && !answers(each));
+                    each.getId().getId().equals(follower.id().toByteString())
+                        && !isResponsive(each));
   }
 
-  private boolean answers(ServerRpcProto follower) {
+  private boolean isResponsive(ServerRpcProto follower) {
     return follower.getLastRpcElapsedTimeMs() < answeredMillis;
   }
 
@@ -336,13 +340,13 @@ final class ReplicaGroup {
   }
 
   /**
-   * As many changes as fit into an entry; null if there are none, or entries enough are under way.
-   * One entry could overtake another, so changes that need their order are never in both.
+   * As many changes as fit into an entry; null if there are none, or too many entries are in
+   * flight. One entry could overtake another, so changes that need their order are never in both.
    */
   private synchronized Proposal next() {
     var taken = new ArrayList<Proposal.Change>();
     int bytes = Proposal.HEADER_BYTES;
-    while (underWay < UNDER_WAY_MAX
+    while (inFlight < IN_FLIGHT_MAX
         && !waiting.isEmpty()
         && bytes + waiting.peek().size() <= entryBytesMax
         && !changing.contains(waiting.peek().persistenceId())) {
@@ -354,7 +358,7 @@ final class ReplicaGroup {
     }
     taken.forEach(change -> changing.add(change.persistenceId()));
     changing.remove("");
-    underWay++;
+    inFlight++;
     return new Proposal(run, ++calls, taken);
   }
 
@@ -365,23 +369,23 @@ final class ReplicaGroup {
                 (reply, failure) -> {
                   Throwable cause = failure == null ? reply.getException() : failure;
                   if (cause == null || !proposals.containsKey(proposal.number())) {
-                    hasEnded(proposal);
+                    onProposalEnded(proposal);
                   } else if (System.nanoTime() < deadline && !isClosed()) {
                     LOG.debug("sending proposal {} again", proposal.number(), cause);
                     AFTER_PAUSE.execute(() -> send(proposal, deadline));
                   } else {
                     proposals.remove(proposal.number());
-                    hasEnded(proposal);
+                    onProposalEnded(proposal);
                     proposal.failed(
                         new IOException(
-                            "most nodes that keep copies have not stored it within 10 s: they"
-                                + " cannot be reached, or a disk hangs",
+                            "a majority of the nodes that keep copies has not confirmed it within 10"
+                                + " s: there is no leader, nodes are unreachable, or a disk hangs",
                             cause));
                   }
                 });
   }
 
-  /** To this node without a detour if it leads. */
+  /** Submits a proposal to the leader; without the network if that is this node. */
   private CompletableFuture<RaftClientReply> submit(Proposal proposal) {
     try {
       RaftServer.Division own = server.getDivision(id);
@@ -408,7 +412,7 @@ final class ReplicaGroup {
                 if (failure != null) { // or it would go on failing
                   others.handleException(request.getServerId(), failure, true);
                 } else if (reply.isSuccess()) {
-                  settle(proposal);
+                  awaitApplied(proposal);
                 }
               });
     } catch (IOException | RuntimeException failure) {
@@ -417,11 +421,11 @@ final class ReplicaGroup {
   }
 
   /**
-   * Has this node learn at once that a proposal of its own is committed; otherwise it would with
-   * the next entry. If the node copies the store of another one meanwhile, it never makes the
-   * proposal itself, and cannot tell what came of it.
+   * Catches up at once after an own proposal is committed; otherwise this node would learn of that
+   * with the next entry. If it copies another node's store meanwhile, it never applies the proposal
+   * itself and does not know the result.
    */
-  private void settle(Proposal proposal) {
+  private void awaitApplied(Proposal proposal) {
     var unused =
         catchUp()
             .whenComplete(
@@ -429,12 +433,12 @@ final class ReplicaGroup {
                   if (failure == null && proposals.remove(proposal.number()) != null) {
                     proposal.failed(new IOException("this node has copied the store meanwhile"));
                   } else if (proposals.containsKey(proposal.number()) && !isClosed()) {
-                    AFTER_PAUSE.execute(() -> settle(proposal));
+                    AFTER_PAUSE.execute(() -> awaitApplied(proposal));
                   }
                 });
   }
 
-  /** Completes when this node has made everything that most nodes had on their disks before. */
+  /** Completes when this node has applied everything that was committed before the call. */
   CompletableFuture<Done> catchUp() {
     try {
       return ((RaftClientAsynchronousProtocol) server.getDivision(id))
@@ -464,8 +468,8 @@ final class ReplicaGroup {
         .build();
   }
 
-  private synchronized void hasEnded(Proposal proposal) {
-    underWay--;
+  private synchronized void onProposalEnded(Proposal proposal) {
+    inFlight--;
     proposal.changes().forEach(change -> changing.remove(change.persistenceId()));
     proposeLater();
   }
@@ -483,7 +487,7 @@ final class ReplicaGroup {
       proposer.shutdown();
     }
     var closed = new IOException("the store is closed");
-    unsent.forEach(change -> change.made().completeExceptionally(closed));
+    unsent.forEach(change -> change.outcome().completeExceptionally(closed));
     if (client != null) {
       client.close();
     }

@@ -71,11 +71,11 @@ final class ReplicaMachine extends BaseStateMachine {
   /** Instead of the number of a copy: this node's own one is damaged. */
   static final long NO_COPY = 0;
 
-  /** So much of Raft's log always stays, unless less is wanted. */
+  /** The least of Raft's log that is retained, unless the settings ask for less. */
   private static final long LOG_BYTES_MIN = 4 << 20;
 
-  /** After so many calls of {@link #purgeLog}, the size of the store is looked up again. */
-  private static final int TRIMS_PER_LOOK = 60;
+  /** After so many calls of {@link #purgeLog}, the size of the store is measured again. */
+  private static final int TRIMS_PER_MEASUREMENT = 60;
 
   private final EmbeddedStore store;
   private final ReplicaGroup group;
@@ -105,7 +105,7 @@ final class ReplicaMachine extends BaseStateMachine {
   /**
    * Creates the machine of a group.
    *
-   * @param isMine tells the persistence ids of the group
+   * @param isMine selects the persistence ids of the group
    * @param founders the members if this disk begins the group. A single one begins it with what the
    *     store has
    */
@@ -173,11 +173,11 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Reads up to which entry of Raft's log the store of a stopped node surely has all.
+   * Reads the index of the last entry that is durable in the store of a stopped node.
    *
-   * @param leases gets the rows of that time
-   * @param lengths gets how far each log goes at least
-   * @return −1 if no entry is surely in it
+   * @param leases receives the rows as of that entry
+   * @param lengths receives the minimum length of each log
+   * @return −1 if no entry is known to be durable
    */
   static long durable(Path group, LeaseRows leases, BiConsumer<String, Long> lengths)
       throws IOException {
@@ -249,7 +249,7 @@ final class ReplicaMachine extends BaseStateMachine {
     return leases.keysOf(session, mustLive);
   }
 
-  /** Completes when the store has all that has come until now, snapshots included. */
+  /** Completes when all entries so far have been applied to the store, snapshots included. */
   synchronized CompletableFuture<?> applied() {
     return applying;
   }
@@ -266,7 +266,7 @@ final class ReplicaMachine extends BaseStateMachine {
     return new State(getLastAppliedTermIndex(), applying, leases.toBytes());
   }
 
-  /** Forces the store to the disk and notes how far it is. */
+  /** Forces the store to the disk and records the last entry that it contains. */
   void makeDurable() throws IOException {
     State now = state();
     TermIndex applied = now.applied();
@@ -283,7 +283,7 @@ final class ReplicaMachine extends BaseStateMachine {
     }
   }
 
-  /** How far each log goes; so one that has lost its end is recognized after a crash. */
+  /** The length of each log; so one that has lost its end is recognized after a crash. */
   Lengths lengths() {
     long index = getLastAppliedTermIndex().getIndex();
     Map<String, Long> byId = store.highestSequenceNrs();
@@ -297,7 +297,7 @@ final class ReplicaMachine extends BaseStateMachine {
       if (durable == null || applied.compareTo(durable) >= 0) {
         replaceMark(applied, rows, lengths);
       }
-      if (!isCopying && isIntact()) { // also if a copy has failed, and was mended log by log
+      if (!isCopying && isIntact()) { // also if a copy has failed, and was repaired log by log
         Files.deleteIfExists(mark.resolveSibling(COPYING));
       }
     }
@@ -312,7 +312,7 @@ final class ReplicaMachine extends BaseStateMachine {
     durable = applied;
   }
 
-  /** Of all that is behind it. */
+  /** The checksum of everything after the checksum field. */
   private static long checksum(byte[] content) {
     var checksum = new CRC32C();
     checksum.update(content, Long.BYTES, content.length - Long.BYTES);
@@ -320,21 +320,22 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Drops entries of Raft's log that no crash makes necessary again, if it has grown much. Ratis
+   * Drops entries of Raft's log that recovery no longer needs, if the log has grown large. Ratis
    * would do so for a snapshot, but not unless something has been stored since this one.
    */
   void purgeLog() throws IOException {
     backups.endSilent();
     long end;
-    boolean isLook = trims++ % TRIMS_PER_LOOK == 0;
-    if (isLook) {
+    boolean isMeasuring = trims++ % TRIMS_PER_MEASUREMENT == 0;
+    if (isMeasuring) {
       storeBytes = new StoreCopy(store, isMine).bytes();
     }
     // To copy a small store costs no more than to read as much of the log.
     long enough = Math.min(keptLogBytes, Math.max(LOG_BYTES_MIN, storeBytes));
     long kept = Math.max(enough, source.bytesInUse());
     synchronized (this) {
-      boolean isLong = bytes - bytesAtTrim >= kept || (isLook && bytes - bytesTrimmed >= 2 * kept);
+      boolean isLong =
+          bytes - bytesAtTrim >= kept || (isMeasuring && bytes - bytesTrimmed >= 2 * kept);
       if (durable == null || !isLong) {
         return;
       }
@@ -379,7 +380,7 @@ final class ReplicaMachine extends BaseStateMachine {
    */
   CopyHead beginCopy() throws IOException {
     if (!isIntact()) {
-      throw new IOException("this node's own copy is damaged, and about to be mended");
+      throw new IOException("this node's own copy is damaged and must be repaired first");
     }
     State now = state();
     now.applying().join();
@@ -389,9 +390,7 @@ final class ReplicaMachine extends BaseStateMachine {
     return new CopyHead(number, from.getTerm(), from.getIndex(), source.bytes(number), rows);
   }
 
-  /**
-   * Begins a copy of a log, which must go so far, after an entry of Raft's log has been applied.
-   */
+  /** Begins a copy of a log that must reach {@code highest}, once {@code index} is applied. */
   long beginCopy(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
     return highest(id) >= highest ? source.begin(id::equals) : NO_COPY;
@@ -415,7 +414,7 @@ final class ReplicaMachine extends BaseStateMachine {
     return source.page(copy, page);
   }
 
-  /** How far a log goes; −1 if it is damaged. */
+  /** The highest sequence number of a log; −1 if it is damaged. */
   long highest(String id) {
     return store.highestSequenceNr(id).exceptionally(damaged -> -1L).join();
   }
@@ -440,13 +439,13 @@ final class ReplicaMachine extends BaseStateMachine {
     return new Piece(appliedTo(index), LogSum.of(store, id, from, to));
   }
 
-  /** Has a log copied from another node, because that has more of it. */
+  /** Marks a log for repair, because it is longer on another node. */
   boolean lacks(String id, long highest) {
     store.lacks(id, highest);
     return true;
   }
 
-  /** Raft's log on the other nodes begins behind what this one has. */
+  /** Copies the leader's store, because its log no longer has the entries that this node needs. */
   @Override
   public CompletableFuture<TermIndex> notifyInstallSnapshotFromLeader(
       RoleInfoProto role, TermIndex firstInLog) {
@@ -469,10 +468,13 @@ final class ReplicaMachine extends BaseStateMachine {
 
   private TermIndex copyFrom(Member leader) throws IOException {
     awaitApplied();
-    var there = new RemoteReplica(group, leader);
-    CopyHead head = there.copy();
+    var remote = new RemoteReplica(group, leader);
+    CopyHead head = remote.copy();
     LOG.info(
-        "Copying the store from the leader, {}: Raft's log does not go back to this copy",
+        "Copying {} MiB of Raft {} from its leader, {}, whose log no longer has the entries that"
+            + " this node lacks",
+        head.bytes() >> 20,
+        getGroupId(),
         leader.node());
     Path copying = mark.resolveSibling(COPYING);
     Files.write(copying, new byte[0]);
@@ -481,7 +483,7 @@ final class ReplicaMachine extends BaseStateMachine {
     had.putAll(damaged());
     try {
       drop();
-      copyAll(there.pages(head.number()), head.bytes());
+      copyAll(remote.pages(head.number()), head.bytes());
     } catch (IOException | RuntimeException e) {
       had.forEach(store::lacks); // the next leader's log may go on where this node was
       throw e;
@@ -498,12 +500,12 @@ final class ReplicaMachine extends BaseStateMachine {
     RaftLog log = division().getRaftLog();
     long last = Math.min(log.getLastCommittedIndex(), log.getNextIndex() - 1);
     var unused =
-        RemoteReplica.patiently(
+        RemoteReplica.withRetries(
             () -> appliedTo(last), PATIENCE_NANOS, BehindException.class::isInstance);
   }
 
   /**
-   * Has Raft go on after {@link #copyFrom}. Ratis waits until the leader asks, and refuses all
+   * Resumes replication after {@link #copyFrom}. Ratis waits until the leader asks, and refuses all
    * entries before that, for ever if a new leader has no reason to ask. So this node asks itself.
    */
   void resume() throws IOException {
@@ -534,12 +536,12 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   private void copyAll(Copying.Pages pages, long total) throws IOException {
-    List<CompletableFuture<?>> making = new ArrayList<>();
+    List<CompletableFuture<?>> applied = new ArrayList<>();
     for (ByteBuffer change = pages.next(); change != null; change = pages.next()) {
-      making.add(store.apply(change));
+      applied.add(store.apply(change));
       if (pages.isAtPageEnd()) {
-        CompletableFuture.allOf(making.toArray(CompletableFuture<?>[]::new)).join();
-        making.clear();
+        CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new)).join();
+        applied.clear();
         copiedPercent = (int) Math.min(COPIED_MAX, 100 * pages.bytes() / Math.max(1, total));
       }
     }
@@ -547,10 +549,10 @@ final class ReplicaMachine extends BaseStateMachine {
     if (!isIntact()) {
       throw new IOException("this node's disk has failed while the store was copied");
     }
-    LOG.info("Copied {} bytes", pages.bytes());
+    LOG.info("Finished copying Raft {}: {} bytes", getGroupId(), pages.bytes());
   }
 
-  /** Deletes all that this node has of the group, and forgets what it lacks. */
+  /** Deletes all logs of the group from this node's store, including damaged ones. */
   void drop() throws IOException {
     Set<String> all = new HashSet<>(damaged().keySet());
     all.addAll(ids());
@@ -565,8 +567,8 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Whether a crash has interrupted {@link #copyFrom}, or nobody knows how far the group is in the
-   * store: then its files are worth nothing.
+   * Whether a crash has interrupted {@link #copyFrom}, or the record of the last durable entry is
+   * corrupt. Then the replica is unusable.
    */
   static boolean isHalfCopied(Path group) throws IOException {
     Path mark = markOf(group);
@@ -582,7 +584,7 @@ final class ReplicaMachine extends BaseStateMachine {
     return !isCopying && isIntact() && !group.hasSlowDisk() && !group.isStopping();
   }
 
-  /** Whether this node has all that it should have. */
+  /** Whether no log of the group is damaged or incomplete on this node. */
   boolean isIntact() {
     return damaged().isEmpty();
   }
@@ -594,7 +596,7 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Tells up to which entry of Raft's log changes may have been applied before this start. Until
+   * Sets up to which entry of Raft's log changes may have been applied before this start. Until
    * they have been applied again, a log may look damaged that has been deleted since.
    */
   void appliedBefore(long index) {
@@ -610,8 +612,8 @@ final class ReplicaMachine extends BaseStateMachine {
     if (isIntact()) {
       return;
     }
-    var unused = group.giveToAny(others);
-    String leader = group.leader(); // who has all that this node has, and most probably answers
+    var unused = group.transferLeadershipToAny(others);
+    String leader = group.leader(); // it is in sync and most likely to answer
     List<Member> sources =
         others.stream()
             .sorted(Comparator.comparing(other -> !other.disk().equals(leader)))
@@ -634,16 +636,16 @@ final class ReplicaMachine extends BaseStateMachine {
     long index = getLastAppliedTermIndex().getIndex();
     int damaged = 0;
     for (Member other : others) {
-      var there = new RemoteReplica(group, other);
+      var remote = new RemoteReplica(group, other);
       try {
-        long number = there.copy(id, highest, index);
+        long number = remote.copy(id, highest, index);
         if (number == NO_COPY) {
           damaged++;
         } else {
-          readAll(id, there); // before anything is deleted here: what is left may be the best
+          readAll(id, remote); // before anything is deleted here: what is left may be the best
           store.lacks(id, highest); // nobody else knows that when the files are gone
-          store.renew(id, there.pages(number)::next).join();
-          LOG.info("Copied {} from {}", id, other.node());
+          store.renew(id, remote.pages(number)::next).join();
+          LOG.info("Repaired {} with a copy from {}", id, other.node());
           return true;
         }
       } catch (IOException | UncheckedIOException silent) {
@@ -662,10 +664,10 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /** Fails if a log on another node turns out to be damaged as well. */
-  private static void readAll(String id, RemoteReplica there) throws IOException {
-    LogSum read = there.piece(id, 1, Long.MAX_VALUE, 0).sum();
+  private static void readAll(String id, RemoteReplica remote) throws IOException {
+    LogSum read = remote.piece(id, 1, Long.MAX_VALUE, 0).sum();
     while (read.to() < read.highest()) {
-      read = there.piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
+      read = remote.piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
     }
   }
 
@@ -703,6 +705,6 @@ final class ReplicaMachine extends BaseStateMachine {
         throw new UncheckedIOException(e);
       }
     }
-    group.leaderIs(leader == null ? "" : leader.toString());
+    group.onLeaderChanged(leader == null ? "" : leader.toString());
   }
 }

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Who keeps the copies, and how they talk.
+ * The nodes that keep copies, and how they communicate.
  *
- * @param cluster its name; other clusters are not understood
+ * @param cluster its name; nodes with another one are refused
  * @param self one of the members
  * @param listen where this node listens; others may reach it by another address, its own
  * @param members the cluster addresses of all nodes that have a copy. Raft uses the port after
@@ -17,8 +17,9 @@ import java.util.Optional;
  * @param directory for Raft's log
  * @param failureAfter how long a leader may be silent before the others elect another one
  * @param changeBytesMax the largest change of the store
- * @param keptLogBytes how much of Raft's log stays for nodes that are away for a while; each group
- *     has a log of this size to twice as much, or as large as a store that is being copied
+ * @param keptLogBytes how much of Raft's log is retained for nodes that are offline for a while;
+ *     each group has a log of this size to twice as much, or as large as a store that is being
+ *     copied
  * @param tls empty for connections in the clear
  */
 public record ReplicaSettings(

@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The copies of the store on the nodes of a cluster, as this node sees them. Topics and partitions
  * are shared out among a few Raft groups, each with a leader of its own. Every member can propose
- * changes, but those of the leader have a shorter way. {@link Placement} says who is a member.
+ * changes, but the leader saves a round trip. {@link Placement} says who is a member.
  */
 public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -78,13 +78,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final long JOIN_MILLIS = 200;
 
-  /** A node that has its place looks after groups of which it has no copy only this often. */
+  /** Once admitted, a node checks groups of which it has no replica only in every fifth round. */
   private static final int JOINS_PER_CHECK = 5;
 
   /** A group that has no leader by then does not keep a node from starting. */
   private static final int LEADERS_LATE = 10;
 
-  /** A node that cannot pass on a leadership starts nevertheless. */
+  /** A node that cannot transfer a leadership within this time starts nevertheless. */
   private static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
   private static final long LOG_SECONDS = 5;
@@ -103,8 +103,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final ReplicaSettings settings;
   private final StatusExchange statuses;
   private final List<Membership> groups = new CopyOnWriteArrayList<>();
-  private final Map<Integer, Integer> following = new ConcurrentHashMap<>(); // in percent
-  private final Map<Integer, Long> committed = new HashMap<>(); // entries, at the last look
+  private final Map<Integer, Integer> inSyncPercent = new ConcurrentHashMap<>(); // in percent
+  private final Map<Integer, Long> committed = new HashMap<>(); // indexes, at the last check
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> admitted = new CompletableFuture<>();
@@ -122,7 +122,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private long failingSince; // 0: this node's disk works
   private int endedChecks; // for the watching thread: since Raft has ended a group
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
-  private int copiedTold; // to the log, in percent
+  private int loggedPercent; // to the log, in percent
   private EmbeddedStore store;
   private RaftServer server;
   private Members members;
@@ -141,8 +141,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /**
    * Joins the other nodes; the store must be open.
    *
-   * @throws IllegalStateException with a reason for the operator, if this node cannot be one of
-   *     them
+   * @throws IllegalStateException with a reason for the operator, if this node cannot be a member
    */
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
@@ -187,7 +186,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
   }
 
-  /** An exception would end the task for ever, and nothing would be cut off Raft's log. */
+  /** Repeats a task even after an exception; otherwise Raft's log would never be purged again. */
   private static void repeat(
       ScheduledExecutorService thread, long firstMillis, long millis, Runnable task) {
     Runnable guarded =
@@ -208,7 +207,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .toList();
   }
 
-  /** Fails while this node starts: it would seem to have nothing, and others begin without it. */
+  /** Fails while this node starts: it would seem empty, and others could found a new cluster. */
   private NodeStatus status() {
     if (!groups.isEmpty() && !started.isDone()) {
       throw new IllegalStateException("this node does not know yet what it has");
@@ -314,14 +313,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     refusal.ifPresent(reason -> placed.completeExceptionally(new IllegalStateException(reason)));
   }
 
-  /** Whether Raft itself tells this node all that it needs to know. */
+  /** Whether this node is a member of all groups, so that it need not poll the other nodes. */
   private boolean isSettled() {
     return !groups.isEmpty()
         && !identity.begins()
         && groups.stream().allMatch(group -> group.isMember() && group.hasPlace());
   }
 
-  /** Learns from the others what this node can do next, and why it cannot be one of them. */
+  /** Polls the other nodes and takes the next step; returns the reason if this node is refused. */
   private Optional<String> discover() throws IOException {
     Map<Endpoint, NodeStatus> answers = statuses.askAround(settings.self(), others());
     if (identity.cluster().isEmpty()) {
@@ -358,11 +357,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Waits until this node is one of those that keep copies, and is not the only one.
+   * Waits until the groups that this node needs have a leader and more than one member.
    *
    * @throws IllegalStateException with a reason for the operator, if it cannot be
    */
-  public void awaitPlace() throws InterruptedException {
+  public void awaitQuorum() throws InterruptedException {
     while (true) {
       try {
         placed.get(LOG_SECONDS, TimeUnit.SECONDS);
@@ -375,7 +374,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
-  /** What this node waits for before it has its place, in a sentence. */
+  /** What keeps this node from starting, in a sentence. */
   String obstacle() {
     return obstacle;
   }
@@ -439,7 +438,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return TimeDuration.valueOf(count, TimeUnit.MILLISECONDS);
   }
 
-  /** Every so often: whatever keeps the groups in good order. */
+  /** Syncs the store, measures lag, balances leadership and removes surplus members. */
   private void maintainGroups() {
     makeDurable();
     if (groups.isEmpty()) {
@@ -453,7 +452,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         if (group.isMember()) {
           compareWithLeader(group, answers);
           if (placement.isKnown()) {
-            balanceLeadership(group, placement.leader(group.number()));
+            balanceLeadership(group, placement.preferredLeader(group.number()));
             members.removeSurplus(group, placement);
           }
         }
@@ -461,15 +460,15 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         LOG.debug("cannot maintain group {}", group.number(), e);
       }
     }
-    members.forgetGone(placement);
+    members.forgetRemoved(placement);
     int copied = copyPercent();
-    if (!admitted.isDone() && copied >= copiedTold + COPIED_STEP) {
-      copiedTold = copied;
-      LOG.info("Copied {} % of what the other nodes have", copied);
+    if (!admitted.isDone() && copied >= loggedPercent + COPIED_STEP) {
+      loggedPercent = copied;
+      LOG.info("Copying from the other nodes: {} % complete", copied);
     }
   }
 
-  /** So that no node sends what another one cannot store. */
+  /** Limits the size of changes to what every node can store. */
   private void limitChanges(Map<Endpoint, NodeStatus> peers) {
     int bytesMax =
         IntStream.concat(
@@ -477,10 +476,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
                 peers.values().stream().mapToInt(NodeStatus::changeBytesMax))
             .min()
             .getAsInt();
-    groups.forEach(group -> group.group().takes(bytesMax));
+    groups.forEach(group -> group.group().limitEntryBytes(bytesMax));
   }
 
-  /** On a thread of its own, because others wait for the disk. */
+  /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
   private void watch() {
     boolean hasLeft = false;
     for (Membership each : groups) {
@@ -488,16 +487,16 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       try {
         if (stopReason.isPresent()) {
           return;
-        } else if (!group.followLeader() && placed.isDone()) {
+        } else if (!group.refreshLeader() && placed.isDone()) {
           if (each.number() == 0 || endedChecks == ENDED_CHECKS_MAX) {
-            stopReplication("Raft has stopped on it", "Restart this node");
+            stopReplication("its Raft server has closed a group", "Restart this node");
             return;
           }
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
         group.watchDisk();
-        if (group.hasSlowDisk() && each.leads() && group.giveToAny(each.others())) {
+        if (group.hasSlowDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
           LOG.warn(
               "This node's disk is slow; transferred the leadership of Raft group {} to another node",
               each.number());
@@ -523,11 +522,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       isBalanced = placement.isKnown();
       for (Membership group : groups) {
         if (placement.isKnown() && group.leads()) {
-          Member preferred = group.member(placement.leader(group.number()));
+          Member preferred = group.member(placement.preferredLeader(group.number()));
           isBalanced &=
               preferred.node().equals(settings.self())
-                  || group.group().giveTo(preferred)
-                  || !group.group().answers(preferred);
+                  || group.group().transferLeadershipTo(preferred)
+                  || !group.group().isResponsive(preferred);
         }
       }
     } catch (IOException | RuntimeException e) {
@@ -540,10 +539,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
-  /** So that each node leads some. */
+  /** Transfers the leadership to the group's preferred leader. */
   private void balanceLeadership(Membership group, Endpoint preferred) {
-    if (group.group().isSettledHere() && !preferred.equals(settings.self())) {
-      var unused = group.group().giveTo(group.member(preferred));
+    if (group.group().isStableLeader() && !preferred.equals(settings.self())) {
+      var unused = group.group().transferLeadershipTo(group.member(preferred));
     }
   }
 
@@ -559,11 +558,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   void transferLeaderships() {
     for (Membership group : groups) {
-      var unused = group.group().giveToAny(group.others());
+      var unused = group.group().transferLeadershipToAny(group.others());
     }
   }
 
-  /** Copies what is damaged here from other nodes. */
+  /** Replaces damaged logs with copies from other nodes. */
   private void repair() {
     if (machines().stream().allMatch(ReplicaMachine::isIntact)) {
       failingSince = 0;
@@ -577,12 +576,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         }
       } catch (IOException e) {
         failingSince = failingSince == 0 ? System.nanoTime() : failingSince;
-        LOG.warn("This node's disk fails, so nothing can be copied to it: {}", e.toString());
+        LOG.warn(
+            "Cannot repair this node's copy, because its disk fails; retrying: {}", e.toString());
         if (System.nanoTime() - failingSince > DISK_PATIENCE_NANOS) {
           diskHasFailed(e);
         }
       } catch (RuntimeException e) {
-        LOG.debug("cannot mend group {} yet", group.number(), e);
+        LOG.debug("cannot repair group {} yet", group.number(), e);
       }
     }
   }
@@ -593,12 +593,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         "Make room or replace the disk, then restart this node");
   }
 
-  /** Leaves the other nodes, which go on. */
+  /** Stops Raft on this node; the others continue if they are a quorum. */
   private void stopReplication(String reason, String advice) {
     if (stopReason.isEmpty() && !syncing.isShutdown()) {
       stopReason =
           Optional.of(
-              "this node has stopped keeping copies, because %s. The others go on. %s"
+              ("this node has stopped keeping copies, because %s. The other nodes continue if"
+                      + " they are a majority. %s")
                   .formatted(reason, advice));
       LOG.error("{}", stopReason.get());
       var unused = CompletableFuture.runAsync(this::stop);
@@ -616,7 +617,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     groups.forEach(Membership::withdraw);
   }
 
-  /** Forces the store to the disk, so that Raft's log need not be made again, and may be cut. */
+  /** Forces the store to the disk, so that Raft's log need not be replayed and can be purged. */
   void makeDurable() {
     for (ReplicaMachine machine : machines()) {
       try {
@@ -629,17 +630,17 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Takes its place away from a node that is gone for good, so that a new one can have it.
+   * Removes a node that is gone for good from all groups, so that a new one can replace it.
    *
-   * @return completes with false if that node has no place
+   * @return completes with false if that node is no member
    */
   public CompletionStage<Boolean> free(Endpoint gone) {
     return CompletableFuture.supplyAsync(() -> members.free(gone), syncing);
   }
 
   /**
-   * Has other nodes copy all that a node has, and then takes it out of the groups. That goes on
-   * without further calls.
+   * Moves a node's replicas to other nodes, and then removes it from the groups. This continues in
+   * the background.
    *
    * @return completes with the number of groups of which it still has copies; fails with an
    *     IllegalStateException for the operator if too few nodes would be left
@@ -650,12 +651,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Whether the others can go on without a node that has fallen silent. Only one node says so, the
-   * one that decides on leases.
+   * Whether there is a quorum without a node that has fallen silent. True on one node at most: the
+   * leader of the group that has the leases.
    */
-  public boolean goesOnWithout(Endpoint silent) {
+  public boolean hasQuorumWithout(Endpoint silent) {
     try {
-      return groups.get(0).group().goesOnWithout(groups.get(0).member(silent));
+      return groups.get(0).group().hasQuorumWithout(groups.get(0).member(silent));
     } catch (IOException | NoSuchElementException e) {
       LOG.debug("this node does not know about {}: {}", silent, e.toString());
       return false;
@@ -663,30 +664,30 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   private void leaderHasChanged() {
-    if (started.isDone() && members.areLed()) {
+    if (started.isDone() && members.haveLeaders()) {
       led.complete(Done.getInstance());
     }
   }
 
-  /** Completes when most nodes are there, and this one has all that it should have. */
+  /** Completes when the groups have leaders and this node is a member of all that it should be. */
   public CompletionStage<Done> whenComplete() {
     return admitted.thenCombine(balanced, (done, too) -> done);
   }
 
-  /** How much of what this node should have is there, in percent. */
+  /** How complete this node's replicas are, in percent. */
   public int copyPercent() {
     return groups.stream()
         .filter(group -> group.number() == 0 || !isSpare(group))
         .mapToInt(
             group ->
                 group.isMember()
-                    ? following.getOrDefault(group.number(), 0)
+                    ? inSyncPercent.getOrDefault(group.number(), 0)
                     : group.machine().map(ReplicaMachine::copiedPercent).orElse(0))
         .min()
         .orElse(0);
   }
 
-  /** Whether a group has copies enough without this node, which may be making another one. */
+  /** Whether a group has enough replicas without this node, which may be making another one. */
   private boolean isSpare(Membership group) {
     List<Endpoint> nodes = group.nodes();
     return group.isElsewhere()
@@ -694,8 +695,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * How far a full member is behind the leader: 100 if it has what was committed at the last look.
-   * Without a leader, nobody knows what the others have.
+   * Measures how far this member lags behind the leader: 100 % if it has applied what was committed
+   * at the last check. Without a leader, the lag is unknown.
    */
   private void compareWithLeader(Membership group, Map<Endpoint, NodeStatus> answers)
       throws IOException {
@@ -706,26 +707,26 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
             ? Optional.of(applied)
             : Admission.leader(StatusExchange.parts(answers, number)).map(GroupStatus::committed);
     if (leading.isEmpty()) {
-      if (!group.isLed()) {
-        following.computeIfPresent(number, (same, last) -> Math.min(last, COMPLETE - 1));
+      if (!group.hasLeader()) {
+        inSyncPercent.computeIfPresent(number, (same, last) -> Math.min(last, COMPLETE - 1));
       }
       return;
     }
     long now = leading.get();
     boolean isIntact = group.machine().filter(ReplicaMachine::isIntact).isPresent();
     Long before = committed.put(number, now);
-    following.put(
+    inSyncPercent.put(
         number, isIntact ? percent(applied, before == null ? now : before, now) : COMPLETE - 1);
   }
 
-  /** Entries of the last seconds are on their way to each node, and none of them is behind. */
+  /** A node that lacks only entries committed since the last check counts as in sync. */
   static int percent(long applied, long committedBefore, long committed) {
     return applied >= committedBefore
         ? COMPLETE
         : (int) ((COMPLETE - 1) * applied / Math.max(1, committed));
   }
 
-  /** All nodes that keep copies, whether they are there or not. */
+  /** All nodes that keep copies, reachable or not. */
   public List<Endpoint> nodes() {
     return started.isDone() ? members.nodes() : List.of();
   }
@@ -746,12 +747,15 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (stopReason.isPresent()) {
       return stopReason;
     }
-    if (!members.areLed()) {
-      return Optional.of("fewer than half of the nodes that keep copies can be reached");
+    if (!members.haveLeaders()) {
+      return Optional.of(
+          "this node knows no leader: a majority of the nodes that keep copies must be running"
+              + " with their data, and be reachable");
     }
     return machines().stream().allMatch(ReplicaMachine::isIntact)
         ? Optional.empty()
-        : Optional.of("this node's copy is damaged, and is being mended from another node");
+        : Optional.of(
+            "this node's copy is damaged; it is repaired as soon as another node sends the data");
   }
 
   private Membership group(String key) {
@@ -818,12 +822,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Has this node alone change what a lease is for, until another one calls this. What the former
-   * owner sends late is refused on all nodes.
+   * Makes this node the only writer of a topic or partition, until another node calls this. Late
+   * writes of the former owner are rejected on all nodes.
    *
    * @param lease its name
    * @param epoch of this node's ownership; without effect if a later one has been here
-   * @return the latest epoch, when this node has all that was stored before
+   * @return the latest epoch, once this node has applied everything that was stored before
    */
   CompletableFuture<Long> fence(String lease, long epoch) {
     Membership group = group(lease);
@@ -833,7 +837,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .thenCompose(latest -> machine(group).applied().thenApply(done -> (Long) latest));
   }
 
-  /** The tables of leases, which all nodes have. Until {@link #start} they answer nobody. */
+  /** The tables of leases, which all nodes have. Requests wait until {@link #start}. */
   public LeaseTable leaseTable() {
     return new LeaseRows.Table(
         change -> started.thenCompose(done -> groups.get(0).group().replicate("", change)),

@@ -32,8 +32,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How nodes that keep copies learn who the others are and what they have, at Raft's port, also
- * before they share a cluster.
+ * Exchanges the identity and replica status of nodes at Raft's port, also before they share a
+ * cluster.
  */
 final class StatusExchange implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StatusExchange.class);
@@ -52,11 +52,11 @@ final class StatusExchange implements AutoCloseable {
   private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
 
   /**
-   * What a node says of itself.
+   * The status that a node reports.
    *
    * @param name of the cluster, by its settings
-   * @param cluster empty as long as it has nothing of one
-   * @param parts the groups of which it has something
+   * @param cluster empty as long as it has no data of one
+   * @param parts the groups of which it has a replica
    */
   record NodeStatus(
       String name,
@@ -66,12 +66,12 @@ final class StatusExchange implements AutoCloseable {
       List<GroupStatus> parts) {}
 
   /**
-   * What a node has of a group.
+   * The status of one replica of a group.
    *
    * @param self the disk that has it
-   * @param committed the last entry of which it knows that most members have it
-   * @param members who belongs to the group, as far as it knows
-   * @param since the entry that has made them members
+   * @param committed its commit index
+   * @param members the members in its latest configuration
+   * @param since the index of that configuration
    * @param confirmed the last entry that each disk is known to have had, by disk
    */
   record GroupStatus(
@@ -82,19 +82,19 @@ final class StatusExchange implements AutoCloseable {
       List<Member> members,
       long since,
       Map<String, Long> confirmed) {
-    /** Whether most members have agreed to go on without one that does not know it yet. */
+    /** Whether a committed configuration has removed a member that does not know it yet. */
     boolean excludes(Member member, GroupStatus its) {
       return since > its.since() && since <= committed && !members.contains(member);
     }
 
-    /** Whether it leads members of which most have all that is committed, even without one. */
-    boolean goesOnWithout(Member gone) {
-      long whole =
+    /** Whether this is the leader, and a quorum has all committed entries without one member. */
+    boolean hasQuorumWithout(Member gone) {
+      long inSync =
           members.stream()
               .filter(member -> !member.equals(gone))
               .filter(member -> member.equals(self) || hasConfirmed(member, committed))
               .count();
-      return leads && 2 * whole > members.size();
+      return leads && 2 * inSync > members.size();
     }
 
     /** Whether a disk is known to have had an entry. */
@@ -103,7 +103,7 @@ final class StatusExchange implements AutoCloseable {
     }
   }
 
-  /** What nodes have of a group. */
+  /** The statuses of the replicas of one group. */
   static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, int number) {
     return answers.values().stream()
         .flatMap(answer -> answer.parts().stream())
@@ -157,7 +157,7 @@ final class StatusExchange implements AutoCloseable {
           } catch (InterruptedException closing) {
             Thread.currentThread().interrupt();
           } catch (ExecutionException | IOException silent) {
-            LOG.debug("{} does not say what it has", node, silent);
+            LOG.debug("{} does not report its status", node, silent);
           }
         });
     return answers;

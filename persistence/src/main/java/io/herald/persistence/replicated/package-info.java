@@ -1,7 +1,7 @@
 /**
  * The replicated store: the embedded stores of several nodes, each of which has every message. Raft
- * (Apache Ratis) puts all changes into one order and has them fsynced on most nodes before they
- * count; then every node makes them in its own store.
+ * (Apache Ratis) puts all changes into one order and commits them once a majority has fsynced them;
+ * then every member applies them to its own store.
  *
  * <pre>
  * leader:  EmbeddedStore.write ─► ReplicaGroup ─► Raft log ═══► Raft logs of the others

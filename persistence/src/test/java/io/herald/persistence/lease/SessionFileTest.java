@@ -19,12 +19,12 @@ class SessionFileTest {
   private SessionFile file;
 
   @BeforeEach
-  void keep() throws IOException {
+  void write() throws IOException {
     bootId = Files.writeString(directory.resolve("boot"), "first\n");
     file = new SessionFile(directory, bootId);
     assertThat(file.former()).isEmpty();
-    file.keep("one");
-    file.keep("two");
+    file.write("one");
+    file.write("two");
   }
 
   @Test
@@ -57,7 +57,7 @@ class SessionFileTest {
   void nothingIsBelievedWhereTheMachineDoesNotTellItsStart() throws IOException {
     Files.delete(bootId);
     assertThat(file.former()).isEmpty();
-    file.keep("three");
+    file.write("three");
     assertThat(file.former()).isEmpty();
   }
 }

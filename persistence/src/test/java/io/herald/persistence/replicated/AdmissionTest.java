@@ -83,18 +83,25 @@ class AdmissionTest {
     List<Member> members = List.of(member(1), member(2), member(3));
     List<Endpoint> seeds = members.stream().map(Member::node).toList();
     Map<Endpoint, NodeStatus> second = Map.of(seeds.get(1), newcomer(2));
-    assertThat(Admission.whyNobodyLeads(member(1), members, seeds, Map.of()))
+    assertThat(Admission.whyNoLeader(member(1), members, seeds, Map.of()))
         .isEqualTo(
-            "Waiting for %s or %s: two of the three nodes that keep copies must be there"
+            "Waiting for %s or %s: a leader needs the votes of 2 of the 3 nodes that keep copies"
                 .formatted(seeds.get(1), seeds.get(2)));
     Member renewed = new Member("new", seeds.get(0));
-    assertThat(Admission.whyNobodyLeads(renewed, members, seeds, second))
-        .startsWith("Waiting for " + seeds.get(2) + ": two of the three")
-        .endsWith(seeds.get(0) + " cannot help with a new disk. Delete no data directory");
+    assertThat(Admission.whyNoLeader(renewed, members, seeds, second))
+        .startsWith("Waiting for " + seeds.get(2) + ", which may have data")
+        .endsWith(
+            seeds.get(0)
+                + " came back with a new disk and cannot vote. Do not delete any data directory");
+    var replaced =
+        new NodeStatus("herald", new Member("other", seeds.get(1)), 0, Optional.empty(), List.of());
+    assertThat(Admission.whyNoLeader(renewed, members, seeds, Map.of(seeds.get(1), replaced)))
+        .startsWith("No leader can be elected")
+        .endsWith("see herald cluster detach");
     String soon = "Waiting until the nodes that keep copies agree on a leader";
-    assertThat(Admission.whyNobodyLeads(member(1), members, seeds, second)).isEqualTo(soon);
+    assertThat(Admission.whyNoLeader(member(1), members, seeds, second)).isEqualTo(soon);
     Map<Endpoint, NodeStatus> all = Map.of(seeds.get(1), newcomer(2), seeds.get(2), newcomer(3));
-    assertThat(Admission.whyNobodyLeads(renewed, members, seeds, all)).isEqualTo(soon);
+    assertThat(Admission.whyNoLeader(renewed, members, seeds, all)).isEqualTo(soon);
   }
 
   private static NodeStatus newcomer(int number) {

@@ -316,25 +316,25 @@ final class ClusterSimulation {
     Copy copy = node.disk.copy;
     node.isWaiting = false;
     Collection<NodeStatus> others = statuses(node).values();
-    boolean hasForgotten =
+    boolean hasLostEntries =
         !faults.contains(Fault.BACKUPS_COUNT)
-            && Admission.hasForgotten(
+            && Admission.hasLostEntries(
                 own.self(), 0, copy == null ? -1 : copy.log.size() - 1, others);
-    if (hasForgotten && own.begins() && copy == null) {
+    if (hasLostEntries && own.begins() && copy == null) {
       copy = new Copy(List.of());
       node.disk.copy = copy;
     }
     if (copy != null) {
-      copy.isHalf |= hasForgotten;
+      copy.isHalf |= hasLostEntries;
     }
     if (!own.begins() && (copy == null || copy.members().isEmpty())) {
-      node.disk.identity = own.cluster().isPresent() || hasForgotten ? own.alone(random) : own;
+      node.disk.identity = own.cluster().isPresent() || hasLostEntries ? own.alone(random) : own;
       node.disk.copy = null;
     } else if (copy != null && copy.isHalf) {
       if (faults.contains(Fault.HALF_A_COPY_COUNTS)) {
         copy.isHalf = false;
       } else if (faults.contains(Fault.DAMAGE_IS_FORGOTTEN_AT_ONCE)
-          || Admission.goesOnWithout(own.self(), own.cluster().orElseThrow(), others)) {
+          || Admission.hasQuorumWithout(own.self(), own.cluster().orElseThrow(), others)) {
         node.disk.identity = own.renewed(random);
         node.disk.copy = null;
       } else {

@@ -46,7 +46,7 @@ class PlacementTest {
         for (int group : now.missing(node)) {
           steps.add(() -> copy(group, node));
         }
-        now.fairer(node).ifPresent(group -> steps.add(() -> copy(group, node)));
+        now.groupToRebalance(node).ifPresent(group -> steps.add(() -> copy(group, node)));
       }
       for (int i = 0; i < members.size(); i++) {
         Set<Endpoint> group = members.get(i);
@@ -72,7 +72,7 @@ class PlacementTest {
       led.accept(
           (int)
               IntStream.range(0, members.size())
-                  .filter(group -> placement.leader(group).equals(node))
+                  .filter(group -> placement.preferredLeader(group).equals(node))
                   .count());
     }
     assertThat(members.subList(1, members.size())).allMatch(group -> group.size() == 3);
@@ -110,7 +110,7 @@ class PlacementTest {
     Placement now = new Placement(members, Set.of(), Set.of(node(0), node(2), node(7)));
     assertThat(now.missing(node(7))).containsExactly(1, 2);
     assertThat(now.missing(node(0))).isEmpty();
-    assertThat(now.fairer(node(7))).isEqualTo(Optional.empty());
+    assertThat(now.groupToRebalance(node(7))).isEqualTo(Optional.empty());
   }
 
   @Test
@@ -120,7 +120,7 @@ class PlacementTest {
     members.get(3).clear();
     Placement now = new Placement(members, Set.of(node(1)), Set.of());
     assertThat(now.missing(node(9))).isEmpty();
-    assertThat(now.fairer(node(9))).isEmpty();
+    assertThat(now.groupToRebalance(node(9))).isEmpty();
     assertThat(now.surplus(1)).isEmpty();
   }
 

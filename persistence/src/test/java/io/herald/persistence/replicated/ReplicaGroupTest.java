@@ -37,7 +37,7 @@ class ReplicaGroupTest {
   void aChangeThatHasBecomeTooLargeHoldsUpNoOther() {
     CompletableFuture<Object> large = group.replicate("a", ByteBuffer.allocate(500));
     CompletableFuture<Object> small = group.replicate("b", ByteBuffer.allocate(50));
-    group.takes(100);
+    group.limitEntryBytes(100);
     assertThat(large).isCompletedExceptionally();
     assertThat(small).isNotDone();
   }
@@ -62,7 +62,7 @@ class ReplicaGroupTest {
     group.start(
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
         null);
-    assertThat(group.giveTo(behind)).isFalse();
+    assertThat(group.transferLeadershipTo(behind)).isFalse();
   }
 
   /** Raft has ended here before this node could apply it. */
@@ -84,7 +84,7 @@ class ReplicaGroupTest {
         Map.of(
             "getInfo", stub(DivisionInfo.class, Map.of("isLeaderReady", false)),
             "getRaftConf", stub(RaftConfiguration.class, Map.of()));
-    group.leaderIs(LEADER.toString());
+    group.onLeaderChanged(LEADER.toString());
     group.start(
         stub(
             RaftServer.class,

@@ -91,7 +91,8 @@ class ReplicaMembersTest extends ThreeMachines {
     awaitAll();
     awaitEvents(machines[2], "one");
     try (Machine late = new Machine(old, gone, before, changeBytesMax)) {
-      assertThatThrownBy(late.replicas()::awaitPlace).hasMessageContaining("no more by " + gone);
+      assertThatThrownBy(late.replicas()::awaitQuorum)
+          .hasMessageContaining("(" + gone + ") has been removed");
     }
 
     stop(0); // the new machine counts now, although the others do not have its address
