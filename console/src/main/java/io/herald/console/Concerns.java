@@ -158,8 +158,8 @@ final class Concerns {
     if (!member.reachable()) {
       String what =
           switch (status) {
-            case "lost" -> "stopped without leaving the cluster";
-            case "away" -> "is down, so some messages have one copy fewer";
+            case "lost" -> "has died or has been cut off from the cluster";
+            case "away" -> "is not in the cluster, so some messages have one copy fewer";
             default -> "is unreachable for the other nodes";
           };
       found.add(urgent(NODES, "Node %s %s.", name, what));

@@ -34,7 +34,7 @@ export function draw(page, answer) {
 }
 
 const standing = member => member.reachable ? member.status
-  : member.status === 'lost' ? 'ended without leaving' : 'cannot be reached';
+  : member.status === 'lost' ? 'died or was cut off' : 'cannot be reached';
 
 /** How complete the replicas of a node are. */
 const copy = percent => percent < 0 ? '–' : percent < 100 ? `${percent} %` : 'complete';
