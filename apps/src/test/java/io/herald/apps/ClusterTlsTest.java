@@ -192,7 +192,7 @@ class ClusterTlsTest {
     SSLSocket socket =
         (SSLSocket)
             context.getSocketFactory().createSocket(seed.endpoint().host(), seed.endpoint().port());
-    socket.setSoTimeout(10_000);
+    socket.setSoTimeout(Await.limitMillis());
     return socket;
   }
 

@@ -125,7 +125,7 @@ class NsqadminApiTest {
   }
 
   private static String action() throws InterruptedException {
-    JsonNode change = NOTIFIED.poll(10, TimeUnit.SECONDS);
+    JsonNode change = NOTIFIED.poll(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(change.path("user").asText()).isEqualTo("ann");
     return change.path("action").asText()
         + " "

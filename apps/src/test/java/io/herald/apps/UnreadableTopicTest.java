@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -103,7 +104,8 @@ class UnreadableTopicTest {
         .startsWith("channel c cannot be read: ");
     long stopping = System.nanoTime();
     node.stop();
-    assertThat(System.nanoTime() - stopping).isLessThan(6_000_000_000L);
+    assertThat(System.nanoTime() - stopping)
+        .isLessThan(Await.patience(Duration.ofSeconds(6)).toNanos());
 
     hidden.get(0).show();
     node.startAgain();

@@ -62,7 +62,7 @@ class BrokenHandshakesTest {
           "all connections are closed",
           () -> node.broker.stats().connectionCounters().open(),
           open -> open == 0);
-      Await.until("a good one is answered", () -> isAnswered(tls.probe(node)));
+      Await.until("a good one is answered", tls.probe(node)::answersPing);
       assertThat(log.list)
           .as("seed %d", SEED)
           .filteredOn(event -> event.getLevel().isGreaterOrEqual(Level.WARN))
@@ -72,15 +72,6 @@ class BrokenHandshakesTest {
     } finally {
       clients.shutdownNow();
       root.detachAppender(log);
-    }
-  }
-
-  /** On a busy machine, a good handshake can take longer than this node allows. */
-  private static boolean isAnswered(HttpProbe http) {
-    try {
-      return http.get("/ping").text().equals("OK");
-    } catch (AssertionError closed) {
-      return false;
     }
   }
 

@@ -270,7 +270,8 @@ class FastPathTest {
 
   @Test
   void aSlowBodyIsLeftToThoseWhoKnowHowSlowItMayBe() throws IOException {
-    try (TestNode impatient = TestNode.start("--first-command-timeout=300ms");
+    try (TestNode impatient =
+            TestNode.start("--first-command-timeout=" + Await.shortTimeout().toMillis() + "ms");
         Socket socket = connect(impatient.port())) {
       send(socket, publish(PUB, "", "x"));
       assertThat(answer(socket).text()).isEqualTo("OK");
@@ -288,7 +289,9 @@ class FastPathTest {
 
   @Test
   void aPublisherThatIsIdleForLongIsClosed() throws IOException {
-    try (TestNode hasty = TestNode.configured("herald.http.server.idle-timeout = 300ms");
+    try (TestNode hasty =
+            TestNode.configured(
+                "herald.http.server.idle-timeout = " + Await.shortTimeout().toMillis() + "ms");
         Socket socket = connect(hasty.port())) {
       send(socket, publish(PUB, "", "x"));
       assertThat(answer(socket).text()).isEqualTo("OK");
@@ -373,7 +376,7 @@ class FastPathTest {
 
   private static Socket connect(int port) throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
-    socket.setSoTimeout(20_000);
+    socket.setSoTimeout(Await.limitMillis());
     socket.setTcpNoDelay(true);
     return socket;
   }

@@ -34,7 +34,7 @@ class HttpListenerTest {
                           request ->
                               node.broker.createTopic(null, 0, false).thenApply(done -> null))
                       .toCompletableFuture()
-                      .orTimeout(10, TimeUnit.SECONDS)
+                      .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
                       .join())
           .isInstanceOf(CompletionException.class)
           .hasMessageContaining("Address already in use");
@@ -64,7 +64,7 @@ class HttpListenerTest {
       node.listener
           .stop(Duration.ofSeconds(5))
           .toCompletableFuture()
-          .orTimeout(10, TimeUnit.SECONDS)
+          .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
           .join();
 
       // The kernel may take another connection until the event loop has closed the socket.
@@ -112,7 +112,7 @@ class HttpListenerTest {
 
       HttpProbe.Reply reply = HttpProbe.parse(HttpProbe.read(busy.getInputStream(), false));
       assertThat(reply.text()).isEqualTo("OK");
-      assertThat(stopped).succeedsWithin(Duration.ofSeconds(10));
+      assertThat(stopped).succeedsWithin(Duration.ofMillis(Await.limitMillis()));
       return reply;
     }
   }
@@ -132,7 +132,7 @@ class HttpListenerTest {
           open -> open == 1);
 
       assertThat(node.listener.stop(Duration.ofMillis(200)).toCompletableFuture())
-          .succeedsWithin(Duration.ofSeconds(10));
+          .succeedsWithin(Duration.ofMillis(Await.limitMillis()));
       assertThat(node.broker.stats().connectionCounters().open()).isZero();
     }
   }
@@ -168,7 +168,7 @@ class HttpListenerTest {
 
   private static Socket connect(TestNode node) throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), node.port());
-    socket.setSoTimeout(10_000);
+    socket.setSoTimeout(Await.limitMillis());
     return socket;
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.http;
 
+import io.herald.testkit.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,7 +14,6 @@ import java.util.TreeMap;
 
 /** Sends bytes to a server and reads one answer off the socket, as it is on the wire. */
 record HttpProbe(int port, Sockets sockets) {
-  private static final int TIMEOUT_MILLIS = 10_000;
   private static final String LAST_CHUNK = "\r\n0\r\n\r\n";
 
   HttpProbe(int port) {
@@ -72,9 +72,18 @@ record HttpProbe(int port, Sockets sockets) {
     }
   }
 
+  /** False if the node has closed the connection, for example after a handshake that was slow. */
+  boolean answersPing() {
+    try {
+      return get("/ping").text().equals("OK");
+    } catch (AssertionError | UncheckedIOException closed) {
+      return false;
+    }
+  }
+
   Socket connect() throws IOException {
     Socket socket = sockets.open("127.0.0.1", port);
-    socket.setSoTimeout(TIMEOUT_MILLIS);
+    socket.setSoTimeout(Await.limitMillis());
     return socket;
   }
 

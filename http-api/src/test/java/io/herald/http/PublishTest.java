@@ -298,7 +298,7 @@ class PublishTest {
 
       first.complete(new Published(1, false));
       for (CompletableFuture<Reply> reply : List.of(held, waiting, behind)) {
-        assertThat(reply.get(10, TimeUnit.SECONDS).text()).isEqualTo("OK");
+        assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS).text()).isEqualTo("OK");
       }
       assertThat(narrow.broker.publishes).hasSize(2);
     }
@@ -332,7 +332,7 @@ class PublishTest {
 
   private static Socket connect() throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), node.port());
-    socket.setSoTimeout(10_000);
+    socket.setSoTimeout(Await.limitMillis());
     return socket;
   }
 

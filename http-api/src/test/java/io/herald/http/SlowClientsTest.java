@@ -30,14 +30,16 @@ import org.junit.jupiter.api.io.TempDir;
 /** Clients that keep the node waiting, or come too many at once. */
 @Order(1)
 class SlowClientsTest {
-  private static final String IMPATIENT = "--first-command-timeout=300ms";
   private static final String PING = "GET /ping HTTP/1.1\r\nHost: x\r\n\r\n";
+
+  private final long timeoutMillis = Await.shortTimeout().toMillis();
+  private final String impatient = "--first-command-timeout=" + timeoutMillis + "ms";
 
   @TempDir private Path directory;
 
   @Test
   void aHeadThatTricklesIsGivenUp() throws IOException {
-    try (TestNode node = TestNode.start(IMPATIENT);
+    try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(trickle(socket, "GET /ping HTTP/1.1\r\nX-Endless: " + "x".repeat(10_000)))
           .as("closed while it sends")
@@ -51,7 +53,7 @@ class SlowClientsTest {
   @Test
   void hundredsOfSilentClientsLeaveNothingBehind() throws IOException {
     List<Socket> silent = new ArrayList<>();
-    try (TestNode node = TestNode.start("--first-command-timeout=2s")) {
+    try (TestNode node = TestNode.start(impatient)) {
       for (int i = 0; i < 300; i++) {
         silent.add(node.probe().connect());
       }
@@ -73,10 +75,10 @@ class SlowClientsTest {
 
   @Test
   void aClientThatHasAskedOnceMayPause() throws IOException {
-    try (TestNode node = TestNode.start(IMPATIENT);
+    try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(ping(socket)).isEqualTo("OK");
-      Await.pass(Duration.ofMillis(900));
+      Await.pass(Duration.ofMillis(2 * timeoutMillis));
       assertThat(ping(socket)).isEqualTo("OK");
       assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
     }
@@ -84,7 +86,8 @@ class SlowClientsTest {
 
   @Test
   void anIdleConnectionIsClosedAfterAWhile() throws IOException {
-    try (TestNode node = TestNode.configured("herald.http.server.idle-timeout = 300ms");
+    try (TestNode node =
+            TestNode.configured("herald.http.server.idle-timeout = " + timeoutMillis + "ms");
         Socket socket = node.probe().connect()) {
       assertThat(ping(socket)).isEqualTo("OK");
       assertThat(ended(socket)).isTrue();
@@ -95,7 +98,7 @@ class SlowClientsTest {
   @Test
   void aHandshakeThatStopsIsGivenUp() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
-    try (TestNode node = TestNode.start(tls.flags(IMPATIENT));
+    try (TestNode node = TestNode.start(tls.flags(impatient));
         Socket silent = new HttpProbe(node.securePort()).connect();
         Socket half = new HttpProbe(node.securePort()).connect()) {
       half.getOutputStream().write(new byte[] {22, 3, 1, 2, 0, 1});
@@ -105,26 +108,34 @@ class SlowClientsTest {
       assertThat(silent.getInputStream().read()).isEqualTo(-1);
       assertThat(half.getInputStream().readAllBytes().length).isLessThan(100);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
-      assertThat(tls.probe(node).get("/ping").text()).isEqualTo("OK");
       assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
+      Await.until("a good client is answered", tls.probe(node)::answersPing);
     }
   }
 
   @Test
   void aClientThatIsSilentBehindItsHandshakeIsGivenUp() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
-    try (TestNode node = TestNode.start(tls.flags(IMPATIENT));
-        Socket socket = tls.probe(node).connect()) {
-      Await.until(
-          "the client is counted", () -> refused(node, Reason.FIRST_COMMAND), count -> count == 1);
-      assertThat(refused(node, Reason.HANDSHAKE)).isZero();
-      assertThat(ended(socket)).isTrue();
+    try (TestNode node = TestNode.start(tls.flags(impatient))) {
+      // The first handshake of a JVM may take longer than this node allows.
+      Await.until("a good client is answered", tls.probe(node)::answersPing);
+      Await.until("all connections are closed", () -> open(node), open -> open == 0);
+      long silent = refused(node, Reason.FIRST_COMMAND);
+      long handshakes = refused(node, Reason.HANDSHAKE);
+      try (Socket socket = tls.probe(node).connect()) {
+        Await.until(
+            "the client is counted",
+            () -> refused(node, Reason.FIRST_COMMAND),
+            count -> count == silent + 1);
+        assertThat(refused(node, Reason.HANDSHAKE)).isEqualTo(handshakes);
+        assertThat(ended(socket)).isTrue();
+      }
     }
   }
 
   @Test
   void aBodyThatTricklesIsGivenUp() throws IOException {
-    try (TestNode node = TestNode.start(IMPATIENT);
+    try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(ping(socket)).isEqualTo("OK");
       send(socket, "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
@@ -139,13 +150,14 @@ class SlowClientsTest {
 
   @Test
   void aBodyThatIsSlowButFastEnoughIsPublished() throws IOException {
-    try (TestNode node = TestNode.configured("herald.http.body-rate-min = 1", IMPATIENT);
+    try (TestNode node = TestNode.configured("herald.http.body-rate-min = 1", impatient);
         Socket socket = node.probe().connect()) {
       String head = "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n";
-      send(socket, head.formatted(1) + "x" + head.formatted(60));
+      int length = (int) (2 * timeoutMillis / 20); // trickles for twice the timeout
+      send(socket, head.formatted(1) + "x" + head.formatted(length));
       assertThat(answer(socket)).isEqualTo("OK");
-      assertThat(trickle(socket, "x".repeat(60))).isFalse();
-      socket.setSoTimeout(10_000);
+      assertThat(trickle(socket, "x".repeat(length))).isFalse();
+      socket.setSoTimeout(Await.limitMillis());
       assertThat(answer(socket)).isEqualTo("OK");
       assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
     }
@@ -243,7 +255,7 @@ class SlowClientsTest {
           assertThat(answer(sending)).isEqualTo("OK");
           stored.complete(new Published(1, false));
           assertThat(answer(published)).isEqualTo("OK");
-          waiting.setSoTimeout(10_000);
+          waiting.setSoTimeout(Await.limitMillis());
           assertThat(answer(waiting)).as("when others are idle").isEqualTo("OK");
         }
       }

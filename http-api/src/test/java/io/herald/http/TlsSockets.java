@@ -1,5 +1,6 @@
 package io.herald.http;
 
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.List;
@@ -8,7 +9,6 @@ import javax.net.ssl.SSLSocket;
 
 /** Connections that have shaken hands, with these protocols only if any are named. */
 final class TlsSockets implements HttpProbe.Sockets {
-  private static final int TIMEOUT_MILLIS = 10_000;
 
   private final SSLContext context;
   private final List<String> protocols;
@@ -21,7 +21,7 @@ final class TlsSockets implements HttpProbe.Sockets {
   @Override
   public Socket open(String host, int port) throws IOException {
     SSLSocket socket = (SSLSocket) context.getSocketFactory().createSocket(host, port);
-    socket.setSoTimeout(TIMEOUT_MILLIS);
+    socket.setSoTimeout(Await.limitMillis());
     if (!protocols.isEmpty()) {
       socket.setEnabledProtocols(protocols.toArray(String[]::new));
     }

@@ -128,11 +128,13 @@ class AuthRenewalTest {
   void aServerThatIsSilentHoldsUpNobodyElse() throws Exception {
     try (NsqConnection waiting = NsqConnection.open(node.tcp());
         NsqConnection other = authenticated()) {
+      int asked = server.questions().size();
       server.answer(Answer.SILENCE);
       waiting.send(CommandBytes.auth(SECRET));
-      long start = System.nanoTime();
+      Await.until("the server is asked", () -> server.questions().size() > asked);
+      server.answer(Answer.EVERYTHING); // in case that the other one's grant has expired
       other.pub(TOPIC, "x");
-      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofMillis(900));
+      assertThat(waiting.poll(Duration.ofMillis(1))).as("still waits").isEmpty();
       Expect.fatal(waiting, "E_AUTH_FAILED");
     }
   }

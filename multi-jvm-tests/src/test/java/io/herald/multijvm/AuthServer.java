@@ -67,8 +67,8 @@ final class AuthServer implements AutoCloseable {
 
   private void handle(HttpExchange exchange) throws IOException {
     try (exchange) {
-      questions.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
       Answer now = answer;
+      questions.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
       if (now == Answer.SILENCE) {
         awaitEnd();
       }

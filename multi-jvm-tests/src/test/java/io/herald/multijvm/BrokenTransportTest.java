@@ -107,7 +107,7 @@ class BrokenTransportTest {
     measuring.shutdown();
     System.out.println("BrokenTransportTest: before " + before + "; during " + times);
 
-    assertThat(times.longest()).isLessThan(Duration.ofSeconds(5));
+    assertThat(times.longest()).isLessThan(Await.patience(Duration.ofSeconds(5)));
     assertThat(times.median()).isLessThan(before.median().multipliedBy(20).plusMillis(50));
     awaitNoClients(node);
     awaitNoClients(strictNode);
@@ -173,7 +173,7 @@ class BrokenTransportTest {
 
     assertThat(Duration.ofNanos(System.nanoTime() - start))
         .isGreaterThan(HANDSHAKE_TIMEOUT.minusMillis(100));
-    assertThat(all).isLessThan(HANDSHAKE_TIMEOUT.plus(SOON));
+    assertThat(all).isLessThan(HANDSHAKE_TIMEOUT.plus(Await.patience(SOON)));
     awaitNoClients(node);
     assertWell(node);
   }

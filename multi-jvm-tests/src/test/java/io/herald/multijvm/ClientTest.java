@@ -636,7 +636,7 @@ class ClientTest {
       CompletableFuture<?> first = producer.send("nowhere", new byte[500]);
       CompletableFuture<?> second = producer.send("nowhere", new byte[500]);
       assertThatThrownBy(second::get).hasCauseInstanceOf(RejectedExecutionException.class);
-      assertThatThrownBy(() -> first.get(10, TimeUnit.SECONDS))
+      assertThatThrownBy(() -> first.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .hasMessageContaining("not confirmed by a broker within");
       assertThat(producer.stats().pendingBytes()).isZero();
     }

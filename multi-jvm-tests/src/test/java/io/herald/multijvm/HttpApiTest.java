@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -200,7 +201,7 @@ class HttpApiTest {
             + "nonsense\r\n";
     InetSocketAddress console = BROKER.process().console();
     try (Socket socket = new Socket(console.getAddress(), console.getPort())) {
-      socket.setSoTimeout(10_000);
+      socket.setSoTimeout(Await.limitMillis());
       socket.getOutputStream().write(request.getBytes(US_ASCII));
       assertThat(new String(socket.getInputStream().readAllBytes(), US_ASCII))
           .startsWith("HTTP/1.1 400 ")

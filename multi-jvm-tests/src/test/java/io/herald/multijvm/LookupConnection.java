@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import java.io.Closeable;
 import java.io.DataInputStream;
@@ -14,15 +15,14 @@ import java.net.Socket;
  * (nsq-facts 4).
  */
 final class LookupConnection implements Closeable {
-  private static final int TIMEOUT_MILLIS = 5000;
 
   private final Socket socket = new Socket();
   private final DataInputStream in;
 
   LookupConnection(InetSocketAddress address, String magic) throws IOException {
-    socket.connect(address, TIMEOUT_MILLIS);
+    socket.connect(address, Await.limitMillis());
     socket.setTcpNoDelay(true);
-    socket.setSoTimeout(TIMEOUT_MILLIS);
+    socket.setSoTimeout(Await.limitMillis());
     in = new DataInputStream(socket.getInputStream());
     send(magic);
   }

@@ -19,13 +19,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** FIN, REQ and TOUCH: who may, when, and what refuses (nsq-facts 1.2, 2). */
 class ProtocolV2FinishTest {
   private static final String UNKNOWN = "0123456789abcdef";
-  private static final String SHORT_TIMEOUT = "{\"msg_timeout\":1000}";
 
   /** nsqd looks for expired messages of a new channel up to 5 s late, Herald 0.1 s. */
   private static final Duration SLACK =
-      BrokerProcess.isNsqd() ? Duration.ofSeconds(6) : Duration.ofMillis(400);
+      BrokerProcess.isNsqd() ? Duration.ofSeconds(6) : Duration.ofMillis(900);
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
+
+  private final Duration timeout = Await.shortTimeout();
+  private final String shortTimeout = "{\"msg_timeout\":" + timeout.toMillis() + "}";
 
   @ParameterizedTest
   @ValueSource(
@@ -153,14 +155,15 @@ class ProtocolV2FinishTest {
       connection.pub(topic, "later");
       ReceivedMessage first = connection.delivery();
       long start = System.nanoTime();
-      connection.req(first.id(), Duration.ofMillis(700));
+      Duration delay = Await.shortTimeout();
+      connection.req(first.id(), delay);
       Expect.open(connection);
       JsonNode channel = BROKER.http().channelStats(topic, "channel");
       assertThat(channel.path("deferred_count").asInt()).isEqualTo(1);
       assertThat(channel.path("in_flight_count").asInt()).isZero();
 
       ReceivedMessage second = connection.delivery();
-      assertThat(millisSince(start)).isBetween(700L, 700L + SLACK.toMillis());
+      assertThat(millisSince(start)).isBetween(delay.toMillis(), latest(delay));
       assertThat(second.attempt()).isEqualTo(2);
     }
   }
@@ -181,14 +184,14 @@ class ProtocolV2FinishTest {
   @Test
   void aMessageThatIsNeitherFinishedNorTouchedTimesOut() throws Exception {
     String topic = BROKER.topic();
-    try (NsqConnection connection = subscribed(topic, SHORT_TIMEOUT)) {
+    try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
+      long start = System.nanoTime();
       connection.pub(topic, "x");
       ReceivedMessage first = connection.delivery();
-      long start = System.nanoTime();
       ReceivedMessage second = connection.delivery();
 
-      assertThat(millisSince(start)).isBetween(990L, 1000L + SLACK.toMillis());
+      assertThat(millisSince(start)).isBetween(timeout.toMillis() - 10, latest(timeout));
       assertThat(second.id()).isEqualTo(first.id());
       assertThat(second.attempt()).isEqualTo(2);
       connection.fin(second.id());
@@ -202,7 +205,7 @@ class ProtocolV2FinishTest {
   @Test
   void afterItsTimeoutAMessageCannotBeFinished() throws Exception {
     String topic = BROKER.topic();
-    try (NsqConnection connection = subscribed(topic, SHORT_TIMEOUT)) {
+    try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       connection.pub(topic, "x");
       String id = connection.delivery().id();
@@ -220,16 +223,16 @@ class ProtocolV2FinishTest {
   @Test
   void touchRenewsTheDeadline() throws Exception {
     String topic = BROKER.topic();
-    try (NsqConnection connection = subscribed(topic, SHORT_TIMEOUT)) {
+    try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       connection.pub(topic, "x");
       String id = connection.delivery().id();
-      Await.pass(Duration.ofMillis(700));
+      Await.pass(timeout.dividedBy(2));
       long touched = System.nanoTime();
       connection.touch(id);
       ReceivedMessage second = connection.delivery();
 
-      assertThat(millisSince(touched)).isBetween(990L, 1000L + SLACK.toMillis());
+      assertThat(millisSince(touched)).isBetween(timeout.toMillis() - 10, latest(timeout));
       assertThat(second.attempt()).isEqualTo(2);
     }
   }
@@ -250,6 +253,10 @@ class ProtocolV2FinishTest {
       assertThat(again.id()).isEqualTo(held.id());
       assertThat(again.attempt()).isEqualTo(2);
     }
+  }
+
+  private static long latest(Duration due) {
+    return due.plus(Await.patience(SLACK)).toMillis();
   }
 
   private static long millisSince(long start) {

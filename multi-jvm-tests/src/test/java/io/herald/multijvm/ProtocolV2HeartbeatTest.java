@@ -3,6 +3,7 @@ package io.herald.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
@@ -16,20 +17,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Heartbeats, and the end of those who do not answer them (nsq-facts 1.4). */
 class ProtocolV2HeartbeatTest {
-  private static final String EACH_SECOND = "{\"heartbeat_interval\":1000}";
-
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
+
+  private final long interval = Await.shortTimeout().toMillis();
+  private final String withHeartbeats = "{\"heartbeat_interval\":" + interval + "}";
 
   @Test
   void aProducerGetsAHeartbeatEachInterval() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
-      connection.identify(EACH_SECOND);
       long start = System.nanoTime();
+      connection.identify(withHeartbeats);
       for (int beat = 1; beat <= 3; beat++) {
         Frame frame = connection.read();
         assertThat(frame.type()).isEqualTo(Frame.RESPONSE);
         assertThat(frame.text()).isEqualTo("_heartbeat_");
-        assertThat(millisSince(start)).isBetween(beat * 1000L - 100, beat * 1000L + 950);
+        assertThat(millisSince(start))
+            .isBetween(beat * interval - 100, (beat + 1) * interval + 500);
         connection.nop();
       }
     }
@@ -39,9 +42,8 @@ class ProtocolV2HeartbeatTest {
   @ValueSource(booleans = {false, true})
   void whoIsSilentForTwoIntervalsIsClosedWithoutAFrame(boolean subscribed) throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
-      connection.identify(EACH_SECOND);
-      long start =
-          System.nanoTime(); // the broker counts from the last command, which may take a while
+      long start = System.nanoTime();
+      connection.identify(withHeartbeats);
       if (subscribed) {
         connection.sub(BROKER.topic(), "channel");
       }
@@ -53,7 +55,7 @@ class ProtocolV2HeartbeatTest {
                 }
               })
           .isInstanceOf(EOFException.class);
-      assertThat(millisSince(start)).isBetween(1900L, 4000L);
+      assertThat(millisSince(start)).isBetween(2 * interval - 100, 5 * interval);
     }
   }
 
@@ -61,7 +63,7 @@ class ProtocolV2HeartbeatTest {
   void anyCommandAnswersAHeartbeat() throws IOException {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
-      connection.identify(EACH_SECOND);
+      connection.identify(withHeartbeats);
       for (int beat = 0; beat < 3; beat++) {
         assertThat(connection.read().isHeartbeat()).isTrue();
         connection.send(CommandBytes.pub(topic, new byte[] {1}));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;
@@ -134,7 +135,7 @@ class ProtocolV2IdentifyTest {
     int alone = 0;
     for (int tries = 0; tries < 20; tries++) {
       try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
-        socket.setSoTimeout(5_000);
+        socket.setSoTimeout(Await.limitMillis());
         socket.getOutputStream().write("  V2".getBytes(UTF_8));
         socket.getOutputStream().write(identify);
         byte[] packet = new byte[4096];

@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
@@ -16,14 +17,13 @@ import java.time.Duration;
  * client that did not look.
  */
 public final class RawClient implements Closeable {
-  private static final Duration LIMIT = Duration.ofSeconds(10);
   private static final byte[] MAGIC = CommandBytes.MAGIC.getBytes(US_ASCII);
 
   private final Socket socket = new Socket();
 
   public RawClient(InetSocketAddress address) throws IOException {
     socket.setTcpNoDelay(true);
-    socket.connect(address, (int) LIMIT.toMillis());
+    socket.connect(address, Await.limitMillis());
   }
 
   public Socket socket() {
@@ -74,13 +74,13 @@ public final class RawClient implements Closeable {
 
   /** Waits for one byte at least, and for the end if there is none. */
   public void awaitSomething() throws IOException {
-    socket.setSoTimeout((int) LIMIT.toMillis());
+    socket.setSoTimeout(Await.limitMillis());
     int unused = socket.getInputStream().read(new byte[4096]);
   }
 
   /** Reads to the end of the connection and returns what came; fails if it does not end. */
   public byte[] drain() throws IOException {
-    return drain(LIMIT);
+    return drain(Duration.ofMillis(Await.limitMillis()));
   }
 
   /** As above. Heartbeats would let it read for ever, so the limit is for all of it. */

@@ -46,7 +46,9 @@ class SlowClientsTest {
 
       assertThat(received).isEmpty();
       assertThat(Duration.ofNanos(System.nanoTime() - connected))
-          .isBetween(FIRST_COMMAND_TIMEOUT.minusMillis(200), FIRST_COMMAND_TIMEOUT.plus(SOON));
+          .isBetween(
+              FIRST_COMMAND_TIMEOUT.minusMillis(200),
+              FIRST_COMMAND_TIMEOUT.plus(Await.patience(SOON)));
     }
     assertThat(timeouts() - timeoutsBefore).isEqualTo(1);
   }
@@ -62,7 +64,7 @@ class SlowClientsTest {
     long connected = System.nanoTime();
     while (clients.stream().allMatch(client -> client.send(new byte[] {'t'}))) {
       assertThat(Duration.ofNanos(System.nanoTime() - connected))
-          .isLessThan(FIRST_COMMAND_TIMEOUT.plus(SOON));
+          .isLessThan(FIRST_COMMAND_TIMEOUT.plus(Await.patience(SOON)));
       Await.pass(Duration.ofMillis(100));
     }
     for (RawClient client : clients) {

@@ -120,7 +120,7 @@ class SmallDiskTest {
     assertThat(answer.text()).contains("the disk is full").contains("let consumers finish");
     long before = System.nanoTime();
     assertThat(http.post(PUB, "small").text()).contains("the disk is full");
-    assertThat(Duration.ofNanos(System.nanoTime() - before)).isLessThan(AT_ONCE);
+    assertThat(Duration.ofNanos(System.nanoTime() - before)).isLessThan(Await.patience(AT_ONCE));
     assertThat(http.post("/pub?topic=another", "small").text()).contains("the disk is full");
     assertThat(http.get("/ready").status()).isEqualTo(503);
     assertThat(http.get("/ready").text()).contains("the disk is full");

@@ -41,6 +41,19 @@ public final class Await {
     return Duration.ofMillis((long) (limit.toMillis() * Math.min(BUSIEST, Math.max(1, load))));
   }
 
+  /** The time limit, in milliseconds, for a socket or a future that is expected to answer. */
+  public static int limitMillis() {
+    return (int) patience(LIMIT).toMillis();
+  }
+
+  /**
+   * A timeout for the program under test, if a test waits for it to expire although other steps
+   * must finish within it: a second on a machine with a free processor.
+   */
+  public static Duration shortTimeout() {
+    return patience(Duration.ofSeconds(1));
+  }
+
   private static boolean isOver(long begin, Duration limit) {
     long waited = System.nanoTime() - begin;
     return waited > limit.toNanos() && waited > patience(limit).toNanos();

@@ -29,7 +29,7 @@ final class FakeBroker implements Closeable {
   Socket accept() throws IOException {
     socket = listener.accept();
     socket.setTcpNoDelay(true);
-    socket.setSoTimeout(5000);
+    socket.setSoTimeout(Await.limitMillis());
     socket.getInputStream().readNBytes(4);
     return socket;
   }

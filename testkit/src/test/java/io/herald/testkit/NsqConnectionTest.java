@@ -30,7 +30,7 @@ class NsqConnectionTest {
         NsqConnection.open((InetSocketAddress) listener.getLocalSocketAddress())
             .readTimeout(Duration.ofSeconds(5));
     broker = listener.accept();
-    broker.setSoTimeout(5000);
+    broker.setSoTimeout(Await.limitMillis());
     assertThat(received(4)).isEqualTo("  V2");
   }
 

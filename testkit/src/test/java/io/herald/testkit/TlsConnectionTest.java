@@ -71,7 +71,8 @@ class TlsConnectionTest {
         connection.send(CommandBytes.withBody("PUB t", body.getBytes(UTF_8)));
         assertThat(connection.read().text()).isEqualTo("PUB t " + body);
       }
-      assertThat(peer.get(5, TimeUnit.SECONDS)).isEqualTo(protocol + " anonymous");
+      assertThat(peer.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .isEqualTo(protocol + " anonymous");
     }
   }
 
@@ -81,7 +82,8 @@ class TlsConnectionTest {
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
       connection.upgradeTls(CA.clientContext(client));
-      assertThat(peer.get(5, TimeUnit.SECONDS)).isEqualTo("TLSv1.3 CN=client");
+      assertThat(peer.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .isEqualTo("TLSv1.3 CN=client");
     }
   }
 
@@ -91,7 +93,7 @@ class TlsConnectionTest {
     try (NsqConnection connection = connect()) {
       SSLContext other = TestCertificates.create("another CA").clientContext();
       assertThatThrownBy(() -> connection.upgradeTls(other)).isInstanceOf(SSLException.class);
-      assertThatThrownBy(() -> peer.get(5, TimeUnit.SECONDS))
+      assertThatThrownBy(() -> peer.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .as("it is told why")
           .rootCause()
           .hasMessageEndingWith("Received fatal alert: certificate_unknown");
@@ -103,7 +105,8 @@ class TlsConnectionTest {
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
       connection.upgradeTls(ClientContexts.trustingEverything());
-      assertThat(peer.get(5, TimeUnit.SECONDS)).isEqualTo("TLSv1.3 anonymous");
+      assertThat(peer.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .isEqualTo("TLSv1.3 anonymous");
     }
   }
 
@@ -133,7 +136,7 @@ class TlsConnectionTest {
       }
       assertThat(frame.get().text()).isEqualTo("all of it");
     }
-    server.get(5, TimeUnit.SECONDS);
+    server.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
   private NsqConnection connect() throws IOException {

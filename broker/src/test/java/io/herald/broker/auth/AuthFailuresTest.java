@@ -15,6 +15,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -251,7 +252,9 @@ class AuthFailuresTest {
   }
 
   private static String failureAt(String address, String method) {
-    String flags = "--http-client-request-timeout=2s --auth-http-request-method=" + method;
+    String flags =
+        "--http-client-request-timeout=%dms --auth-http-request-method=%s"
+            .formatted(2 * Await.shortTimeout().toMillis(), method);
     try (AuthServers servers = asking(flags, address)) {
       return failure(servers.query(query(SECRET)));
     }

@@ -16,6 +16,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -122,6 +123,6 @@ class PublisherTest {
   }
 
   private static Published outcome(CompletableFuture<Published> published) {
-    return published.orTimeout(10, TimeUnit.SECONDS).join();
+    return published.orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS).join();
   }
 }

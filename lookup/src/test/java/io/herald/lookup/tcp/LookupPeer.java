@@ -1,5 +1,6 @@
 package io.herald.lookup.tcp;
 
+import io.herald.testkit.Await;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -10,14 +11,13 @@ import java.nio.charset.StandardCharsets;
 /** A plain socket that speaks protocol V1, like nsqd's lookup peer. */
 final class LookupPeer implements AutoCloseable {
   static final String MAGIC = "  V1";
-  private static final int TIMEOUT_MILLIS = 10_000;
 
   private final Socket socket = new Socket();
   private final DataInputStream in;
 
   LookupPeer(InetSocketAddress address) throws IOException {
-    socket.connect(address, TIMEOUT_MILLIS);
-    socket.setSoTimeout(TIMEOUT_MILLIS);
+    socket.connect(address, Await.limitMillis());
+    socket.setSoTimeout(Await.limitMillis());
     in = new DataInputStream(socket.getInputStream());
   }
 

@@ -14,6 +14,7 @@ import akka.persistence.query.PersistenceQuery;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.config.Durability;
+import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -140,7 +141,7 @@ final class ReadJournalTest {
             .currentPersistenceIds()
             .runWith(Sink.seq(), system.system())
             .toCompletableFuture()
-            .get(10, TimeUnit.SECONDS);
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(listed).containsExactlyInAnyOrderElementsOf(ids);
     for (String id : ids) {
       assertThat(run(query.currentEventsByPersistenceId(id, 0, MAX))).hasSize(1);

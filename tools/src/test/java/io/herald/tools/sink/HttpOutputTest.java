@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.testkit.Await;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -119,7 +120,9 @@ class HttpOutputTest {
     String url = "http://127.0.0.1:" + server.getAddress().getPort();
     HttpOutput output =
         NumberedInput.with(
-            new HttpOutput("test"), "--post=" + url, "--http-client-request-timeout=1s");
+            new HttpOutput("test"),
+            "--post=" + url,
+            "--http-client-request-timeout=" + Await.shortTimeout().toMillis() + "ms");
     assertThat(new NumberedInput(1, i -> "message").moveTo(output)).isEmpty();
     assertThat(stored).containsExactly("message");
   }

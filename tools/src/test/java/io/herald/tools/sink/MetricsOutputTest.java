@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Await;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
@@ -80,7 +81,7 @@ class MetricsOutputTest {
       output.open();
       output.write(items("{\"path\":\"a:b\",\"ms\":12.5}", "{\"path\":\"a:b\",\"ms\":1e999}"));
       DatagramPacket packet = new DatagramPacket(new byte[2_000], 2_000);
-      server.setSoTimeout(10_000);
+      server.setSoTimeout(Await.limitMillis());
       server.receive(packet);
       assertThat(new String(packet.getData(), 0, packet.getLength(), UTF_8))
           .isEqualTo("millis:12.5|ms|#path:a_b\nrequests:2|c|#path:a_b");

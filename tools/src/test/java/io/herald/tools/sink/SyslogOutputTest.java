@@ -111,7 +111,7 @@ class SyslogOutputTest {
         Await.until("something arrives", silent.getInputStream()::available, count -> count > 0);
         assertThat(written).isNotDone();
         output.abandon();
-        assertThatThrownBy(() -> written.get(10, TimeUnit.SECONDS))
+        assertThatThrownBy(() -> written.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
             .hasMessageContaining("the server has stopped reading");
         output.close();
       }
@@ -162,7 +162,7 @@ class SyslogOutputTest {
 
   private static String receive(DatagramSocket socket) throws IOException {
     DatagramPacket packet = new DatagramPacket(new byte[2_000], 2_000);
-    socket.setSoTimeout(10_000);
+    socket.setSoTimeout(Await.limitMillis());
     socket.receive(packet);
     return new String(packet.getData(), 0, packet.getLength(), UTF_8);
   }
