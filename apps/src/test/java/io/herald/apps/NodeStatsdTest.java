@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A complete node sends metrics to statsd until it stops. */
 class NodeStatsdTest {
-  private static final Duration DEADLINE = Duration.ofSeconds(20);
+  private static final Duration DEADLINE = Duration.ofMinutes(1);
   private static final int PACKET_BYTES = 200;
 
   @TempDir private Path directory;

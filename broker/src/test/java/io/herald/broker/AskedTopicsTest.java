@@ -12,6 +12,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.topic.Topics;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -48,7 +49,7 @@ class AskedTopicsTest {
                 topics
                     .ask(isChange, AskedTopicsTest::create)
                     .toCompletableFuture()
-                    .get(20, TimeUnit.SECONDS))
+                    .get(Await.limitMillis(), TimeUnit.MILLISECONDS))
         .hasRootCauseMessage(prefix + "no answer within 0 s (the disk has not answered for 7 s)")
         .extracting(failure -> ((BrokerException) failure.getCause()).reason())
         .isEqualTo(reason);

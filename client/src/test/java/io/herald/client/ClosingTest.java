@@ -44,7 +44,7 @@ class ClosingTest {
     Await.until("it waits", sender::getState, state -> state == Thread.State.TIMED_WAITING);
 
     producer.close();
-    assertThat(second.get(30, TimeUnit.SECONDS))
+    assertThat(second.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
         .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .havingCause()
@@ -88,7 +88,7 @@ class ClosingTest {
                       new CompletableFuture<>().get(); // until it is interrupted
                     }
                   });
-      Thread busy = handler.get(30, TimeUnit.SECONDS);
+      Thread busy = handler.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       Await.until("all have come", consumer::stats, stats -> stats.received() == 3);
       consumer.close(Duration.ZERO);
       busy.join(TimeUnit.SECONDS.toMillis(30));

@@ -157,7 +157,8 @@ class DiscoveryTest {
               }
             });
     try {
-      assertThat(found.get(30, TimeUnit.SECONDS)).containsExactly("broker:4150");
+      assertThat(found.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .containsExactly("broker:4150");
       Await.until("it is asked again", asked::get, count -> count > TRIES + 1);
       assertThat(seen.list)
           .extracting(ILoggingEvent::getFormattedMessage)

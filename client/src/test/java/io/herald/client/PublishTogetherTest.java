@@ -70,7 +70,7 @@ class PublishTogetherTest {
       confirm(producer, 12);
       expectBatch(2);
       confirm(producer, 14);
-      CompletableFuture.allOf(first, second).get(20, TimeUnit.SECONDS);
+      CompletableFuture.allOf(first, second).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
   }
 
@@ -83,9 +83,9 @@ class PublishTogetherTest {
         CompletableFuture<Producer.Stored> sent = producer.send("t", BODY);
         expectBatch(1);
         confirm(producer, n);
-        waiting.get(20, TimeUnit.SECONDS);
+        waiting.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         confirm(producer, n + 1);
-        sent.get(20, TimeUnit.SECONDS);
+        sent.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     }
   }
@@ -97,13 +97,13 @@ class PublishTogetherTest {
         CompletableFuture<Void> first = publishAndWait(producer, 1);
         expectBatch(1);
         confirm(producer, n);
-        first.get(20, TimeUnit.SECONDS);
+        first.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         CompletableFuture<Void> second = publishAndWait(producer, 1);
         expectBatch(1);
         answers.close();
         expectBatch(1);
         confirm(producer, n + 1);
-        second.get(20, TimeUnit.SECONDS);
+        second.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     }
   }
@@ -117,18 +117,18 @@ class PublishTogetherTest {
       CompletableFuture<Void> waiting = publishAndWait(producer, 1);
       expectBatch(1);
       confirm(producer, 1);
-      waiting.get(20, TimeUnit.SECONDS);
+      waiting.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       waiting = publishAndWait(producer, 1); // reads the next answers
       expectBatch(1);
       CompletableFuture<Void> published = producer.send("t", BODY).thenRun(() -> publish(producer));
       expectBatch(1);
       answers.write(FrameEncoder.response("OK"));
       answers.write(FrameEncoder.response("OK"));
-      waiting.get(20, TimeUnit.SECONDS);
+      waiting.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       expectBatch(1);
       assertThat(published).as("before its OK").isNotDone();
       confirm(producer, 4);
-      published.get(20, TimeUnit.SECONDS);
+      published.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
   }
 

@@ -55,7 +55,7 @@ class RefusedPublishTest {
     try (Producer producer = producers.apply(addresses)) {
       Await.until("both are there", producer::stats, stats -> stats.connections() == 2);
       for (int n = 0; n < messages; n++) {
-        producer.send("t", "hello".getBytes(UTF_8)).get(20, TimeUnit.SECONDS);
+        producer.send("t", "hello".getBytes(UTF_8)).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     } finally {
       for (ServerSocket broker : brokers) {
@@ -139,9 +139,9 @@ class RefusedPublishTest {
             CompletableFuture.runAsync(
                 () -> publish(producer, keyed), task -> new Thread(task).start()));
       }
-      first.get(20, TimeUnit.SECONDS);
+      first.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       for (CompletableFuture<Void> each : published) {
-        each.get(20, TimeUnit.SECONDS);
+        each.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     } finally {
       for (ServerSocket broker : brokers) {

@@ -45,7 +45,7 @@ class FastPathTest {
       node.server
           .bind(new Endpoint("127.0.0.1", 0), request -> node.routes.handle(request))
           .toCompletableFuture()
-          .orTimeout(20, TimeUnit.SECONDS)
+          .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
           .join()
           .port();
 

@@ -20,6 +20,7 @@ import io.herald.http.server.HttpPort.Scheme;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
+import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.io.InputStream;
@@ -219,7 +220,7 @@ class PortMatrixTest {
                 () -> certificates.newEngine(),
                 site)
             .toCompletableFuture()
-            .get(20, TimeUnit.SECONDS);
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     try {
       tryOut(demands, listener.port(), "GET", "/topics");
       tryOut(demands, listener.port(), "POST", "/topic/create?topic=t");

@@ -278,7 +278,7 @@ class SlowClientsTest {
                     ? CompletableFuture.completedFuture(stream)
                     : node.routes.handle(request))
         .toCompletableFuture()
-        .orTimeout(20, TimeUnit.SECONDS)
+        .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
         .join()
         .port();
   }

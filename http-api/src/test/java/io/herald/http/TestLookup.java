@@ -18,6 +18,7 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
+import io.herald.testkit.Await;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.extension.AfterAllCallback;
@@ -51,7 +52,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
         new HttpServer(runtime, settings, new ConnectionCounters())
             .bind(new Endpoint("127.0.0.1", 0), routes)
             .toCompletableFuture()
-            .orTimeout(20, TimeUnit.SECONDS)
+            .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
             .join();
   }
 
@@ -73,7 +74,11 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
   public void close() {
     gate.close();
     system.terminate();
-    system.getWhenTerminated().toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join();
+    system
+        .getWhenTerminated()
+        .toCompletableFuture()
+        .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
+        .join();
   }
 
   private static Config config() {

@@ -20,6 +20,7 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.announce.Nsqlookupds;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -101,7 +102,10 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
   }
 
   private static HttpListener bound(CompletionStage<HttpListener> binding) {
-    return binding.toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join();
+    return binding
+        .toCompletableFuture()
+        .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
+        .join();
   }
 
   int port() {
@@ -129,7 +133,11 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
       tls.close();
     }
     system.terminate();
-    system.getWhenTerminated().toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join();
+    system
+        .getWhenTerminated()
+        .toCompletableFuture()
+        .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
+        .join();
   }
 
   /** Serves until killed, for comparing with nsqd by hand: port and flags. */

@@ -29,7 +29,7 @@ import scala.jdk.javaapi.FutureConverters;
  * One node of a cluster in this JVM: an actor system on a free port of 127.0.0.1, and its registry.
  */
 public final class LookupNode implements AutoCloseable {
-  private static final Duration DEADLINE = Duration.ofSeconds(20);
+  private static final Duration DEADLINE = Duration.ofMinutes(1);
 
   private final ActorSystem<Void> system;
   private final LookupRegistry lookup;

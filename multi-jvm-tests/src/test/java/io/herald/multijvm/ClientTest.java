@@ -183,7 +183,7 @@ class ClientTest {
                       throw new IllegalStateException("as it is meant to");
                     })) {
       producer.publish(topic, body(7));
-      assertThat(givenUp.get(30, TimeUnit.SECONDS)).isEqualTo("message 7");
+      assertThat(givenUp.get(Await.limitMillis(), TimeUnit.MILLISECONDS)).isEqualTo("message 7");
       assertThat(attempts).containsExactly(1, 2, 3);
       Await.until("it is given up", consumer::stats, stats -> stats.requeued() == 3);
       assertThat(consumer.stats().finished()).isZero();
@@ -193,7 +193,7 @@ class ClientTest {
         Consumer.of(topic + ".failing.dead", "redrive")
             .brokers(address)
             .start(message -> letter.complete(message.text()))) {
-      assertThat(letter.get(30, TimeUnit.SECONDS))
+      assertThat(letter.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .contains("\"attempts\":3")
           .contains("\"reason\":\"java.lang.IllegalStateException: as it is meant to\"")
           .contains("\"body\":\"message 7\"");
@@ -227,14 +227,19 @@ class ClientTest {
           producer
               .send(topic, body(1))
               .thenRun(() -> assertThatCode(isOvertaken::await).doesNotThrowAnyException());
-      producer.send(topic, body(2)).thenRun(isOvertaken::countDown).get(30, TimeUnit.SECONDS);
-      slow.get(30, TimeUnit.SECONDS);
-      producer.send(topic, body(3)).get(30, TimeUnit.SECONDS); // one of the threads may end now
+      producer
+          .send(topic, body(2))
+          .thenRun(isOvertaken::countDown)
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      slow.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      producer
+          .send(topic, body(3))
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS); // one of the threads may end now
       for (int n = 0; n < 10; n++) {
         producer
             .send(topic, body(n))
             .thenRun(() -> threads.add(Thread.currentThread().toString()))
-            .get(30, TimeUnit.SECONDS);
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     }
     threads.remove(Thread.currentThread().toString()); // where a message was stored already
@@ -259,7 +264,7 @@ class ClientTest {
                     assertThatCode(isOver::await).doesNotThrowAnyException();
                   });
       isBlocked.await();
-      producer.send(topic, body(2)).get(30, TimeUnit.SECONDS);
+      producer.send(topic, body(2)).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       proxy.refuse();
       CompletableFuture<?> late = producer.send(topic, body(3));
       Await.until("it waits", producer::stats, stats -> stats.longestWait().toMillis() > 500);
@@ -268,7 +273,7 @@ class ClientTest {
           .withThrowableThat()
           .withCauseInstanceOf(UnconfirmedException.class);
       isOver.countDown();
-      callback.get(30, TimeUnit.SECONDS);
+      callback.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
   }
 
@@ -289,7 +294,7 @@ class ClientTest {
                 .brokers(address)
                 .start(message -> letter.complete(message.text()))) {
       producer.publish(topic, body(1));
-      assertThat(letter.get(30, TimeUnit.SECONDS))
+      assertThat(letter.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .contains("\"attempts\":1")
           .contains("\"reason\":\"no such customer\"");
       assertThat(consumer.stats().received()).isEqualTo(1);
@@ -595,7 +600,7 @@ class ClientTest {
     Publication order = Publication.of(topic(), body(1)).withPublishKey("order-17");
     try (Producer producer = Producer.to(address)) {
       Stored first = producer.publish(order);
-      Stored again = producer.send(order).get(30, TimeUnit.SECONDS);
+      Stored again = producer.send(order).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       assertThat(first.isDuplicate()).isFalse();
       if (!BrokerProcess.isNsqd()) {
         assertThat(first.id()).matches("[0-9a-f]{16}");
@@ -616,7 +621,7 @@ class ClientTest {
       List<CompletableFuture<Stored>> behind = send(producer, topic, 200);
       await(before);
       await(behind);
-      assertThatThrownBy(() -> tooLarge.get(30, TimeUnit.SECONDS))
+      assertThatThrownBy(() -> tooLarge.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .isInstanceOf(ExecutionException.class)
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("E_BAD_MESSAGE");
@@ -697,7 +702,7 @@ class ClientTest {
           .map(number -> Publication.of(topic, body(number)))
           .runWith(NsqStreams.sink(producer, 100), system)
           .toCompletableFuture()
-          .get(30, TimeUnit.SECONDS);
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       List<String> received =
           NsqStreams.source(
                   Consumer.of(topic, "stream")
@@ -711,7 +716,7 @@ class ClientTest {
               .take(300)
               .runWith(akka.stream.javadsl.Sink.seq(), system)
               .toCompletableFuture()
-              .get(30, TimeUnit.SECONDS);
+              .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       assertThat(received).hasSize(300).doesNotHaveDuplicates();
     } finally {
       system.terminate();

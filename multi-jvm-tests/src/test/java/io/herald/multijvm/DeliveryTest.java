@@ -257,9 +257,10 @@ class DeliveryTest {
   void deferredMessagesComeInTheOrderOfTheirTimes() throws Exception {
     String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel")) {
-      consumer.dpub(topic, Duration.ofMillis(1500), "third".getBytes(UTF_8));
-      consumer.dpub(topic, Duration.ofMillis(900), "second".getBytes(UTF_8));
-      consumer.dpub(topic, Duration.ofMillis(300), "first".getBytes(UTF_8));
+      Duration step = Await.shortTimeout();
+      consumer.dpub(topic, step.multipliedBy(3), "third".getBytes(UTF_8));
+      consumer.dpub(topic, step.multipliedBy(2), "second".getBytes(UTF_8));
+      consumer.dpub(topic, step, "first".getBytes(UTF_8));
       await(topic, "channel", "deferred_count", 3);
       List<String> order = new ArrayList<>();
       for (int i = 0; i < 3; i++) {

@@ -343,7 +343,7 @@ class HeadersTest {
       good.add(producer.send(plain));
       good.add(producer.send(plain.withHeader("tenant", "ü")));
       for (CompletableFuture<?> each : good) {
-        each.get(30, TimeUnit.SECONDS);
+        each.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
       assertThat(bad)
           .failsWithin(Duration.ofSeconds(30))

@@ -249,7 +249,7 @@ class ProtocolV2FinishTest {
         held = holder.delivery();
         other.rdy(1);
       }
-      ReceivedMessage again = other.delivery(Duration.ofSeconds(2)).orElseThrow();
+      ReceivedMessage again = other.delivery(Await.patience(Duration.ofSeconds(2))).orElseThrow();
       assertThat(again.id()).isEqualTo(held.id());
       assertThat(again.attempt()).isEqualTo(2);
     }

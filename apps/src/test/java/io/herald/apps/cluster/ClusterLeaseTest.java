@@ -72,7 +72,7 @@ class ClusterLeaseTest {
   }
 
   private static boolean answer(CompletionStage<Boolean> asked) throws Exception {
-    return asked.toCompletableFuture().get(20, TimeUnit.SECONDS);
+    return asked.toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
   private static final class Node implements AutoCloseable {

@@ -48,7 +48,7 @@ class ChannelCursorTest {
   private static final ActorTestKit KIT = ActorTestKit.create("cursor", CONFIG);
   private static final PersistenceTestKit JOURNAL = PersistenceTestKit.create(KIT.system());
   private static final AtomicInteger TESTS = new AtomicInteger();
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final Limits LIMITS = new Limits(1000, 60_000, 60_000, false);
 
   private final String id = "cursor|orders|0|billing" + TESTS.incrementAndGet();

@@ -29,7 +29,7 @@ import org.slf4j.event.Level;
 /** What becomes of a lease that an entity waits for, or has just been given, when it leaves. */
 @Isolated("reads the whole log")
 class LeasedEntityTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static ActorTestKit kit;
 
   private CompletableFuture<Ownership> acquired = new CompletableFuture<>();

@@ -9,6 +9,7 @@ import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.config.ClientMemory;
+import io.herald.testkit.Await;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -48,7 +49,7 @@ class SocketFlowTest {
                   })
               .runWith(Sink.seq(), kit.system())
               .toCompletableFuture()
-              .get(30, TimeUnit.SECONDS);
+              .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       assertEquals(0, counted.get(RECORDS - 1));
     } finally {
       kit.shutdownTestKit();

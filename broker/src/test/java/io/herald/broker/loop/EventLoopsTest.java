@@ -3,6 +3,7 @@ package io.herald.broker.loop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.SocketApi;
+import io.herald.testkit.Await;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
 import java.net.InetAddress;
@@ -51,20 +52,20 @@ class EventLoopsTest {
     CompletableFuture<Integer> counted =
         loops.caughtUp().toCompletableFuture().thenApply(done -> counter.get());
     isFree.countDown();
-    assertThat(counted.get(20, TimeUnit.SECONDS)).isEqualTo(2);
+    assertThat(counted.get(Await.limitMillis(), TimeUnit.MILLISECONDS)).isEqualTo(2);
   }
 
   @Test
   void aLoopThatHangsIsNotWaitedFor() throws Exception {
     answerAndCount(loops.loop(1));
-    loops.caughtUp().toCompletableFuture().get(20, TimeUnit.SECONDS);
+    loops.caughtUp().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(counter.get()).isZero();
   }
 
   @Test
   void whoStopsThemAgainIsAnsweredToo() throws Exception {
-    loops.shutDown().toCompletableFuture().get(20, TimeUnit.SECONDS);
-    loops.shutDown().toCompletableFuture().get(20, TimeUnit.SECONDS);
+    loops.shutDown().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+    loops.shutDown().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** A node that starts again in the same process needs its ports. */
@@ -80,7 +81,7 @@ class EventLoopsTest {
             .sync()
             .channel()
             .localAddress();
-    ending.shutDown().toCompletableFuture().get(20, TimeUnit.SECONDS);
+    ending.shutDown().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     try (ServerSocket next = new ServerSocket()) {
       next.bind(address);
       assertThat(next.isBound()).isTrue();

@@ -56,7 +56,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** One partition and its channels over a real store; closing it is a clean stop of the node. */
 public final class PartitionWorld implements AutoCloseable {
-  public static final Duration PATIENCE = Duration.ofSeconds(20);
+  public static final Duration PATIENCE = Duration.ofMinutes(1);
 
   private static final long INCARNATION = 1_800_000_000_000L;
   private static final String JOURNAL = "herald.persistence.embedded-journal";

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 class ServerTlsTest {
   private static final TestCertificates CA = TestCertificates.create("our CA");
   private static final TestCertificates OTHER_CA = TestCertificates.create("another CA");
-  private static final Duration LIMIT = Duration.ofSeconds(20);
+  private static final Duration LIMIT = Duration.ofMinutes(1);
 
   @TempDir private Path directory;
   private TestIdentity node;

@@ -40,7 +40,10 @@ class NodeActorsTest {
   }
 
   private Optional<String> trouble() throws Exception {
-    return NodeActors.of(kit.system()).trouble().toCompletableFuture().get(20, TimeUnit.SECONDS);
+    return NodeActors.of(kit.system())
+        .trouble()
+        .toCompletableFuture()
+        .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
   @Test

@@ -212,7 +212,7 @@ class LookupListenerTest {
 
   @Test
   void aSilentConnectionIsClosedAndOneTooManyIsRefused() throws IOException {
-    LookupListener.Bound strict = bind(new LookupListener.Limits(1, Duration.ofMillis(300)));
+    LookupListener.Bound strict = bind(new LookupListener.Limits(1, Await.shortTimeout()));
     try (LookupPeer silent = LookupPeer.identified(strict.address(), "silent")) {
       assertThat(silent.ask("PING")).isEqualTo("OK");
       try (LookupPeer second = new LookupPeer(strict.address())) {

@@ -75,7 +75,11 @@ class BackupTest {
         byte[] header = backup.readNBytes(20); // up to the size
         write(store, SEGMENT + 2, EVENTS + 1, 2 * EVENTS);
         store.deleteTo(CURSOR, EVENTS);
-        store.store().purge(SEGMENT + 1).toCompletableFuture().get(20, TimeUnit.SECONDS);
+        store
+            .store()
+            .purge(SEGMENT + 1)
+            .toCompletableFuture()
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         byte[] rest = backup.readAllBytes();
         saved = ByteBuffer.allocate(20 + rest.length).put(header).put(rest).array();
       }
@@ -126,7 +130,7 @@ class BackupTest {
               .containsAll(LongStream.range(1, opened).mapToObj(each -> SEGMENT + each).toList());
         }
       }
-      partition.get(20, TimeUnit.SECONDS);
+      partition.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
   }
 

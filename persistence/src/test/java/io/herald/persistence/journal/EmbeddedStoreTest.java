@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import io.herald.config.Durability;
+import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -143,8 +144,8 @@ final class EmbeddedStoreTest {
       var purged = store.store().purge("p").toCompletableFuture();
       // Written while the purge is running: belongs to the new life of the id.
       CompletableFuture<?> again = store.write("p", 1, new byte[] {7});
-      purged.get(20, TimeUnit.SECONDS);
-      again.get(20, TimeUnit.SECONDS);
+      purged.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      again.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       assertThat(store.read("p", 1)).hasSize(1);
       assertThat(store.read("p", 1).get(1L)).containsExactly(7);
       assertThat(directory.resolve("snapshots/p")).doesNotExist();
@@ -152,7 +153,11 @@ final class EmbeddedStoreTest {
       try (Stream<Path> trash = Files.list(directory.resolve("trash"))) {
         assertThat(trash).isEmpty();
       }
-      store.store().purge("never-written").toCompletableFuture().get(20, TimeUnit.SECONDS);
+      store
+          .store()
+          .purge("never-written")
+          .toCompletableFuture()
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     } finally {
       threads.shutdown();
     }
@@ -167,7 +172,11 @@ final class EmbeddedStoreTest {
       store.write("kept", 1, new byte[1]).join();
       for (int i = 0; i < 100; i++) {
         store.write("p-" + i, 1, new byte[1]).join();
-        store.store().purge("p-" + i).toCompletableFuture().get(20, TimeUnit.SECONDS);
+        store
+            .store()
+            .purge("p-" + i)
+            .toCompletableFuture()
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
       assertThat(store.store().logCount()).isEqualTo(1);
     }
@@ -179,15 +188,23 @@ final class EmbeddedStoreTest {
     ExecutorService threads = Executors.newFixedThreadPool(2);
     try (var store = new RawStore(RawStore.settings(directory, durability), storage, threads)) {
       for (int round = 0; round < Volume.of(200, 2_000); round++) {
-        store.write("p", 1, new byte[] {1}).get(20, TimeUnit.SECONDS);
-        store.store().purge("p").toCompletableFuture().get(20, TimeUnit.SECONDS);
+        store.write("p", 1, new byte[] {1}).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+        store
+            .store()
+            .purge("p")
+            .toCompletableFuture()
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         for (int spins = round % 500 * 20; spins > 0; spins--) {
           Thread.onSpinWait();
         }
-        store.write("p", 1, new byte[] {2}).get(20, TimeUnit.SECONDS);
-        store.write("p", 2, new byte[] {3}).get(20, TimeUnit.SECONDS);
+        store.write("p", 1, new byte[] {2}).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+        store.write("p", 2, new byte[] {3}).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         assertThat(store.read("p", 1)).as("round %d", round).hasSize(2);
-        store.store().purge("p").toCompletableFuture().get(20, TimeUnit.SECONDS);
+        store
+            .store()
+            .purge("p")
+            .toCompletableFuture()
+            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     } finally {
       threads.shutdown();

@@ -77,7 +77,7 @@ final class ReadJournalTest {
       return source
           .runWith(Sink.seq(), system.system())
           .toCompletableFuture()
-          .get(20, TimeUnit.SECONDS);
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     } catch (Exception e) {
       throw new AssertionError(e);
     }

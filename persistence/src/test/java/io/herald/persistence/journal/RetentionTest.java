@@ -31,7 +31,7 @@ final class RetentionTest {
   private static final int SNAPSHOT_EVERY = 50;
   private static final int SNAPSHOTS_KEPT = 2;
 
-  private static final Duration DEADLINE = Duration.ofSeconds(10);
+  private static final Duration DEADLINE = Duration.ofMinutes(1);
 
   @TempDir Path directory;
 

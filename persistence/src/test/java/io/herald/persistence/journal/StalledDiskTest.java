@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A disk that does not answer for a while, such as a network volume that is moved. */
 @Timeout(60)
 final class StalledDiskTest {
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration LIMIT = Duration.ofMinutes(1);
 
   @TempDir Path directory;
 

@@ -233,7 +233,7 @@ class PipeTest {
           }
         };
     try (Pipe pipe = Pipe.start(system, new Some(0, "", 1, Receipt.NONE), List.of(), output)) {
-      pipe.ended().toCompletableFuture().get(30, TimeUnit.SECONDS);
+      pipe.ended().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
     assertThat(stored).containsExactly("0");
   }

@@ -108,7 +108,7 @@ class HttpOutputTest {
                 NumberedInput.item(0, "message", Receipt.NONE)
                     .withHeaders(Map.of("tenant", "shop 1", "no name", "x", "city", "Köln"))))
         .toCompletableFuture()
-        .get(30, TimeUnit.SECONDS);
+        .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(headers.keySet()).filteredOn(name -> name.startsWith("X-")).hasSize(1);
     assertThat(headers).containsEntry("X-nsqext-tenant", List.of("shop 1"));
   }
@@ -162,7 +162,7 @@ class HttpOutputTest {
                 output
                     .write(List.of(NumberedInput.item(0, "", Receipt.NONE)))
                     .toCompletableFuture()
-                    .get(30, TimeUnit.SECONDS));
+                    .get(Await.limitMillis(), TimeUnit.MILLISECONDS));
     return failure.getCause().getMessage();
   }
 
