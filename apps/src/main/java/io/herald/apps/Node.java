@@ -57,6 +57,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.jar.JarFile;
 import java.util.stream.Collectors;
@@ -558,6 +559,11 @@ final class Node {
     @Override
     public void topicOpened(TopicName topic) {
       register(Registration.of(topic));
+    }
+
+    @Override
+    public LongSupplier registryVersion() {
+      return lookup.version();
     }
 
     @Override

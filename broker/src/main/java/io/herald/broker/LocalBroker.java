@@ -21,9 +21,9 @@ import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.partition.CacheBudget;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.TailCache;
 import io.herald.broker.placement.LoadMeter;
 import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.Published;
@@ -137,7 +137,7 @@ public final class LocalBroker implements Broker {
             store.purge(),
             directory,
             stats,
-            new CacheBudget(Runtime.getRuntime().maxMemory() / CACHE_SHARE),
+            new TailCache.Budget(Runtime.getRuntime().maxMemory() / CACHE_SHARE),
             reserve,
             store.query(CurrentEventsByPersistenceIdQuery.class),
             listener,

@@ -12,7 +12,7 @@ import io.herald.broker.connection.ConnectionContext;
 import io.herald.broker.connection.Connections;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.partition.CacheBudget;
+import io.herald.broker.partition.TailCache;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.topic.KnownChannels;
@@ -65,7 +65,7 @@ public final class Rehearsal implements AutoCloseable {
             node.purge(),
             new TopicDirectory(),
             new BrokerStats(Instant.now()),
-            new CacheBudget(CACHE_BYTES),
+            new TailCache.Budget(CACHE_BYTES),
             node.reserve(),
             node.history(),
             TopicListener.NOBODY,

@@ -12,7 +12,7 @@ import io.herald.persistence.lease.Ownership;
 public final class LeaseLostException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  private LeaseLostException() {
+  public LeaseLostException() {
     super("the lease has expired", null, false, false); // expected, so a stack trace is useless
   }
 

@@ -85,22 +85,27 @@ final class AppendQueue {
    */
   MessageBatch nextBatch(long baseOffset, long timestampNanos) {
     long nowMillis = timestampNanos / NANOS_PER_MILLI;
-    keys.forget(nowMillis);
     writingSinceNanos = waitingSinceNanos;
     while (!waiting.isEmpty() && writing.takes(waiting.peekFirst(), batchBytesMax)) {
       Append append = waiting.pollFirst();
       long first = firstOffset(append, nowMillis);
       if (first == KeyWindow.NONE) {
-        writing.add(append, keys.isOn());
+        writing.add(append, append.metadata().key().isPresent() && keys.isOn());
       } else {
         long firstId = MessageId.of(partition, first);
         append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, true));
       }
     }
     waitingSinceNanos = System.nanoTime(); // the rest of a full batch waits from now on
-    return writing.isEmpty()
-        ? null
-        : writing.stamped(partition, baseOffset, timestampNanos, keys.keptFrom(baseOffset));
+    if (writing.isEmpty()) {
+      return null;
+    }
+    long keptFrom = 0;
+    if (writing.hasKeys()) {
+      keys.forget(nowMillis);
+      keptFrom = keys.keptFrom(baseOffset);
+    }
+    return writing.stamped(partition, baseOffset, timestampNanos, keptFrom);
   }
 
   /** How long the first publish of the batch has waited for its answer. */
@@ -176,6 +181,10 @@ final class AppendQueue {
       return appends.isEmpty();
     }
 
+    boolean hasKeys() {
+      return keys != null;
+    }
+
     boolean takes(Append append, int bytesMax) {
       return appends.isEmpty()
           || (bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
@@ -186,8 +195,8 @@ final class AppendQueue {
      * Adds an append. If the batch already contains its key, it is answered like the first one and
      * not written.
      */
-    void add(Append append, boolean isOnce) {
-      if (isOnce && append.metadata().key().isPresent() && !isFirst(append)) {
+    void add(Append append, boolean hasKey) {
+      if (hasKey && !isFirst(append)) {
         repeats.add(append);
         return;
       }

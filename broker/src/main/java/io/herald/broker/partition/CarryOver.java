@@ -137,8 +137,8 @@ final class CarryOver {
         return history
             .scan(stored, pieces::add)
             .thenCompose(
-                isLittle ->
-                    isLittle
+                isWithinLimit ->
+                    isWithinLimit
                         ? collect(old, next, pieces)
                         : CompletableFuture.failedFuture(
                             new IOException("more than " + BYTES_MAX + " bytes are needed")));
@@ -194,10 +194,10 @@ final class CarryOver {
 
   /** The state that the segment has now; null if it could not be written. */
   private static SegmentState stateIn(TopicPartition.Command reply) {
-    if (reply instanceof LogSegment.Recovered recovered) {
+    if (reply instanceof TopicPartition.SegmentRecovered recovered) {
       return recovered.state();
     }
-    return reply instanceof LogSegment.Written written ? written.state() : null;
+    return reply instanceof TopicPartition.SegmentWritten written ? written.state() : null;
   }
 
   private void replace(List<Segment> old, long number, SegmentState state, LongConsumer freed) {
@@ -215,7 +215,7 @@ final class CarryOver {
       this.kept = kept;
     }
 
-    /** Returns false when it has become too much. */
+    /** Returns false when the size limit is exceeded. */
     boolean add(MessageBatch batch) {
       OffsetRanges here = kept.within(batch.baseOffset(), batch.endOffset());
       for (int range = 0; range < here.rangeCount(); range++) {

@@ -320,7 +320,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     release();
   }
 
-  /** Ends the search for space; the partitions look themselves whether they can write now. */
+  /** Ends the search for space; the partitions check whether they can write now. */
   private void release() {
     phase = Phase.IDLE;
     waiting.forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));

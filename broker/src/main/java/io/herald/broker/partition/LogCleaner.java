@@ -7,7 +7,6 @@ import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreTrouble;
 import io.herald.broker.loop.NodeClock;
 import io.herald.broker.topic.TopicContext;
-import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -62,22 +61,14 @@ final class LogCleaner {
     this.isEphemeral = id.topic().isEphemeral();
     this.manifest = log.manifest;
     this.log = log;
-    configure(TopicSettings.DEFAULTS);
   }
 
-  /** Applies the topic's settings; the node's are used where the topic has none. */
-  void configure(TopicSettings topic) {
-    retention = Retention.of(shared.store(), topic);
+  void configure(Retention rules) {
+    retention = rules;
   }
 
   Retention retention() {
     return retention;
-  }
-
-  /** Size at which the open segment is closed. */
-  long segmentBytesMax() {
-    long wanted = Math.min(shared.store().segmentBytes(), shared.reserve().segmentBytesMax());
-    return retention.segmentBytesMax(wanted);
   }
 
   boolean isBeingDeleted(Segment segment) {
@@ -91,11 +82,8 @@ final class LogCleaner {
         && segment.endOffset() > blockedBelow;
   }
 
-  /** Why the partition takes no more messages because of its size, or null. */
-  String fullBecause(LongSupplier finishedTo, LongConsumer dropped) {
-    if (!retention.isFull(log.storedBytes())) {
-      return null;
-    }
+  /** Tries to free space in a full partition; returns why it still refuses messages, or null. */
+  String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     long now = NodeClock.millis();
     if (now - fullCheckedMillis >= FULL_CHECK_MILLIS) {
       fullCheckedMillis = now;
@@ -129,7 +117,8 @@ final class LogCleaner {
   private boolean isOpenSegmentInTheWay(long finishedTo, long now) {
     boolean isFull = retention.isFull(log.storedBytes());
     boolean isOld = log.lastWrittenMillis() + retention.ageMillis() <= now;
-    boolean isTooLarge = retention.limit().dropsOldest() && log.openBytes() >= segmentBytesMax();
+    boolean isTooLarge =
+        retention.limit().dropsOldest() && log.openBytes() >= log.segmentBytesMax();
     return (finishedTo >= log.tail() && (isFull || isOld)) || (isFull && isTooLarge);
   }
 
@@ -243,7 +232,7 @@ final class LogCleaner {
    * @param number number of the segment with the messages that are still needed; 0 = none are
    */
   void replace(
-      List<Segment> old, long number, SegmentState state, Runnable onKept, Runnable onFailed) {
+      List<Segment> old, long number, SegmentState state, Runnable onPersisted, Runnable onFailed) {
     Segment last = old.get(old.size() - 1);
     ManifestEvent event =
         new ManifestEvent.SegmentsCarriedOver(
@@ -257,7 +246,7 @@ final class LogCleaner {
         List.of(event),
         () -> {
           old.forEach(this::deleteReplaced);
-          onKept.run();
+          onPersisted.run();
         },
         onFailed);
   }

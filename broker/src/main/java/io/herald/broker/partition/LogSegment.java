@@ -20,7 +20,6 @@ import io.herald.broker.keeper.StoreTrouble;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
-import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
 import java.util.List;
 import org.slf4j.event.Level;
@@ -37,29 +36,6 @@ final class LogSegment
   /** Stores batches, either all or none. */
   record Write(List<MessagesAppended> events) {}
 
-  sealed interface Reply extends TopicPartition.Command {}
-
-  /**
-   * The stored state; sent first, and again after a failure.
-   *
-   * @param lastSequenceNr of the newest event, also if that could not be read any more
-   */
-  record Recovered(SegmentState state, long lastSequenceNr) implements Reply {}
-
-  record Written(SegmentState state) implements Reply {}
-
-  /**
-   * Writing has failed, and it is unknown whether the batches are stored. {@link Recovered} follows
-   * when writing is possible again.
-   */
-  record WriteFailed() implements Reply {}
-
-  /** The segment cannot be read. Repeated for each attempt, until {@link Recovered} follows. */
-  record Unreadable(String reason) implements Reply {}
-
-  /** Approximate limit of the data that is recovered from events instead of a snapshot. */
-  private static final long SNAPSHOT_BYTES = 8L * 1024 * 1024;
-
   private static final BackoffSupervisorStrategy BACKOFF =
       SupervisorStrategy.restartWithBackoff(Duration.ofMillis(200), Duration.ofSeconds(5), 0.2)
           .withLogLevel(
@@ -67,14 +43,14 @@ final class LogSegment
 
   private final ActorContext<Write> context;
   private final PersistencePlugins plugins;
-  private final ActorRef<? super Reply> partition;
+  private final ActorRef<TopicPartition.Command> partition;
   private boolean writing; // fields survive a restart with backoff
 
   private LogSegment(
       ActorContext<Write> context,
       String persistenceId,
       PersistencePlugins plugins,
-      ActorRef<? super Reply> partition) {
+      ActorRef<TopicPartition.Command> partition) {
     super(PersistenceId.ofUniqueId(persistenceId), BACKOFF);
     this.context = context;
     this.plugins = plugins;
@@ -82,7 +58,9 @@ final class LogSegment
   }
 
   static Behavior<Write> create(
-      String persistenceId, PersistencePlugins plugins, ActorRef<? super Reply> partition) {
+      String persistenceId,
+      PersistencePlugins plugins,
+      ActorRef<TopicPartition.Command> partition) {
     return Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
   }
 
@@ -108,13 +86,7 @@ final class LogSegment
 
   @Override
   public boolean shouldSnapshot(SegmentState state, MessagesAppended event, long sequenceNr) {
-    return needsSnapshot(state, event.batch());
-  }
-
-  /** Whether the state behind this batch is to be stored, which keeps recovery short. */
-  static boolean needsSnapshot(SegmentState state, MessageBatch last) {
-    long before = state.bytes() - last.sizeBytes();
-    return state.bytes() / SNAPSHOT_BYTES > before / SNAPSHOT_BYTES;
+    return state.needsSnapshot(event.batch());
   }
 
   @Override
@@ -143,7 +115,7 @@ final class LogSegment
           .thenRun(
               changed -> {
                 writing = false;
-                partition.tell(new Written(changed));
+                partition.tell(new TopicPartition.SegmentWritten(changed));
               });
     };
   }
@@ -152,14 +124,14 @@ final class LogSegment
     if (writing) {
       writing = false;
       StoreTrouble.tell(persistenceId().id(), "could not be written");
-      partition.tell(new WriteFailed());
+      partition.tell(new TopicPartition.SegmentWriteFailed());
     }
   }
 
   private void recoveryFailed(RecoveryFailed signal) {
     String reason = signal.getFailure().getMessage();
     StoreTrouble.tell(persistenceId().id(), "cannot be read: " + reason);
-    partition.tell(new Unreadable(reason));
+    partition.tell(new TopicPartition.SegmentUnreadable(reason));
   }
 
   /** Not critical; only the next recovery takes longer. */
@@ -169,6 +141,6 @@ final class LogSegment
 
   private void recovered(SegmentState state) {
     failed();
-    partition.tell(new Recovered(state, lastSequenceNumber(context)));
+    partition.tell(new TopicPartition.SegmentRecovered(state, lastSequenceNumber(context)));
   }
 }

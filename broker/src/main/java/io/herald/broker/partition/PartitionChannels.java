@@ -49,6 +49,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
@@ -67,6 +68,7 @@ final class PartitionChannels {
   private final Ownership ownership;
   private final ActorRef<Topic.Command> topic;
   private final TopicStats stats;
+  private final LongSupplier registryVersion;
   private final Set<ChannelName> wanted;
   private final Map<ChannelName, PartitionChannel> channels = new TreeMap<>();
   private final boolean isOrdered;
@@ -75,6 +77,7 @@ final class PartitionChannels {
   private boolean isPaused;
   private long heldFrom = NOT_HELD; // messages from here on are held back
   private boolean isEnding;
+  private long checkedRegistryVersion = -1;
 
   PartitionChannels(
       PartitionLog log, Ownership ownership, ActorRef<Topic.Command> topic, TopicOutline outline) {
@@ -85,12 +88,13 @@ final class PartitionChannels {
     this.ownership = ownership;
     this.topic = topic;
     this.stats = shared.stats().topic(id.topic());
+    this.registryVersion = shared.listener().registryVersion();
     this.revision = outline.revision();
     this.wanted = outline.channels();
     this.isOrdered = outline.isOrdered();
     this.isPaused = outline.paused();
     this.config = outline.config();
-    log.cleaner().configure(TopicSettings.of(config.topic().byName()));
+    log.configure(TopicSettings.of(config.topic().byName()));
     stats.paused(outline.paused());
   }
 
@@ -163,7 +167,7 @@ final class PartitionChannels {
     return lowest;
   }
 
-  /** What the channels need of the log; fails if one of them cannot tell now. */
+  /** What the channels need of the log; fails if one of them cannot answer now. */
   CompletionStage<Channel.Needed> needed() {
     CompletionStage<Channel.Needed> needed =
         CompletableFuture.completedFuture(new Channel.Needed(OffsetRanges.EMPTY, releasedTo()));
@@ -190,7 +194,11 @@ final class PartitionChannels {
   }
 
   void tailAdvanced(MessageBatch batch) {
-    shared.listener().published(id.topic(), this::names);
+    long version = registryVersion.getAsLong();
+    if (version != checkedRegistryVersion) { // the topic may have been removed from the registry
+      checkedRegistryVersion = version;
+      shared.listener().published(id.topic(), this::names);
+    }
     if (!isHeld()) {
       Channel.TailAdvanced advanced = new Channel.TailAdvanced(batch, log.tail());
       channels.values().forEach(channel -> channel.tell(advanced));
@@ -225,7 +233,7 @@ final class PartitionChannels {
     }
     long startOffset = PartitionOffset.of(id.index(), from).orElse(Math.max(next, log.firstKept()));
     if (isInHistory && startOffset < log.firstKept()) {
-      done.accept(StatusReply.error(log.hasMovedOn()));
+      done.accept(StatusReply.error(log.positionDeleted()));
       return;
     }
     PartitionChannel opening = new PartitionChannel(startOffset);
@@ -283,12 +291,12 @@ final class PartitionChannels {
 
   /** Opens a channel without a waiting caller. */
   void open(ChannelName name) {
-    open(name, List.of(), unheard -> {});
+    open(name, List.of(), ignored -> {});
   }
 
   private void opened(ChannelName name, long startOffset, long replayedTo) {
     PartitionChannel opening = channels.get(name);
-    if (!isEnding) { // else nobody would close the channel
+    if (!isEnding) { // else the channel would never be closed
       hold(); // a first channel may begin behind the messages that have waited for it
       run(name, startOffset, replayedTo);
     }
@@ -390,11 +398,11 @@ final class PartitionChannels {
     revision = outline.revision();
     List.copyOf(channels.keySet()).stream()
         .filter(name -> !name.isEphemeral() && !outline.channels().contains(name))
-        .forEach(name -> close(name, unheard -> {}));
+        .forEach(name -> close(name, ignored -> {}));
     Set<ChannelName> present = names(); // one that is being closed opens again afterwards
     Set<ChannelName> missing = new TreeSet<>(outline.channels());
     missing.removeAll(present);
-    openAll(missing, unheard -> {});
+    openAll(missing, ignored -> {});
     configure(outline.config());
     if (isPaused() != outline.paused()) {
       pause(outline.paused());
@@ -412,7 +420,7 @@ final class PartitionChannels {
   void configure(TopicConfig changed) {
     if (!changed.equals(config)) {
       config = changed;
-      log.cleaner().configure(TopicSettings.of(config.topic().byName()));
+      log.configure(TopicSettings.of(config.topic().byName()));
       channels.forEach((name, channel) -> channel.tell(configured(name)));
     }
   }
@@ -533,7 +541,7 @@ final class PartitionChannels {
   }
 
   /**
-   * Deletes channels that have had no consumer for too long. Only the first partition looks,
+   * Deletes channels that have had no consumer for too long. Only the first partition checks,
    * because consumers subscribe to all.
    */
   void expireUnused(long nowMillis) {
@@ -551,11 +559,11 @@ final class PartitionChannels {
     ChannelSettings settings = ChannelSettings.of(config.of(name).byName());
     ChannelStats seen = stats.channel(name);
     UnusedChannel.Step step = channel.unused.next(settings, seen.clientCount() > 0, nowMillis);
-    nameUnused(name, settings, seen.partition(id.index()), step, nowMillis);
+    warnOfExpiry(name, settings, seen.partition(id.index()), step, nowMillis);
     switch (step) {
       case NONE -> {}
-      case MARK -> keepUnusedSince(name, Instant.ofEpochMilli(nowMillis));
-      case UNMARK -> keepUnusedSince(name, Instant.EPOCH);
+      case MARK -> storeUnusedSince(name, Instant.ofEpochMilli(nowMillis));
+      case UNMARK -> storeUnusedSince(name, Instant.EPOCH);
       case DELETE -> {
         context
             .getLog()
@@ -570,8 +578,8 @@ final class PartitionChannels {
     }
   }
 
-  /** Tells the log and the console which channel is about to go. */
-  private void nameUnused(
+  /** Warns in the log and the console that a channel is about to expire. */
+  private void warnOfExpiry(
       ChannelName name,
       ChannelSettings settings,
       Counts counts,
@@ -593,11 +601,11 @@ final class PartitionChannels {
     counts.set(Count.EXPIRES, TimeUnit.MILLISECONDS.toNanos(expiresAt));
   }
 
-  private void keepUnusedSince(ChannelName name, Instant time) {
+  private void storeUnusedSince(ChannelName name, Instant time) {
     askTopic(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(time)));
   }
 
-  /** The topic is asked again at the next look if this gets lost. */
+  /** If the request is lost, the next housekeeping repeats it. */
   private void askTopic(TopicRequest request) {
     topic.tell(new Topic.Ask(request, context.getSystem().ignoreRef()));
   }
@@ -652,7 +660,7 @@ final class PartitionChannels {
     channels.values().forEach(channel -> channel.tell(Channel.Close.INSTANCE));
   }
 
-  /** Answers everybody who waits for a channel, because the partition stops. */
+  /** Answers all callers that wait for a channel, because the partition stops. */
   void abandon() {
     isEnding = true;
     List.copyOf(channels.values()).forEach(PartitionChannel::settled);

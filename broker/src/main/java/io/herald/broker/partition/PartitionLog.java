@@ -9,12 +9,19 @@ import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.ReadReply;
+import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.keeper.StoreTrouble;
 import io.herald.broker.loop.NodeClock;
+import io.herald.broker.partition.TopicPartition.SegmentRecovered;
+import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
+import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.topic.TopicContext;
+import io.herald.config.TopicSettings;
+import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
@@ -22,25 +29,34 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * Manages the log of a partition: the manifest that lists its segments, the open segment, the
- * newest batches in memory. {@link SegmentWriter} stores the messages, {@link LogCleaner} deletes
- * them. Part of the actor {@link TopicPartition}.
+ * The log of a partition: the manifest that lists its segments, the open segment, and the newest
+ * batches in memory. {@link LogCleaner} deletes old segments. Part of the actor {@link
+ * TopicPartition}.
+ *
+ * <p>Each batch is one event of the open segment. If the store has an {@link EventWriter}, {@link
+ * #write} stores it directly, and {@link LogSegment} only recovers the segment: sending each batch
+ * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
   /** The error for publishers while the store does not respond. */
   static final String UNREADABLE = "the message log cannot be read, the store does not answer";
+
+  private static final Duration RECOVERY_DELAY = Duration.ofMillis(200);
 
   final ActorContext<TopicPartition.Command> context; // the parts of the partition share these
   final TopicContext shared;
@@ -54,12 +70,21 @@ final class PartitionLog {
   private final TailCache cache;
   private final KeyWindow keyWindow;
   private final LogCleaner cleaner;
+  private final DiskReserve reserve;
+  private final EventWriter writer; // null: the store has none
 
-  private final SegmentWriter segment;
+  // Derived from the settings and the manifest when these change, because every batch needs them.
+  private long segmentBytesMax;
+  private long limitBytes; // at which the partition is full
+  private long sealedBytes;
+  private long oldestOffset; // of the oldest segment
+  private long droppedTo;
+
+  private String segmentId; // the persistence id of the open segment; null after a purge
+  private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
+  private long lastSequenceNr;
   private long segmentNumber; // 0 until the first one has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
-  private ManifestState summed;
-  private long sealedBytes;
   private MessageBatch writing;
   private long tail;
   private boolean isDown = true;
@@ -91,7 +116,8 @@ final class PartitionLog {
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
-    this.segment = new SegmentWriter(context, shared, id);
+    this.reserve = shared.reserve();
+    this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
     this.cache = new TailCache(shared.cacheBudget(), messagesMax, isEphemeral);
     ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
         context.spawn(
@@ -107,18 +133,39 @@ final class PartitionLog {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, ownership);
     this.cleaner = new LogCleaner(this);
+    configure(TopicSettings.DEFAULTS);
+  }
+
+  /** Applies the topic's settings; the node's are used where the topic has none. */
+  void configure(TopicSettings topic) {
+    Retention retention = Retention.of(shared.store(), topic);
+    cleaner.configure(retention);
+    segmentBytesMax =
+        retention.segmentBytesMax(
+            Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax()));
+    limitBytes = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
+  }
+
+  /** Size at which the open segment is sealed. */
+  long segmentBytesMax() {
+    return segmentBytesMax;
   }
 
   ManifestState manifest() {
     return manifest.state();
   }
 
-  void persist(List<ManifestEvent> events, Runnable onKept, Runnable onFailed) {
-    manifest.persist(events, onKept, onFailed);
+  void persist(List<ManifestEvent> events, Runnable onPersisted, Runnable onFailed) {
+    manifest.persist(events, onPersisted, onFailed);
   }
 
   void manifestReplied(EventKeeper.Reply<ManifestState> reply) {
-    manifest.replied(reply);
+    if (reply instanceof EventKeeper.Persisted<ManifestState> persisted) {
+      summarize(persisted.state());
+    } else if (reply instanceof EventKeeper.Recovered<ManifestState> recovered) {
+      summarize(recovered.state());
+    }
+    manifest.replied(reply); // runs callbacks, which use the summary
     isUnreadable = reply instanceof EventKeeper.Unreadable;
     if (!(reply instanceof EventKeeper.Recovered)) {
       return;
@@ -129,6 +176,12 @@ final class PartitionLog {
       rollFailed = false;
       afterFailedRoll();
     }
+  }
+
+  private void summarize(ManifestState state) {
+    sealedBytes = state.sealedBytes();
+    oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();
+    droppedTo = state.droppedTo();
   }
 
   private void openSegment() {
@@ -154,19 +207,42 @@ final class PartitionLog {
         () -> {}); // retried after recovery
   }
 
+  /** Switches to the manifest's open segment; {@link SegmentRecovered} follows. */
   private void startSegment() {
-    Segment open = manifest.state().openSegment();
-    segmentNumber = open.number();
-    segment.open(segmentNumber);
+    segmentNumber = manifest.state().openSegment().number();
+    stopSegmentActor();
+    if (isEphemeral) {
+      context.getSelf().tell(new SegmentRecovered(SegmentState.EMPTY, 0));
+    } else {
+      segmentId = id.segmentPersistenceId(segmentNumber);
+      startSegmentActor();
+    }
+  }
+
+  private void startSegmentActor() {
+    segmentActor =
+        context.spawnAnonymous(
+            LogSegment.create(segmentId, shared.plugins(), context.getSelf()),
+            DispatcherSelector.sameAsParent());
+  }
+
+  private void stopSegmentActor() {
+    if (segmentActor != null) {
+      context.stop(segmentActor);
+      segmentActor = null;
+    }
   }
 
   void segmentUnreadable() {
     isUnreadable = true;
   }
 
-  void segmentRecovered(LogSegment.Recovered reply) {
+  void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
-    segment.recovered(reply);
+    lastSequenceNr = reply.lastSequenceNr();
+    if (writer != null) {
+      stopSegmentActor();
+    }
     SegmentState recovered = reply.state();
     if (recovered.lostMessages() > 0) {
       context
@@ -204,10 +280,7 @@ final class PartitionLog {
   }
 
   long firstOffset() {
-    ManifestState state = manifest.state();
-    return isEphemeral
-        ? cachedFrom()
-        : Math.max(state.segments().get(0).baseOffset(), state.droppedTo());
+    return isEphemeral ? cachedFrom() : Math.max(oldestOffset, droppedTo);
   }
 
   /** The first stored offset from which on nothing is missing or being deleted. */
@@ -220,7 +293,7 @@ final class PartitionLog {
   }
 
   /** The error for a caller whose position has been deleted. */
-  BrokerException hasMovedOn() {
+  BrokerException positionDeleted() {
     return new BrokerException(
         Reason.INVALID,
         "this position has been deleted; partition %d now starts at offset %d"
@@ -248,25 +321,11 @@ final class PartitionLog {
   }
 
   long storedBytes() {
-    return isEphemeral ? 0 : sealedBytes() + segmentState.bytes();
+    return isEphemeral ? 0 : sealedBytes + segmentState.bytes();
   }
 
   long storedCount() {
-    return isEphemeral ? 0 : tail - manifest.state().segments().get(0).baseOffset();
-  }
-
-  /**
-   * The size of closed segments; calculated only when the manifest changes, because every batch
-   * needs it.
-   */
-  @SuppressWarnings("ReferenceEquality") // states are immutable: another object is another state
-  private long sealedBytes() {
-    ManifestState state = manifest.state();
-    if (state != summed) {
-      summed = state;
-      sealedBytes = state.sealedBytes();
-    }
-    return sealedBytes;
+    return isEphemeral ? 0 : tail - oldestOffset;
   }
 
   boolean isWritable() {
@@ -296,7 +355,7 @@ final class PartitionLog {
   }
 
   /** Whether no write is in progress. */
-  boolean isQuiet() {
+  boolean isIdle() {
     return writing == null;
   }
 
@@ -305,46 +364,78 @@ final class PartitionLog {
     return manifest.isWriting();
   }
 
-  /** Whether nothing can be written before a store that does not answer is back. */
-  boolean isCutOff() {
+  /** Whether writes are impossible until the store can be read again. */
+  boolean isUnavailable() {
     return isDown && isUnreadable;
   }
 
   /** Why appends are refused now, or null. */
   String refusal(LongSupplier finishedTo, LongConsumer dropped) {
-    if (isCutOff()) {
+    if (isUnavailable()) {
       return UNREADABLE;
     }
-    String full = isEphemeral ? null : shared.reserve().refusal();
+    String full = isEphemeral ? null : reserve.refusal();
     if (full != null) {
       return full;
     }
-    return cleaner.fullBecause(finishedTo, dropped);
+    return storedBytes() < limitBytes ? null : cleaner.refusalWhenFull(finishedTo, dropped);
   }
 
   /**
    * Stores a batch; none may be in progress.
    *
    * @return the segment with the batch if it is stored already; otherwise null, and {@link
-   *     LogSegment.Written} or {@link LogSegment.WriteFailed} follows
+   *     SegmentWritten} or {@link SegmentWriteFailed} follows
    */
   SegmentState write(MessageBatch batch) {
     writing = batch;
-    return segment.write(segmentState, batch);
+    MessagesAppended event = new MessagesAppended(batch);
+    if (isEphemeral) {
+      return SegmentState.EMPTY.apply(event, 0); // stored nowhere
+    }
+    if (writer == null) {
+      segmentActor.tell(new LogSegment.Write(List.of(event)));
+      return null;
+    }
+    SegmentState after = segmentState.apply(event, ++lastSequenceNr);
+    CompletableFuture<Done> stored = writer.write(segmentId, lastSequenceNr, event);
+    if (stored.isDone() && !stored.isCompletedExceptionally()) {
+      return after;
+    }
+    ActorRef<TopicPartition.Command> self = context.getSelf();
+    var unused =
+        stored.whenComplete(
+            (done, failure) ->
+                self.tell(failure == null ? new SegmentWritten(after) : new SegmentWriteFailed()));
+    return null;
   }
 
+  /** The batch could not be stored. {@link SegmentRecovered} follows when writing may work. */
   void writeFailed() {
-    segment.failed();
+    if (writer != null) { // otherwise the segment's actor recovers by itself
+      String failed = segmentId;
+      StoreTrouble.tell(failed, "could not be written");
+      Runnable recover =
+          () -> {
+            if (failed.equals(segmentId)) {
+              startSegmentActor();
+            }
+          };
+      context.scheduleOnce(RECOVERY_DELAY, context.getSelf(), new TopicPartition.Resumed(recover));
+    }
     writing = null;
     isDown = true; // until the segment has recovered
     isOpenSegmentOurs = false; // an abandoned write may still arrive
   }
 
+  /** Moves the tail past the batch that has been stored, and returns that batch. */
   MessageBatch written(SegmentState state) {
     MessageBatch batch = writing;
     writing = null;
     segmentState = state;
-    segment.written(state, batch);
+    if (writer != null && state.needsSnapshot(batch)) {
+      saveSnapshot();
+    }
     tail = batch.endOffset();
     wroteSinceHousekeeping = true;
     if (batch.deferrals().size() > 0) {
@@ -353,10 +444,22 @@ final class PartitionLog {
     }
     cache.add(batch);
     lastWrittenMillis = NodeClock.millis();
-    if (!isEphemeral && state.bytes() >= cleaner.segmentBytesMax()) {
+    if (!isEphemeral && state.bytes() >= segmentBytesMax) {
       roll();
     }
     return batch;
+  }
+
+  private void saveSnapshot() {
+    String segment = segmentId;
+    var unused =
+        writer
+            .saveSnapshot(segment, lastSequenceNr, segmentState)
+            .exceptionally(
+                failure -> {
+                  LogSegment.snapshotFailed(segment, failure);
+                  return null;
+                });
   }
 
   private void noteDeferrals(MessageBatch batch) {
@@ -466,6 +569,7 @@ final class PartitionLog {
   /** Deletes old segments, and clears the cache of an idle partition. */
   void housekeep(long finishedTo, LongConsumer dropped) {
     forgetDeferrals();
+    keyWindow.forget(NodeClock.millis());
     if (isEphemeral || isDown) {
       return;
     }
@@ -489,7 +593,8 @@ final class PartitionLog {
   void purge(List<String> cursors, ActorRef<Done> replyTo) {
     cache.clear();
     isDown = true;
-    segment.close();
+    segmentId = null;
+    stopSegmentActor();
     manifest.stopKeeper();
     if (isEphemeral) {
       replyTo.tell(Done.getInstance());

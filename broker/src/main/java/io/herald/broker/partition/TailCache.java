@@ -3,13 +3,14 @@ package io.herald.broker.partition;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The newest batches of a partition in memory, so that channels without a backlog never read from
  * disk. Its size is limited for each topic and for the node.
  */
-final class TailCache {
-  private final CacheBudget budget;
+public final class TailCache {
+  private final Budget budget;
   private final List<MessageBatch> batches = new ArrayList<>(); // by offset
   private int dropped; // number of null entries at the beginning
   private final long messagesMax; // in addition to the limit of the budget
@@ -17,7 +18,7 @@ final class TailCache {
   private long bytes;
   private long messages;
 
-  TailCache(CacheBudget budget, long messagesMax, boolean isOnlyCopy) {
+  TailCache(Budget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
     this.messagesMax = messagesMax;
     this.isOnlyCopy = isOnlyCopy;
@@ -115,5 +116,34 @@ final class TailCache {
     bytes += (long) sign * batch.sizeBytes();
     messages += (long) sign * batch.count();
     budget.add((long) sign * batch.sizeBytes());
+  }
+
+  /** The memory that all topics of a node share for their newest messages. */
+  public static final class Budget {
+    private final long bytesMax; // at least 1
+    private final AtomicLong bytes = new AtomicLong();
+
+    public Budget(long bytesMax) {
+      this.bytesMax = bytesMax;
+    }
+
+    void add(long amount) {
+      bytes.addAndGet(amount);
+    }
+
+    boolean isExceeded() {
+      return bytes.get() > bytesMax;
+    }
+
+    /**
+     * Whether even the newest batch of each topic is too much, because there are so many topics.
+     */
+    boolean isOverdrawn() {
+      return bytes.get() > 2 * bytesMax;
+    }
+
+    long perTopicMax() {
+      return Math.max(1, bytesMax / 4);
+    }
   }
 }

@@ -64,8 +64,8 @@ import java.util.function.Function;
 /**
  * One partition of a topic. It accepts messages, has them stored, and passes them to its channels.
  * While a batch is being written, it collects further messages, so batches grow under load. It
- * works with connections (which append), {@link LogSegment} (which stores), {@link Channel} (which
- * delivers) and {@link Topic}, its parent.
+ * works with connections (which append), {@link PartitionLog} (which stores), {@link Channel}
+ * (which delivers) and {@link Topic}, its parent.
  *
  * <p>The manifest and the segments survive a restart; everything else is restored from them.
  */
@@ -178,6 +178,25 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** A channel has stopped as requested. */
   record ChannelStopped(ChannelName channel) implements Command {}
 
+  /**
+   * The stored state of the open segment; sent first, and again after a failure.
+   *
+   * @param lastSequenceNr of the newest event, also if that could not be read any more
+   */
+  record SegmentRecovered(SegmentState state, long lastSequenceNr) implements Command {}
+
+  /** The batch is durable. */
+  record SegmentWritten(SegmentState state) implements Command {}
+
+  /**
+   * It is unknown whether the batch is stored. {@link SegmentRecovered} follows when writing is
+   * possible again.
+   */
+  record SegmentWriteFailed() implements Command {}
+
+  /** Repeated for each attempt to read the segment, until {@link SegmentRecovered} follows. */
+  record SegmentUnreadable(String reason) implements Command {}
+
   record SegmentPurged(long segment, boolean isPurged) implements Command {}
 
   private enum ChannelsMoved implements Command {
@@ -215,6 +234,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private final MessageTimes times;
   private final DiskReserve reserve;
   private final PartitionId id;
+  private final boolean isEphemeral;
   private final Ownership ownership;
   private final TopicDirectory directory;
   private final ActorRef<Topic.Command> topic;
@@ -222,7 +242,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private boolean isCollecting;
   private boolean isWaitingForRoom;
   private Phase phase = Phase.ACTIVE;
-  private ActorRef<Done> whenGone; // null while active
+  private ActorRef<Done> replyWhenEnded; // null while active
 
   private TopicPartition(
       ActorContext<Command> context,
@@ -235,6 +255,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     super(context);
     context.setLoggerName(TopicPartition.class);
     this.id = id;
+    this.isEphemeral = id.topic().isEphemeral();
     this.ownership = ownership;
     this.directory = shared.directory();
     this.topic = topic;
@@ -309,109 +330,57 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     } else if (command == WriteCollected.INSTANCE) {
       isCollecting = false;
       writeNext();
-    } else if (command instanceof LogSegment.Written written) {
+    } else if (command instanceof SegmentWritten written) {
       onWritten(written.state());
     } else if (command instanceof Read read) {
       read.replyTo().tell(read.wrap().apply(log.read(read.offset(), read.aheadBytes())));
+    } else if (command instanceof SegmentWriteFailed) {
+      onWriteFailed();
+    } else if (command instanceof SegmentRecovered recovered) {
+      onSegmentRecovered(recovered);
+    } else if (command instanceof SegmentUnreadable unreadable) {
+      log.segmentUnreadable();
+      rejectIfUnreadable(unreadable.reason());
+    } else if (command instanceof SegmentPurged purged) {
+      log.cleaner().segmentPurged(purged.segment(), purged.isPurged());
+    } else if (command instanceof ManifestReplied replied) {
+      onManifestReplied(replied.reply());
     } else if (command instanceof Subscribe subscribe) {
       channels.subscribe(subscribe.channel(), subscribe.consumer());
-    } else if (command instanceof Delete delete) {
-      onDelete(delete);
-    } else if (command instanceof HandOver handOver) {
-      onHandOver(handOver);
-    } else {
-      administer(command);
-    }
-  }
-
-  private void administer(Command command) {
-    if (command instanceof Ask ask) {
-      requests.handle(ask);
-    } else if (command instanceof Resumed resumed) {
-      resumed.next().run();
     } else if (command instanceof Agree agree) {
       channels.agree(agree.outline());
     } else if (command instanceof Drain drain) {
       channels.drain(drain.replyTo());
-    } else {
-      onLogCommand(command);
-    }
-  }
-
-  private void onLogCommand(Command command) {
-    if (command instanceof ManifestReplied replied) {
-      log.manifestReplied(replied.reply());
-      if (replied.reply() instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
-        rejectIfCutOff(unreadable.reason());
-      }
-      writeNext();
-      purgeWhenQuiet();
-    } else if (command instanceof LogSegment.Recovered recovered) {
-      onSegmentRecovered(recovered);
-    } else if (command instanceof LogSegment.Unreadable unreadable) {
-      log.segmentUnreadable();
-      rejectIfCutOff(unreadable.reason());
-    } else if (command instanceof LogSegment.WriteFailed) {
-      log.writeFailed();
-      reject("the message log cannot be written");
-      purgeWhenQuiet();
     } else if (command instanceof ChannelStopped stopped) {
       channels.stopped(stopped.channel());
-      purgeWhenQuiet();
+      purgeIfIdle();
     } else if (command instanceof ChannelDeserted deserted) {
       channels.deserted(deserted.channel());
     } else if (command instanceof ChannelInUse inUse) {
       channels.inUse(inUse.channel());
-    } else if (command instanceof SegmentPurged purged) {
-      log.cleaner().segmentPurged(purged.segment(), purged.isPurged());
-    } else if (command == ChannelsMoved.INSTANCE) {
-      onChannelsMoved();
+    } else if (command instanceof Ask ask) {
+      requests.handle(ask);
+    } else if (command instanceof Resumed resumed) {
+      resumed.next().run();
     } else if (command == Housekeeping.INSTANCE) {
-      channels.expireHeld(NodeClock.millis());
-      channels.expireUnused(NodeClock.millis());
-      log.housekeep(channels.finishedTo(), channels::drop);
-      if (isReady) {
-        carryOver.begin(log.cleaner().overdue(channels.finishedTo()), freed -> {});
-      }
-    } else {
-      onDiskCommand(command);
-    }
-  }
-
-  private void onDiskCommand(Command command) {
-    if (command instanceof OfferFinished offer) {
-      boolean isClosing = log.cleaner().closeFinished(channels.finishedTo());
-      List<Segment> finished = log.cleaner().finished(channels.finishedTo());
-      List<Segment> unfinished = log.cleaner().oldestUnfinished(channels.finishedTo(), 1);
-      offer
-          .replyTo()
-          .tell(
-              new DiskKeeper.Offered(
-                  offer.round(), getContext().getSelf(), finished, isClosing, unfinished));
-    } else if (command instanceof CarryOverUnfinished wanted) {
-      carryOver.begin(
-          log.cleaner().oldestUnfinished(channels.finishedTo(), wanted.bytes()),
-          bytes -> wanted.replyTo().tell(new DiskKeeper.Deleted(wanted.round(), bytes)));
+      onHousekeeping();
+    } else if (command instanceof OfferFinished offer) {
+      onOfferFinished(offer);
+    } else if (command instanceof CarryOverUnfinished request) {
+      onCarryOverUnfinished(request);
     } else if (command instanceof DeleteFinished delete) {
-      log.cleaner()
-          .deleteFinished(
-              Math.min(delete.offset(), channels.finishedTo()),
-              bytes -> delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), bytes)));
+      onDeleteFinished(delete);
     } else if (command == DiskChecked.INSTANCE) {
       onDiskChecked();
+    } else if (command instanceof HandOver handOver) {
+      onHandOver(handOver);
+    } else if (command == ChannelsMoved.INSTANCE) {
+      onChannelsMoved();
+    } else if (command instanceof Delete delete) {
+      onDelete(delete);
     } else {
       throw new AssertionError("unhandled " + command);
     }
-  }
-
-  private void onSegmentRecovered(LogSegment.Recovered segment) {
-    log.segmentRecovered(segment);
-    appends.recovered(log.keys());
-    if (!isReady) {
-      isReady = true;
-      channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
-    }
-    writeNext();
   }
 
   private void onAppend(Append append) {
@@ -448,7 +417,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Writes one batch at a time; later appends are part of the next one. */
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
-      handOverWhenQuiet();
+      handOverIfIdle();
     } else if (!appends.isEmpty() && log.isWritable() && hasRoom()) {
       MessageBatch batch = appends.nextBatch(log.tail(), NodeClock.nanos());
       SegmentState stored = batch == null ? null : log.write(batch);
@@ -460,7 +429,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   /** Whether the disk has space for the next batch; otherwise, it is written or refused later. */
   private boolean hasRoom() {
-    if (id.topic().isEphemeral() || isWaitingForRoom) {
+    if (isEphemeral || isWaitingForRoom) {
       return !isWaitingForRoom;
     }
     DiskReserve.Room room = reserve.roomFor(appends.nextBytesMax());
@@ -473,6 +442,84 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     return !isWaitingForRoom;
   }
 
+  private void onWritten(SegmentState segment) {
+    if (!ownership.isValid()) {
+      throw new LeaseLostException(); // another node may have written meanwhile, so no OK
+    }
+    MessageBatch batch = log.written(segment);
+    if (phase == Phase.DELETING) {
+      appends.turnAway();
+      purgeIfIdle();
+      return;
+    }
+    times.stored().add(appends.waitedNanos(), batch.count());
+    stats.add(MESSAGE_BYTES, appends.acknowledge(batch));
+    stats.add(MESSAGES, batch.count());
+    channels.tailAdvanced(batch);
+    if (phase == Phase.ACTIVE) {
+      writeCollected();
+    } else {
+      handOverIfIdle();
+    }
+  }
+
+  private void onWriteFailed() {
+    log.writeFailed();
+    reject("the message log cannot be written");
+    purgeIfIdle();
+  }
+
+  private void onSegmentRecovered(SegmentRecovered segment) {
+    log.segmentRecovered(segment);
+    appends.recovered(log.keys());
+    if (!isReady) {
+      isReady = true;
+      channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
+    }
+    writeNext();
+  }
+
+  private void onManifestReplied(EventKeeper.Reply<ManifestState> reply) {
+    log.manifestReplied(reply);
+    if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
+      rejectIfUnreadable(unreadable.reason());
+    }
+    writeNext();
+    purgeIfIdle();
+  }
+
+  private void onHousekeeping() {
+    channels.expireHeld(NodeClock.millis());
+    channels.expireUnused(NodeClock.millis());
+    log.housekeep(channels.finishedTo(), channels::drop);
+    if (isReady) {
+      carryOver.begin(log.cleaner().overdue(channels.finishedTo()), freed -> {});
+    }
+  }
+
+  private void onOfferFinished(OfferFinished offer) {
+    boolean isClosing = log.cleaner().closeFinished(channels.finishedTo());
+    List<Segment> finished = log.cleaner().finished(channels.finishedTo());
+    List<Segment> unfinished = log.cleaner().oldestUnfinished(channels.finishedTo(), 1);
+    ActorRef<Command> self = getContext().getSelf();
+    offer
+        .replyTo()
+        .tell(new DiskKeeper.Offered(offer.round(), self, finished, isClosing, unfinished));
+  }
+
+  private void onCarryOverUnfinished(CarryOverUnfinished request) {
+    carryOver.begin(
+        log.cleaner().oldestUnfinished(channels.finishedTo(), request.bytes()),
+        bytes -> request.replyTo().tell(new DiskKeeper.Deleted(request.round(), bytes)));
+  }
+
+  private void onDeleteFinished(DeleteFinished delete) {
+    log.cleaner()
+        .deleteFinished(
+            Math.min(delete.offset(), channels.finishedTo()),
+            bytes -> delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), bytes)));
+  }
+
   private void onDiskChecked() {
     isWaitingForRoom = false;
     if (!appends.isEmpty()
@@ -483,35 +530,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     writeNext();
   }
 
-  private void onWritten(SegmentState segment) {
-    LeaseLostException.check(ownership);
-    MessageBatch batch = log.written(segment);
-    if (phase == Phase.DELETING) {
-      appends.turnAway();
-      purgeWhenQuiet();
-      return;
-    }
-    times.stored().add(appends.waitedNanos(), batch.count());
-    stats.add(MESSAGE_BYTES, appends.acknowledge(batch));
-    stats.add(MESSAGES, batch.count());
-    channels.tailAdvanced(batch);
-    if (phase == Phase.ACTIVE) {
-      writeCollected();
-    } else {
-      handOverWhenQuiet();
-    }
-  }
-
   private void reject(String reason) {
     stats.add(REFUSED, appends.reject(reason));
   }
 
   /** Refuses waiting publishes while the store cannot be read; they could wait for very long. */
-  private void rejectIfCutOff(String reason) {
+  private void rejectIfUnreadable(String reason) {
     if (!isReady) {
       topic.tell(new Topic.PartitionUnreadable(reason));
     }
-    if (log.isCutOff()) {
+    if (log.isUnavailable()) {
       reject(PartitionLog.UNREADABLE);
     }
   }
@@ -528,14 +556,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Hands the partition over. Waiting appends go to the next owner. */
   private void onHandOver(HandOver handOver) {
     if (phase != Phase.DELETING) {
-      whenGone = handOver.replyTo();
+      replyWhenEnded = handOver.replyTo();
       phase = phase == Phase.ACTIVE ? Phase.LEAVING : phase;
-      handOverWhenQuiet();
+      handOverIfIdle();
     }
   }
 
-  private void handOverWhenQuiet() {
-    if (phase == Phase.LEAVING && log.isQuiet()) {
+  private void handOverIfIdle() {
+    if (phase == Phase.LEAVING && log.isIdle()) {
       phase = Phase.MOVING;
       ActorRef<Done> moved =
           getContext().messageAdapter(Done.class, done -> ChannelsMoved.INSTANCE);
@@ -550,25 +578,25 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void onChannelsMoved() {
     if (phase == Phase.MOVING) {
       appends.turnAway();
-      whenGone.tell(Done.getInstance());
+      replyWhenEnded.tell(Done.getInstance());
     }
   }
 
   private void onDelete(Delete delete) {
     phase = Phase.DELETING;
-    whenGone = delete.replyTo();
+    replyWhenEnded = delete.replyTo();
     appends.turnAway();
     channels.stopAll();
-    purgeWhenQuiet();
+    purgeIfIdle();
   }
 
-  /** Deletes the data once no write is in progress, so that everybody who waits for one hears. */
-  private void purgeWhenQuiet() {
+  /** Deletes the data once no write is in progress, so that all waiting callers are answered. */
+  private void purgeIfIdle() {
     if (phase == Phase.DELETING
-        && log.isQuiet()
+        && log.isIdle()
         && !log.isManifestWriting()
         && channels.areStopped()) {
-      log.purge(channels.persistenceIds(), whenGone);
+      log.purge(channels.persistenceIds(), replyWhenEnded);
     }
   }
 
@@ -712,7 +740,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     public void seek(MoveChannel move, Asker asker) {
       PartitionChannels.PartitionChannel channel = channels.find(move.channel());
       if (move.offset() < log.firstKept()) {
-        asker.refuse(log.hasMovedOn());
+        asker.refuse(log.positionDeleted());
       } else if (channel == null) {
         asker.refuse(BrokerException.noChannel());
       } else {

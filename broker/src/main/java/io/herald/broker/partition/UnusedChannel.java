@@ -31,7 +31,7 @@ final class UnusedChannel {
     startedAt = now;
   }
 
-  /** A consumer subscribes, even if it does not stay until somebody looks. */
+  /** A consumer subscribes, even if it does not stay until the next check. */
   void used(long now) {
     usedAt = now;
   }

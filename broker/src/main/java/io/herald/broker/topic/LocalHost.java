@@ -3,10 +3,10 @@ package io.herald.broker.topic;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
-import io.herald.broker.partition.PartitionRef;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.Topic.Host;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
@@ -38,7 +38,7 @@ final class LocalHost implements Host {
     return true;
   }
 
-  /** The topic has failed; its next actor starts when somebody uses it again. */
+  /** The topic has failed; its next actor starts at its next use. */
   @Override
   public void sendOn(Topic.Command command) {
     LostLetters.failed(command);

@@ -1,8 +1,8 @@
 package io.herald.broker.topic;
 
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
-import io.herald.broker.partition.CacheBudget;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.TailCache;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.BrokerSettings;
 import io.herald.config.StoreSettings;
@@ -31,7 +31,7 @@ public record TopicContext(
     PersistenceIdPurge purge,
     TopicDirectory directory,
     BrokerStats stats,
-    CacheBudget cacheBudget,
+    TailCache.Budget cacheBudget,
     DiskReserve reserve,
     CurrentEventsByPersistenceIdQuery history,
     TopicListener listener,

@@ -1,7 +1,6 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.partition.PartitionRef;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -58,6 +57,15 @@ public final class TopicDirectory {
       return null;
     }
   }
+
+  /**
+   * A partition of a topic, as a node uses it.
+   *
+   * @param index of the partition, from 0
+   * @param actor the partition, or its representative on this node
+   * @param isLocal whether it is on this node
+   */
+  public record PartitionRef(int index, ActorRef<TopicPartition.Command> actor, boolean isLocal) {}
 
   /** The topic, or null if it is not open. */
   public OpenTopic find(TopicName name) {

@@ -3,6 +3,7 @@ package io.herald.broker.topic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /** Is informed of the topics and channels on this node, to announce them to others. */
@@ -13,7 +14,12 @@ public interface TopicListener {
   /** A topic accepts publishes. */
   default void topicOpened(TopicName topic) {}
 
-  /** A topic has stored messages; called for each batch, so it must be quick. */
+  /** A number, from 0, that rises whenever the registry changes. Read for each stored batch. */
+  default LongSupplier registryVersion() {
+    return () -> 0;
+  }
+
+  /** A partition has stored its first batch, or the first since the registry has changed. */
   default void published(TopicName topic, Supplier<Set<ChannelName>> channels) {}
 
   default void topicDeleted(TopicName topic) {}

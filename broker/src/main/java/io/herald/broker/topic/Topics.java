@@ -572,7 +572,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         () -> onResubscribe(again));
   }
 
-  /** If the topic cannot be opened, it may still be created: its actor goes on trying. */
+  /** If the topic cannot be opened, it may still be created: its actor keeps retrying. */
   private void onCreate(CreateTopic create) {
     use(
         create.topic(),
@@ -754,7 +754,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         getContext().spawnAnonymous(Countdown.create(open.size(), drain.replyTo()));
     open.forEach(entry -> entry.tell(new Topic.Drain(counter)));
     if (isShared) {
-      // Gateways would go on asking for partitions that no node takes any more.
+      // Gateways would keep asking for partitions that no node hosts any more.
       ActorRef<Done> nobody = getContext().getSystem().ignoreRef();
       entries.values().stream()
           .filter(entry -> !entry.isOpen())

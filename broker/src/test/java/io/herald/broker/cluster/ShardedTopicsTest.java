@@ -15,9 +15,8 @@ import akka.persistence.query.PersistenceQuery;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.partition.CacheBudget;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.PartitionRef;
+import io.herald.broker.partition.TailCache;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Asker;
@@ -46,6 +45,7 @@ import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
 import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
@@ -124,7 +124,7 @@ class ShardedTopicsTest {
             EmbeddedStore.of(kit.system()),
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
-            new CacheBudget(1 << 20),
+            new TailCache.Budget(1 << 20),
             new DiskReserve(DiskSpace.UNLIMITED, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),

@@ -35,7 +35,7 @@ class PartitionLogTest {
                     message -> {
                       if (message instanceof ManifestReplied replied) {
                         log.manifestReplied(replied.reply());
-                      } else if (message instanceof LogSegment.Recovered recovered) {
+                      } else if (message instanceof TopicPartition.SegmentRecovered recovered) {
                         log.segmentRecovered(recovered);
                         log.written(log.write(deferred(log.tail(), Long.MAX_VALUE))); // dropped
                         log.written(log.write(deferred(log.tail(), 1))); // due

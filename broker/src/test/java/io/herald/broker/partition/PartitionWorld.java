@@ -148,7 +148,7 @@ public final class PartitionWorld implements AutoCloseable {
             log -> purgesFrom.thenCompose(go -> purge.purge(log)),
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
-            new CacheBudget(limits.cacheBytes()),
+            new TailCache.Budget(limits.cacheBytes()),
             new DiskReserve(DiskSpace.UNLIMITED, 0),
             history,
             TopicListener.NOBODY,

@@ -44,13 +44,13 @@ class SharedStoreTest {
 
   /** Appends to a segment as an owner does who does not know yet that he is none any more. */
   private static void formerOwnerWrites(PartitionWorld world, long segment, String body) {
-    TestProbe<LogSegment.Reply> replies = world.kit.createTestProbe();
+    TestProbe<TopicPartition.Command> replies = world.kit.createTestProbe();
     ActorRef<LogSegment.Write> former =
         world.kit.spawn(
             LogSegment.create(
                 world.id.segmentPersistenceId(segment), world.shared.plugins(), replies.ref()));
-    LogSegment.Recovered recovered =
-        replies.expectMessageClass(LogSegment.Recovered.class, PartitionWorld.PATIENCE);
+    TopicPartition.SegmentRecovered recovered =
+        replies.expectMessageClass(TopicPartition.SegmentRecovered.class, PartitionWorld.PATIENCE);
     byte[] bytes = body.getBytes(StandardCharsets.US_ASCII);
     byte[] frames = new byte[MessageFrame.HEADER_BYTES + bytes.length];
     MessageFrame.layOut(frames, 0, bytes, 0, bytes.length);
@@ -61,7 +61,7 @@ class SharedStoreTest {
             List.of(
                 new MessagesAppended(
                     new MessageBatch(offset, 1, frames, 0, frames.length, Deferrals.NONE)))));
-    replies.expectMessageClass(LogSegment.Written.class, PartitionWorld.PATIENCE);
+    replies.expectMessageClass(TopicPartition.SegmentWritten.class, PartitionWorld.PATIENCE);
     world.kit.stop(former, PartitionWorld.PATIENCE);
   }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 @Tag("fast")
 class TailCacheTest {
-  private final CacheBudget budget = new CacheBudget(1000);
+  private final TailCache.Budget budget = new TailCache.Budget(1000);
 
   private static MessageBatch batch(long baseOffset, int count, int bytes) {
     return new MessageBatch(baseOffset, count, new byte[bytes], 0, bytes, Deferrals.NONE);
@@ -87,7 +87,7 @@ class TailCacheTest {
 
   @Test
   void theOldestMessagesGoOneByOneWhereTheirNumberIsBounded() {
-    TailCache cache = new TailCache(new CacheBudget(100_000), 10, true);
+    TailCache cache = new TailCache(new TailCache.Budget(100_000), 10, true);
     cache.add(framed(0, 6));
     cache.add(framed(6, 4));
     assertThat(cache.firstOffset(10)).isZero();

@@ -4,10 +4,10 @@ import static io.herald.broker.topic.TopicDirectory.PartitionChoice.ANY;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.herald.broker.partition.PartitionRef;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.PublishKey;

@@ -1,9 +1,9 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.partition.PartitionRef;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.util.List;

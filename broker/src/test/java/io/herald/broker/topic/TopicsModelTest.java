@@ -21,9 +21,8 @@ import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.partition.CacheBudget;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.PartitionRef;
+import io.herald.broker.partition.TailCache;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.PauseTopic;
@@ -32,6 +31,7 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.topic.TopicSpec;
@@ -380,7 +380,7 @@ class TopicsModelTest {
         null,
         directory,
         new BrokerStats(Instant.EPOCH),
-        new CacheBudget(1 << 20),
+        new TailCache.Budget(1 << 20),
         new DiskReserve(DiskSpace.UNLIMITED, 0),
         null,
         TopicListener.NOBODY,

@@ -28,6 +28,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
@@ -50,6 +51,7 @@ public final class LookupRegistry implements Directory {
   private final ActorSystem<?> system;
   private final ActorRef<Registry.Command> registry;
   private final AtomicReference<RegistryView> newest;
+  private final AtomicLong version;
   private final AtomicReference<PartRevisions> revisions;
   private final Clock clock = Clock.systemUTC();
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
@@ -58,10 +60,12 @@ public final class LookupRegistry implements Directory {
       ActorSystem<?> system,
       ActorRef<Registry.Command> registry,
       AtomicReference<RegistryView> newest,
+      AtomicLong version,
       AtomicReference<PartRevisions> revisions) {
     this.system = system;
     this.registry = registry;
     this.newest = newest;
+    this.version = version;
     this.revisions = revisions;
   }
 
@@ -85,14 +89,16 @@ public final class LookupRegistry implements Directory {
         new AtomicReference<>(
             new RegistryView(
                 RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), Map.of(), rules));
+    AtomicLong version = new AtomicLong();
     AtomicReference<PartRevisions> revisions = new AtomicReference<>(PartRevisions.NONE);
     ActorRef<Registry.Command> registry =
         NodeActors.start(
             system,
-            Registry.create(new Registry.Setup(self, rules, newest, revisions, isGossiped)),
+            Registry.create(
+                new Registry.Setup(self, rules, newest, version, revisions, isGossiped)),
             "herald-registry",
             Props.empty().withDispatcherFromConfig(DISPATCHER));
-    return new LookupRegistry(system, registry, newest, revisions);
+    return new LookupRegistry(system, registry, newest, version, revisions);
   }
 
   /**
@@ -179,6 +185,11 @@ public final class LookupRegistry implements Directory {
   /** Registers a topic of this node's broker, or a channel and its topic. */
   public void registerOwn(Registration registration) {
     tell(List.of(new RegistryChange.Register(ProducerId.OWN_BROKER, registration)));
+  }
+
+  /** Rises after each change of the registry, before the change is answered. */
+  public LongSupplier version() {
+    return version::get;
   }
 
   /**

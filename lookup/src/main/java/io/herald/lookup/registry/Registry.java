@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -93,6 +94,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       NodeId self,
       RegistryRules rules,
       AtomicReference<RegistryView> newest,
+      AtomicLong version,
       AtomicReference<PartRevisions> revisions,
       boolean isGossiped) {}
 
@@ -307,6 +309,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
                 Map.copyOf(heard),
                 replica.ownDeletions(),
                 rules));
+    setup.version().incrementAndGet();
     if (writer.isEmpty()) {
       setup.revisions().set(replica.revisions());
     }

@@ -20,14 +20,14 @@ import org.slf4j.LoggerFactory;
 final class BackgroundSync {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundSync.class);
 
-  private final StoreHealth.Monitor health;
+  private final StoreMonitor monitor;
   private final Runnable writeBack;
   private final Map<LogFile, EventLog> written = new ConcurrentHashMap<>();
   private final FsyncThreads fsync;
   private final ScheduledExecutorService timer;
 
-  BackgroundSync(StoreHealth.Monitor health, EmbeddedStoreSettings settings, Runnable writeBack) {
-    this.health = health;
+  BackgroundSync(StoreMonitor monitor, EmbeddedStoreSettings settings, Runnable writeBack) {
+    this.monitor = monitor;
     this.writeBack = writeBack;
     this.fsync = new FsyncThreads(new DaemonThread("herald-store-sync"), settings.fsyncThreads());
     this.timer = Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-sync"));
@@ -50,9 +50,7 @@ final class BackgroundSync {
     writeBack.run();
     var files = new ArrayList<Runnable>();
     Map.copyOf(written).forEach((file, log) -> files.add(() -> sync(file, log)));
-    if (!files.isEmpty()) {
-      fsync.runAll(files);
-    }
+    fsync.runAll(files);
   }
 
   private void sync(LogFile file, EventLog log) {
@@ -65,10 +63,10 @@ final class BackgroundSync {
     } catch (IOException | RuntimeException e) {
       written.putIfAbsent(file, log);
       log.noteDamage(e);
-      health.failed("fsync of " + file.path(), e);
+      monitor.failed("fsync of " + file.path(), e);
     } catch (Error e) { // for example an OutOfMemoryError, which would end the timer
       written.putIfAbsent(file, log);
-      health.failed("fsync of " + file.path(), e);
+      monitor.failed("fsync of " + file.path(), e);
     }
   }
 

@@ -54,7 +54,7 @@ public final class Backup extends InputStream {
 
   /** A part of the store, which may be on another node. */
   public interface Part extends AutoCloseable {
-    /** Adds what there is now. */
+    /** Adds the current files. */
     void checkpoint(Step step) throws IOException;
 
     /** The size of all that has been added. */

@@ -64,7 +64,7 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   /**
-   * Adds what there is of a persistence id now, in place of what was added before.
+   * Adds the current files of a persistence id, in place of those added before.
    *
    * @return its highest sequence number; 0 if there is nothing
    */
@@ -76,14 +76,14 @@ public final class Checkpoint implements AutoCloseable {
       store.checkIsWhole(persistenceId);
       return 0;
     }
-    EventLog log = settled(persistenceId);
+    EventLog log = afterWrites(persistenceId);
     List<Part> parts = new ArrayList<>();
     long highest =
-        log.whileKept(
+        log.withDeletionLock(
             () -> {
               addSnapshots(persistenceId, parts);
               EventLog.View view = log.view(); // after the snapshots, which must not be ahead of it
-              log.writeUnwritten();
+              log.writeBack();
               for (LogFile file : view.files()) {
                 long bytes = view.isLast(file) ? view.end() : Files.size(file.path());
                 parts.add(link(file.path(), bytes));
@@ -96,9 +96,9 @@ public final class Checkpoint implements AutoCloseable {
     return highest;
   }
 
-  private EventLog settled(String persistenceId) throws IOException {
+  private EventLog afterWrites(String persistenceId) throws IOException {
     try {
-      return store.settled(persistenceId).join();
+      return store.afterWrites(persistenceId).join();
     } catch (CompletionException unreadable) {
       throw new IOException(EmbeddedStore.unwrap(unreadable).getMessage(), unreadable);
     }

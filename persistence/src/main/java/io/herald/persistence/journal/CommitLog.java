@@ -1,12 +1,18 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.Durability;
+import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -14,13 +20,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.zip.CRC32C;
 
 /**
- * One log for the whole node, so that batches of many persistence ids become durable by one fsync.
- * Each batch also has a reserved place in the log file of its persistence id and is written there
- * later, at the latest when the commit log's file is full. Then an fsync makes these log files
- * durable, and the commit log's file is used again. After a crash, {@link CommitReplay} copies the
- * batches that are missing in the log files from the commit log.
+ * The write-ahead log of the node, so that batches of many persistence ids become durable by one
+ * fsync. Each batch also has a reserved place in the log file of its persistence id and is written
+ * there later, at the latest when the commit log's file is full. Then an fsync makes these log
+ * files durable, and the commit log's file is used again. After a crash, {@link CommitReplay}
+ * copies the batches that are missing in the log files from the commit log.
  *
  * <p>With {@link Durability#POWER} one thread commits, with {@link #append}, {@link #force} and
  * {@link #repair}. With {@link Durability#PROCESS} any thread may {@link #offer} a batch. A store
@@ -29,6 +36,10 @@ import java.util.concurrent.locks.ReentrantLock;
 final class CommitLog {
   static final String SUFFIX = ".commit";
 
+  /** The header of a file and that of a group have this size, and end with their checksum. */
+  private static final int HEADER_BYTES = 28;
+
+  private static final int CHECKED_BYTES = 24;
   private static final long RETRY_NANOS = 1_000_000_000;
 
   /** Larger batches go directly into their log file, which costs no more. */
@@ -37,16 +48,16 @@ final class CommitLog {
   private final Storage storage;
   private final Path directory;
   private final EmbeddedStoreSettings settings;
-  private final StoreHealth.Monitor health;
+  private final StoreMonitor monitor;
   private final FsyncThreads fsync;
-  private final ExecutorService settler =
-      Executors.newSingleThreadExecutor(new DaemonThread("herald-store-settle"));
+  private final ExecutorService flusher =
+      Executors.newSingleThreadExecutor(new DaemonThread("herald-store-flush"));
 
   private final ReentrantLock offering = new ReentrantLock();
   private volatile boolean offersEnded;
   private volatile CommitFile active; // null: the next append creates a file
-  private CompletableFuture<CommitFile> settling = CompletableFuture.completedFuture(null);
-  private volatile boolean settlingFails;
+  private CompletableFuture<CommitFile> flushing = CompletableFuture.completedFuture(null);
+  private volatile boolean flushFails;
   private volatile boolean closing;
   private long nextGroup = 1;
   private int nextFile = 1;
@@ -54,13 +65,12 @@ final class CommitLog {
   private final AtomicBoolean isWritingBack = new AtomicBoolean();
   private boolean broken;
 
-  CommitLog(
-      Storage storage, Path directory, EmbeddedStoreSettings settings, StoreHealth.Monitor health) {
+  CommitLog(Storage storage, Path directory, EmbeddedStoreSettings settings, StoreMonitor monitor) {
     this.storage = storage;
     this.directory = directory;
     this.settings = settings;
-    this.health = health;
-    this.fsync = new FsyncThreads(new DaemonThread("herald-store-settle"), settings.fsyncThreads());
+    this.monitor = monitor;
+    this.fsync = new FsyncThreads(new DaemonThread("herald-store-flush"), settings.fsyncThreads());
   }
 
   /**
@@ -69,8 +79,8 @@ final class CommitLog {
    * @throws IOException if that failed. Then no batch of the group is stored, and {@link #repair}
    *     must succeed before the next group
    */
-  void append(List<CommitFile.PlacedBatch> placements) throws IOException {
-    var group = new CommitFile.Group(nextGroup, placements);
+  void append(List<PlacedBatch> placements) throws IOException {
+    var group = new Group(nextGroup, placements);
     if (active == null) {
       active = create();
     } else if (active.end() + group.bytes() > settings.commitLogBytes() && active.end() > 0) {
@@ -96,21 +106,21 @@ final class CommitLog {
    * @return the new end of the log; or null if the caller must write the batch into its log file
    *     now, because it is too large or the commit log has no room at the moment
    */
-  EventLog.Mark offer(EventLog log, PendingBatch batch) {
+  EventLog.Mark offer(EventLog log, LogRecord.Batch batch) {
     long bytes = batch.recordBytes();
     if (offersEnded || bytes > OFFERED_BYTES_MAX || !offering.tryLock()) {
       return null;
     }
     try {
-      if (offersEnded || !hasRoom() || !log.canWriteLater(bytes, Durability.PROCESS)) {
+      if (offersEnded || !hasRoom() || !log.canReserve(bytes, Durability.PROCESS)) {
         return null;
       }
-      CommitFile.PlacedBatch placed = log.writeLater(batch);
-      var group = new CommitFile.Group(nextGroup++, List.of(placed));
+      PlacedBatch placed = log.reserve(batch);
+      var group = new Group(nextGroup++, List.of(placed));
       try {
         active.append(group);
       } catch (Throwable e) {
-        health.failed("write to the commit log", e);
+        monitor.failed("write to the commit log", e);
         log.rollBack(e);
         replaceActive();
         return null;
@@ -134,14 +144,14 @@ final class CommitLog {
     if (active != null && active.end() + 2 * OFFERED_BYTES_MAX <= settings.commitLogBytes()) {
       return true;
     }
-    if (!settling.isDone()) {
+    if (!flushing.isDone()) {
       return false;
     }
     CommitFile full = active;
-    active = settling.join();
-    settling =
+    active = flushing.join();
+    flushing =
         CompletableFuture.supplyAsync(
-            () -> full == null ? createMapped() : settleAtLast(full), settler);
+            () -> full == null ? createMapped() : flushWithRetries(full), flusher);
     return active != null;
   }
 
@@ -153,7 +163,7 @@ final class CommitLog {
       offersEnded |= created == null;
       return created;
     } catch (IOException e) {
-      health.failed("creating a file of the commit log", e);
+      monitor.failed("creating a file of the commit log", e);
       // Batches go directly into the log files from now on, which is only slower.
       offersEnded = true;
       return null;
@@ -164,17 +174,17 @@ final class CommitLog {
   private void replaceActive() {
     CommitFile damaged = active;
     active = null;
-    settling =
-        settling.thenApplyAsync(
+    flushing =
+        flushing.thenApplyAsync(
             other -> {
               try {
-                settleAtLast(damaged).delete();
+                flushWithRetries(damaged).delete();
               } catch (IOException e) {
-                health.failed("removing a file of the commit log", e);
+                monitor.failed("removing a file of the commit log", e);
               }
               return other;
             },
-            settler);
+            flusher);
   }
 
   /** Makes everything appended durable. */
@@ -195,26 +205,26 @@ final class CommitLog {
    * Switches to the other of two files, after its batches have become durable in their log files.
    */
   private void roll() throws IOException {
-    if (settlingFails) {
+    if (flushFails) {
       throw new IOException(
           "the commit log is full, because its batches cannot be written to their log files");
     }
     CommitFile full = active;
-    CommitFile settled = settling.join();
-    active = settled == null ? create() : settled;
-    settling = CompletableFuture.supplyAsync(() -> settleAtLast(full), settler);
+    CommitFile flushed = flushing.join();
+    active = flushed == null ? create() : flushed;
+    flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(full), flusher);
   }
 
-  /** Calls {@link #settle} until it succeeds, because the file is needed until then. */
-  private CommitFile settleAtLast(CommitFile full) {
+  /** Calls {@link #flush} until it succeeds, because the file is needed until then. */
+  private CommitFile flushWithRetries(CommitFile full) {
     while (true) {
       try {
-        CommitFile settled = settle(full);
-        settlingFails = false;
-        return settled;
+        CommitFile flushed = flush(full);
+        flushFails = false;
+        return flushed;
       } catch (IOException e) {
-        settlingFails = true;
-        health.failed("emptying the commit log", e);
+        flushFails = true;
+        monitor.failed("emptying the commit log", e);
         if (closing) {
           throw new CompletionException(e);
         }
@@ -227,15 +237,13 @@ final class CommitLog {
    * Makes all batches of a commit file durable in their log files. The commit file can be used
    * again afterwards.
    */
-  private CommitFile settle(CommitFile full) throws IOException {
+  private CommitFile flush(CommitFile full) throws IOException {
     var failures = new AtomicInteger();
     List<Runnable> tasks =
-        full.touched().entrySet().stream()
-            .<Runnable>map(entry -> () -> settle(entry.getKey(), entry.getValue(), failures))
+        full.dirtyFiles().entrySet().stream()
+            .<Runnable>map(entry -> () -> flush(entry.getKey(), entry.getValue(), failures))
             .toList();
-    if (!tasks.isEmpty()) {
-      fsync.runAll(tasks);
-    }
+    fsync.runAll(tasks);
     if (failures.get() > 0) {
       throw new IOException("cannot write " + failures + " log files");
     }
@@ -243,14 +251,14 @@ final class CommitLog {
     return full;
   }
 
-  private void settle(LogFile file, EventLog log, AtomicInteger failures) {
+  private void flush(LogFile file, EventLog log, AtomicInteger failures) {
     try {
       log.sync(file);
     } catch (NoSuchFileException e) {
       // The log was deleted, so its batches are not needed any more.
     } catch (Throwable e) { // also an OutOfMemoryError: the batches are still needed
       failures.incrementAndGet();
-      health.failed("fsync of " + file.path(), e);
+      monitor.failed("fsync of " + file.path(), e);
     }
   }
 
@@ -262,11 +270,11 @@ final class CommitLog {
     if (current == null) {
       return;
     }
-    for (EventLog log : current.touched().values()) {
+    for (EventLog log : current.dirtyFiles().values()) {
       try {
-        log.writeUnwritten();
+        log.writeBack();
       } catch (Throwable e) {
-        health.failed("write to " + log.directory(), e);
+        monitor.failed("write to " + log.directory(), e);
       }
     }
   }
@@ -284,7 +292,7 @@ final class CommitLog {
     }
     CommitFile damaged = active;
     if (damaged != null) {
-      settle(damaged).delete();
+      flush(damaged).delete();
       active = null;
     }
     storage.syncDirectory(directory); // or a power cut could bring the file back
@@ -306,20 +314,313 @@ final class CommitLog {
       offering.unlock();
     }
     try {
-      CommitFile other = settling.join();
+      CommitFile other = flushing.join();
       if (other != null) {
         other.delete();
       }
       if (active != null) {
-        settle(active).delete();
+        flush(active).delete();
       }
       storage.syncDirectory(directory);
     } catch (IOException | CompletionException e) {
-      health.failed("emptying the commit log", e);
+      monitor.failed("emptying the commit log", e);
       done = false;
     }
-    settler.shutdown();
+    flusher.shutdown();
     fsync.close();
     return done;
+  }
+
+  private static int checksum(ByteBuffer header) {
+    var crc = new CRC32C();
+    crc.update(header.duplicate().position(0).limit(CHECKED_BYTES));
+    return (int) crc.getValue();
+  }
+
+  /**
+   * One of the two files. It is allocated ahead and used again and again: an fsync that changes no
+   * metadata takes half to three quarters of the time of one that makes the file longer (ext4,
+   * virtual disk). After the last group, there may be groups of an earlier use. Their numbers show
+   * that they are old.
+   *
+   * <pre>
+   *  0  magic         8  "HERALDCL"
+   *  8  version       4  1
+   * 12  reserved      4  0
+   * 16  first group   8  number of the first group of this use; each one has the next number
+   * 24  checksum      4  CRC32C of bytes 0 to 23
+   * 28  groups, see {@link Group}
+   * </pre>
+   */
+  private static final class CommitFile {
+    private static final long MAGIC = 0x48455241_4C44434CL;
+    private static final int VERSION = 1;
+    private static final int ALLOCATED_AHEAD = 4 * 1024 * 1024;
+
+    private final Path path;
+    private final Storage.File file;
+    private final Map<LogFile, EventLog> dirtyFiles = new ConcurrentHashMap<>();
+    private long allocated;
+    private long end;
+
+    private CommitFile(Path path, Storage.File file) {
+      this.path = path;
+      this.file = file;
+    }
+
+    /** Creates the file; its name is durable afterwards. */
+    static CommitFile create(Storage storage, Path path) throws IOException {
+      return create(storage, path, storage.create(path));
+    }
+
+    /** Creates a memory-mapped file; null if the storage does not support that. */
+    static CommitFile createMapped(Storage storage, Path path, long bytes) throws IOException {
+      Storage.File file = storage.createMapped(path, bytes);
+      return file == null ? null : create(storage, path, file);
+    }
+
+    private static CommitFile create(Storage storage, Path path, Storage.File file)
+        throws IOException {
+      try {
+        storage.syncDirectory(path.getParent());
+      } catch (IOException e) {
+        file.close();
+        throw e;
+      }
+      return new CommitFile(path, file);
+    }
+
+    /** Appends a group. With the first group of a use, it also writes the file's header. */
+    void append(Group group) throws IOException {
+      long bytes = HEADER_BYTES + group.bytes();
+      allocate(end + bytes);
+      WriteBuffer buffer = file.writeAt(end);
+      if (end == 0) {
+        putHeader(buffer.room(HEADER_BYTES), group.number());
+      }
+      group.writeTo(buffer);
+      end = buffer.finish();
+      for (PlacedBatch placement : group.placements()) {
+        dirtyFiles.putIfAbsent(placement.file(), placement.log());
+      }
+    }
+
+    private static void putHeader(ByteBuffer target, long firstGroup) {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      header.putLong(MAGIC).putInt(VERSION).putInt(0).putLong(firstGroup);
+      header.putInt(checksum(header));
+      target.put(header.flip());
+    }
+
+    private void allocate(long needed) throws IOException {
+      if (needed <= allocated) {
+        return;
+      }
+      var zeros = ByteBuffer.allocateDirect(WriteBuffer.BYTES);
+      long wanted = needed + ALLOCATED_AHEAD;
+      while (allocated < wanted) {
+        allocated = file.writeFully(zeros.clear(), allocated);
+      }
+    }
+
+    /** Bytes used. */
+    long end() {
+      return end;
+    }
+
+    /** The log files whose newest batches may be stored only in this file. */
+    Map<LogFile, EventLog> dirtyFiles() {
+      return dirtyFiles;
+    }
+
+    void force() throws IOException {
+      file.force();
+    }
+
+    /** Empties the file for its next use. All its batches must be durable in their log files. */
+    void clear() throws IOException {
+      file.writeFully(ByteBuffer.allocate(HEADER_BYTES), 0);
+      dirtyFiles.clear();
+      end = 0;
+    }
+
+    void delete() throws IOException {
+      file.close();
+      Files.deleteIfExists(path);
+    }
+  }
+
+  /**
+   * A batch in the commit log that still has to be written to its place in a log file.
+   *
+   * @param position where in the log file, in bytes from its beginning
+   * @param bytes its size there
+   * @param mark the end of the log after this batch
+   */
+  record PlacedBatch(
+      EventLog log,
+      LogFile file,
+      long position,
+      int bytes,
+      LogRecord.Batch batch,
+      EventLog.Mark mark) {}
+
+  /**
+   * The batches of many logs that one fsync of the commit log confirms: after a power cut, it is
+   * either complete, or none of its batches was confirmed. Big endian:
+   *
+   * <pre>
+   *  0  magic           4  "HGRP"
+   *  4  reserved        4  0
+   *  8  number          8  one more than that of the group before
+   * 16  body bytes      8
+   * 24  checksum        4  CRC32C of bytes 0 to 23
+   * 28  body: for each batch
+   *       name bytes    2
+   *       name             directory of the log, see {@link EscapedName}
+   *       first         8  first sequence number of its file, which is the file's name
+   *       incarnation   4  of its file, see {@link LogFile}
+   *       position      8  in its file
+   *       bytes         4
+   *       records          as they stand in its file
+   *     checksum        4  CRC32C of the body
+   * </pre>
+   */
+  record Group(long number, List<PlacedBatch> placements) {
+    static final int CHECKSUM_BYTES = 4;
+
+    /** Size of an entry without its name and its records. */
+    private static final int ENTRY_BYTES = 26;
+
+    private static final int PLACE_BYTES = 24;
+    private static final int MAGIC = 0x48475250;
+
+    /** A batch of a group, as read back from the layout above. */
+    record Entry(
+        String name, long firstSequenceNr, int incarnation, long position, ByteBuffer records) {
+
+      static Entry read(ByteBuffer body) {
+        var name = new byte[body.getShort()];
+        body.get(name);
+        long firstSequenceNr = body.getLong();
+        int incarnation = body.getInt();
+        long position = body.getLong();
+        int bytes = body.getInt();
+        ByteBuffer records = body.slice(body.position(), bytes);
+        body.position(body.position() + bytes);
+        return new Entry(
+            new String(name, StandardCharsets.US_ASCII),
+            firstSequenceNr,
+            incarnation,
+            position,
+            records);
+      }
+    }
+
+    /** The body without the checksum at its end, or null if the checksum is wrong. */
+    static ByteBuffer checkedBody(ByteBuffer bytes) {
+      int length = bytes.remaining() - CHECKSUM_BYTES;
+      ByteBuffer body = bytes.slice(bytes.position(), length);
+      var crc = new CRC32C();
+      crc.update(body.duplicate());
+      return (int) crc.getValue() == bytes.getInt(bytes.position() + length) ? body : null;
+    }
+
+    private long bodyBytes() {
+      long bytes = 0;
+      for (PlacedBatch placement : placements) {
+        bytes += ENTRY_BYTES + placement.log().directoryName().length + placement.bytes();
+      }
+      return bytes;
+    }
+
+    /** Its size in the file. */
+    long bytes() {
+      return HEADER_BYTES + bodyBytes() + CHECKSUM_BYTES;
+    }
+
+    void writeTo(WriteBuffer buffer) throws IOException {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      header.putInt(MAGIC).putInt(0).putLong(number).putLong(bodyBytes());
+      header.putInt(checksum(header));
+      buffer.put(header.flip());
+      buffer.startChecksum();
+      for (PlacedBatch placement : placements) {
+        byte[] name = placement.log().directoryName();
+        buffer.room(Short.BYTES).putShort((short) name.length);
+        buffer.put(name);
+        buffer
+            .room(PLACE_BYTES)
+            .putLong(placement.file().firstSequenceNr())
+            .putInt(placement.file().incarnation())
+            .putLong(placement.position())
+            .putInt(placement.bytes());
+        placement.batch().writeTo(buffer, placement.file().salt());
+      }
+      int checksum = buffer.finishChecksum();
+      buffer.room(CHECKSUM_BYTES).putInt(checksum);
+    }
+  }
+
+  /** Reads the groups of a file's last use, one after the other. */
+  static final class Reader {
+    private final Storage.File file;
+    private final long firstGroup;
+    private long position = HEADER_BYTES;
+    private long number;
+
+    Reader(Storage.File file) throws IOException {
+      this.file = file;
+      this.firstGroup = readFirstGroup(file);
+      this.number = firstGroup;
+    }
+
+    /** The number of the first group of the file's last use, or 0 if it has no intact header. */
+    private static long readFirstGroup(Storage.File file) throws IOException {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      if (file.readFully(header, 0) < HEADER_BYTES
+          || header.getLong(0) != CommitFile.MAGIC
+          || header.getInt(8) != CommitFile.VERSION
+          || header.getInt(CHECKED_BYTES) != checksum(header)) {
+        return 0;
+      }
+      return header.getLong(16);
+    }
+
+    /** The number of the first group; 0 = the file holds none. */
+    long firstGroup() {
+      return firstGroup;
+    }
+
+    /**
+     * The body of the next group, or null at the end. An incomplete group is the end, too: it was
+     * being written during the crash, so none of its batches was confirmed.
+     */
+    ByteBuffer next() throws IOException {
+      ByteBuffer body = firstGroup == 0 ? null : body();
+      if (body != null) {
+        position += HEADER_BYTES + body.remaining() + Group.CHECKSUM_BYTES;
+        number++;
+      }
+      return body;
+    }
+
+    private ByteBuffer body() throws IOException {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      if (file.readFully(header, position) < HEADER_BYTES
+          || header.getInt(0) != Group.MAGIC
+          || header.getInt(CHECKED_BYTES) != checksum(header)
+          || header.getLong(8) != number) {
+        return null;
+      }
+      long bytes = header.getLong(16) + Group.CHECKSUM_BYTES;
+      long bodyAt = position + HEADER_BYTES;
+      if (bodyAt + bytes > file.bytes()) {
+        return null;
+      }
+      var body = ByteBuffer.allocate((int) bytes);
+      file.readFully(body, bodyAt);
+      return Group.checkedBody(body.flip());
+    }
   }
 }

@@ -36,7 +36,7 @@ final class CommitReplay {
   private long batches;
   private long bytes;
 
-  private record Source(Path path, Storage.File file, CommitFile.Reader groups) {}
+  private record Source(Path path, Storage.File file, CommitLog.Reader groups) {}
 
   CommitReplay(Storage storage, DataDirectory data, int openFilesMax) {
     this.storage = storage;
@@ -46,7 +46,7 @@ final class CommitReplay {
 
   /** Empties the commit log into the log files and makes them durable. */
   void run() throws IOException {
-    List<Source> sources = putBackAll();
+    List<Source> sources = replayAll();
     for (Source source : sources) {
       Files.delete(source.path());
     }
@@ -60,15 +60,15 @@ final class CommitReplay {
   void restore(LogFile file, long to) throws IOException {
     only = file.path();
     end = to;
-    var unused = putBackAll();
+    var unused = replayAll();
   }
 
-  private List<Source> putBackAll() throws IOException {
+  private List<Source> replayAll() throws IOException {
     List<Source> sources = new ArrayList<>();
     try {
       for (Path path : files()) {
         Storage.File file = storage.open(path);
-        sources.add(new Source(path, file, new CommitFile.Reader(file)));
+        sources.add(new Source(path, file, new CommitLog.Reader(file)));
       }
       sources.sort(Comparator.comparingLong(source -> source.groups().firstGroup()));
       for (Source source : sources) {
@@ -100,15 +100,15 @@ final class CommitReplay {
     }
   }
 
-  private void replay(CommitFile.Reader groups) throws IOException {
+  private void replay(CommitLog.Reader groups) throws IOException {
     for (ByteBuffer body = groups.next(); body != null; body = groups.next()) {
       while (body.hasRemaining()) {
-        putBack(CommitFile.Group.Entry.read(body));
+        replay(CommitLog.Group.Entry.read(body));
       }
     }
   }
 
-  private void putBack(CommitFile.Group.Entry batch) throws IOException {
+  private void replay(CommitLog.Group.Entry batch) throws IOException {
     Path directory = data.journal().resolve(batch.name());
     Path path = directory.resolve(LogFile.name(batch.firstSequenceNr()));
     boolean isWanted = only == null || only.equals(path);

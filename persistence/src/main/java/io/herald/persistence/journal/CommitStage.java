@@ -31,8 +31,8 @@ interface CommitStage extends AutoCloseable {
    *
    * @param confirmed completes when it is durable enough and visible, or fails
    */
-  record Commit(EventLog log, PendingBatch batch, CompletableFuture<Done> confirmed) {
-    Commit(EventLog log, PendingBatch batch) {
+  record Commit(EventLog log, LogRecord.Batch batch, CompletableFuture<Done> confirmed) {
+    Commit(EventLog log, LogRecord.Batch batch) {
       this(log, batch, new CompletableFuture<>());
     }
 
@@ -50,7 +50,7 @@ interface CommitStage extends AutoCloseable {
    *     takes microseconds, but blocks while the disk does not respond. So event loops, which write
    *     cursors, hand them over and keep serving clients
    */
-  record CachedCommit(StoreHealth.Monitor health, CommitLog commitLog, ExecutorService thread)
+  record CachedCommit(StoreMonitor monitor, CommitLog commitLog, ExecutorService thread)
       implements CommitStage {
     @Override
     public void submit(Commit commit) {
@@ -72,9 +72,9 @@ interface CommitStage extends AutoCloseable {
         log.publish(mark == null ? log.append(commit.batch()) : mark);
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
-        health.failed("write to " + commit.log().directory(), e);
+        monitor.failed("write to " + commit.log().directory(), e);
         commit.fail(e);
-      } catch (Throwable e) { // also an OutOfMemoryError, because somebody waits
+      } catch (Throwable e) { // also an OutOfMemoryError, because a caller waits
         commit.fail(e);
       }
     }
@@ -100,12 +100,12 @@ interface CommitStage extends AutoCloseable {
    *
    * <p>A group is written to the {@link CommitLog}, which needs only one fsync for it. Two kinds of
    * batches are written directly to their log file instead: a large group that belongs to one log,
-   * and batches that {@link EventLog#canWriteLater} excludes, such as the first one of a file.
+   * and batches that {@link EventLog#canReserve} excludes, such as the first one of a file.
    */
   final class GroupCommit implements CommitStage {
     private static final Commit STOP = new Commit(null, null);
 
-    private final StoreHealth.Monitor health;
+    private final StoreMonitor monitor;
     private final CommitLog commitLog;
     private final long directBytes;
     private final FsyncThreads fsync;
@@ -113,8 +113,8 @@ interface CommitStage extends AutoCloseable {
     private final Thread thread = new Thread(this::run, "herald-store-commit");
     private volatile boolean open = true;
 
-    GroupCommit(StoreHealth.Monitor health, CommitLog commitLog, EmbeddedStoreSettings settings) {
-      this.health = health;
+    GroupCommit(StoreMonitor monitor, CommitLog commitLog, EmbeddedStoreSettings settings) {
+      this.monitor = monitor;
       this.commitLog = commitLog;
       this.directBytes = settings.directCommitBytes();
       this.fsync =
@@ -148,7 +148,7 @@ interface CommitStage extends AutoCloseable {
           commit(group);
         } catch (Throwable e) {
           // For example an OutOfMemoryError: fail these batches and continue with the next group.
-          health.failed("group commit", e);
+          monitor.failed("group commit", e);
           group.forEach(commit -> commit.log().rollBack(e));
           group.forEach(commit -> commit.fail(e));
         }
@@ -163,19 +163,19 @@ interface CommitStage extends AutoCloseable {
         byLog.computeIfAbsent(commit.log(), log -> new ArrayList<>(1)).add(commit);
       }
       var shared = new Part();
-      var placements = new ArrayList<CommitFile.PlacedBatch>();
+      var placements = new ArrayList<CommitLog.PlacedBatch>();
       var tasks = new ArrayList<Runnable>();
       byLog.forEach(
           (log, commits) -> {
             long bytes = commits.stream().mapToLong(commit -> commit.batch().recordBytes()).sum();
             boolean isDirect = byLog.size() == 1 && bytes >= directBytes;
-            if (isDirect || !log.canWriteLater(bytes, Durability.POWER)) {
+            if (isDirect || !log.canReserve(bytes, Durability.POWER)) {
               write(log, commits, tasks);
               return;
             }
             for (Commit commit : commits) {
               try {
-                CommitFile.PlacedBatch placed = log.writeLater(commit.batch());
+                CommitLog.PlacedBatch placed = log.reserve(commit.batch());
                 placements.add(placed);
                 shared.add(commit, placed.mark());
               } catch (RuntimeException e) {
@@ -187,7 +187,9 @@ interface CommitStage extends AutoCloseable {
           && shared.succeeds("write to the commit log", () -> commitLog.append(placements))) {
         tasks.add(() -> shared.confirm("fsync of the commit log", commitLog::force));
       }
-      if (!tasks.isEmpty()) {
+      if (tasks.size() == 1) { // the usual case, which needs no other thread
+        tasks.get(0).run();
+      } else {
         fsync.runAll(tasks);
       }
     }
@@ -199,7 +201,7 @@ interface CommitStage extends AutoCloseable {
         try {
           part.add(commit, log.append(commit.batch()));
         } catch (IOException e) {
-          health.failed("write to " + log.directory(), e);
+          monitor.failed("write to " + log.directory(), e);
           commit.fail(e);
         } catch (RuntimeException e) {
           commit.fail(e);
@@ -239,13 +241,13 @@ interface CommitStage extends AutoCloseable {
         marks.add(mark);
       }
 
-      /** Returns whether a step has worked. If not, the batches have been taken back. */
+      /** Returns whether a step has worked. If not, the batches have been rolled back. */
       boolean succeeds(String what, EventLog.FileTask step) {
         try {
           step.run();
           return true;
         } catch (IOException | RuntimeException e) {
-          health.failed(what, e);
+          monitor.failed(what, e);
           commits.forEach(commit -> commit.log().rollBack(e));
           commits.forEach(commit -> commit.fail(e));
           return false;

@@ -29,13 +29,13 @@ import scala.concurrent.Promise;
  */
 public final class EmbeddedJournal extends AsyncWriteJournal {
   private final EmbeddedStore store;
-  private final EventSerialization serialization;
+  private final LogRecord.Converter converter;
 
   /** Called by Akka. */
   public EmbeddedJournal() {
     var system = (ExtendedActorSystem) context().system();
     this.store = EmbeddedStore.of(system);
-    this.serialization = new EventSerialization(system);
+    this.converter = new LogRecord.Converter(system);
   }
 
   @Override
@@ -43,7 +43,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
       Iterable<AtomicWrite> messages) {
     long now = System.currentTimeMillis();
     var rejections = new ArrayList<Optional<Exception>>();
-    Map<String, List<List<PendingBatch.Event>>> writes = new LinkedHashMap<>(2);
+    Map<String, List<List<LogRecord>>> writes = new LinkedHashMap<>(2);
     boolean anyRejected = false;
     Durability durability = Durability.PROCESS;
     for (AtomicWrite message : messages) {
@@ -51,7 +51,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
         durability = store.durability();
       }
       try {
-        List<PendingBatch.Event> records = serialization.records(message, now);
+        List<LogRecord> records = converter.records(message, now);
         writes.computeIfAbsent(message.persistenceId(), id -> new ArrayList<>(1)).add(records);
         rejections.add(Optional.empty());
       } catch (Exception e) {
@@ -60,8 +60,8 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
       }
     }
     CompletableFuture<Done> written = CompletableFuture.completedFuture(Done.getInstance());
-    for (Map.Entry<String, List<List<PendingBatch.Event>>> entry : writes.entrySet()) {
-      var batch = new PendingBatch(entry.getKey(), entry.getValue());
+    for (Map.Entry<String, List<List<LogRecord>>> entry : writes.entrySet()) {
+      var batch = new LogRecord.Batch(entry.getKey(), entry.getValue());
       CompletableFuture<Done> one = store.write(batch, durability);
       written = writes.size() == 1 ? one : written.thenCombine(one, (done, too) -> done);
     }
@@ -80,7 +80,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
 
   @Override
   public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
-    return scala(store.settled(persistenceId).thenApply(log -> log.view().highestSequenceNr()));
+    return scala(store.afterWrites(persistenceId).thenApply(log -> log.view().highestSequenceNr()));
   }
 
   @Override
@@ -92,7 +92,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
       Consumer<PersistentRepr> replayCallback) {
     CompletableFuture<Done> replayed =
         store
-            .settled(persistenceId)
+            .afterWrites(persistenceId)
             .thenCompose(
                 log ->
                     max <= 0
@@ -118,7 +118,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   private final class ReplaySink implements LogReader.Sink {
     private final String persistenceId;
     private final Consumer<PersistentRepr> target;
-    private final EventSerialization.Decoder decoder = serialization.decoder();
+    private final LogRecord.Converter.Decoder decoder = converter.decoder();
     private long left;
 
     ReplaySink(String persistenceId, long max, Consumer<PersistentRepr> target) {
@@ -128,7 +128,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
     }
 
     @Override
-    public boolean accept(RecordHeader header, java.nio.ByteBuffer body) {
+    public boolean accept(LogRecord.Header header, java.nio.ByteBuffer body) {
       Object payload = decoder.payload(header, body);
       PersistentRepr event =
           PersistentRepr.apply(

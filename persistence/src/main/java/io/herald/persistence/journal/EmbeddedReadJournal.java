@@ -33,12 +33,12 @@ public final class EmbeddedReadJournal
   public static final String IDENTIFIER = "herald.persistence.embedded-query";
 
   private final EmbeddedStore store;
-  private final EventSerialization serialization;
+  private final LogRecord.Converter converter;
 
   /** Called by Akka. */
   public EmbeddedReadJournal(ExtendedActorSystem system) {
     this.store = EmbeddedStore.of(system);
-    this.serialization = new EventSerialization(system);
+    this.converter = new LogRecord.Converter(system);
   }
 
   @Override
@@ -71,7 +71,7 @@ public final class EmbeddedReadJournal
         known != null && !known.isStale()
             ? CompletableFuture.completedFuture(known)
             : store
-                .settled(persistenceId)
+                .afterWrites(persistenceId)
                 .thenApply(
                     log -> {
                       long to = Math.min(toSequenceNr, log.view().highestSequenceNr());
@@ -82,7 +82,7 @@ public final class EmbeddedReadJournal
 
   private Pair<Progress, List<EventEnvelope>> chunk(LogReader reader) throws IOException {
     List<EventEnvelope> events = new ArrayList<>();
-    EventSerialization.Decoder decoder = serialization.decoder();
+    LogRecord.Converter.Decoder decoder = converter.decoder();
     boolean hasMore =
         reader.read(
             (header, body) ->

@@ -19,13 +19,13 @@ import scala.concurrent.Future;
  */
 public final class EmbeddedSnapshotStore extends SnapshotStore {
   private final EmbeddedStore store;
-  private final EventSerialization serialization;
+  private final LogRecord.Converter converter;
 
   /** Called by Akka. */
   public EmbeddedSnapshotStore() {
     var system = (ExtendedActorSystem) context().system();
     this.store = EmbeddedStore.of(system);
-    this.serialization = new EventSerialization(system);
+    this.converter = new LogRecord.Converter(system);
   }
 
   @Override
@@ -33,7 +33,7 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
       String persistenceId, SnapshotSelectionCriteria criteria) {
     CompletableFuture<Optional<SelectedSnapshot>> loaded =
         store
-            .settled(persistenceId)
+            .afterWrites(persistenceId)
             .thenCompose(
                 log -> store.async(() -> load(persistenceId, criteria, log.view().deletedTo())))
             .whenComplete(
@@ -74,8 +74,11 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
   }
 
   private SelectedSnapshot decode(
-      String persistenceId, SnapshotFiles.SnapshotName name, RecordHeader header, ByteBuffer body) {
-    EventSerialization.Decoder decoder = serialization.decoder();
+      String persistenceId,
+      SnapshotFiles.SnapshotName name,
+      LogRecord.Header header,
+      ByteBuffer body) {
+    LogRecord.Converter.Decoder decoder = converter.decoder();
     Object snapshot = decoder.payload(header, body);
     return SelectedSnapshot.create(
         new SnapshotMetadata(
@@ -85,8 +88,8 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
 
   @Override
   public Future<Void> doSaveAsync(SnapshotMetadata metadata, Object snapshot) {
-    PendingBatch.Event record =
-        serialization.record(
+    LogRecord record =
+        converter.record(
             metadata.sequenceNr(), metadata.timestamp(), snapshot, metadata.metadata());
     return EmbeddedJournal.scala(
         store

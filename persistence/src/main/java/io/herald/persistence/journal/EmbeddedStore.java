@@ -10,7 +10,6 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -42,8 +41,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   private final DataDirectory data;
   private final Executor executor;
-  private final StallWatch watch;
-  private final StoreHealth.Monitor health;
+  private final StoreMonitor monitor;
   private final EventLog.Context context;
   private final CommitLog commitLog;
   private final Map<Durability, CommitStage> stages;
@@ -58,16 +56,17 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       DataDirectory data,
       EmbeddedStoreSettings settings,
       CleanMark before,
-      StallWatch storage,
+      StoreMonitor monitor,
       Optional<Replication> replication,
       Executor executor) {
     this.data = data;
     this.replication = replication;
     this.executor = executor;
-    this.watch = storage;
-    this.health = new StoreHealth.Monitor(Clock.systemUTC());
-    this.damaged = new DamagedLogs(replication.isPresent());
-    this.commitLog = new CommitLog(storage, data.commit(), settings, health);
+    this.monitor = monitor;
+    Storage storage = monitor.storage();
+    boolean isReplicated = replication.isPresent();
+    this.damaged = new DamagedLogs(isReplicated);
+    this.commitLog = new CommitLog(storage, data.commit(), settings, monitor);
     this.context =
         new EventLog.Context(
             data,
@@ -77,18 +76,18 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             new FileHandles(storage, settings.openFilesMax()),
             new RepairReport.Collector(damaged),
             damaged,
-            health,
-            new BackgroundSync(health, settings, commitLog::writeBack),
-            replication.isPresent());
+            monitor,
+            new BackgroundSync(monitor, settings, commitLog::writeBack),
+            isReplicated);
     boolean isPower = settings.durability() == Durability.POWER;
     this.stages =
         Map.of(
             Durability.POWER,
-            new CommitStage.GroupCommit(health, commitLog, settings),
+            new CommitStage.GroupCommit(monitor, commitLog, settings),
             Durability.PROCESS,
             new CommitStage.CachedCommit(
-                health,
-                isPower || replication.isPresent() ? null : commitLog,
+                monitor,
+                isPower || isReplicated ? null : commitLog,
                 isPower
                     ? Executors.newSingleThreadExecutor(new DaemonThread("herald-store-cursors"))
                     : null));
@@ -122,7 +121,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               data,
               settings,
               before,
-              new StallWatch(storage, data.path()).start(),
+              new StoreMonitor(storage, data.path()).start(),
               replication,
               executor);
       store.trash.empty();
@@ -135,8 +134,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   /** Whether the last write succeeded, and the disk answers. */
   public StoreHealth health() {
-    StoreHealth last = health.health();
-    return watch.stall().map(stall -> new StoreHealth(false, stall, last.since())).orElse(last);
+    return monitor.health();
   }
 
   /** Damage found since the store was opened, oldest first, at most 1000. */
@@ -173,11 +171,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   public CompletionStage<List<RepairReport>> findMissing() {
     return async(this::ids)
         .thenCompose(
-            there -> {
+            present -> {
               Set<String> missing = new HashSet<>(context.before().persistenceIds());
-              there.forEach(missing::remove);
+              present.forEach(missing::remove);
               return CompletableFuture.allOf(
-                  missing.stream().map(this::settled).toArray(CompletableFuture[]::new));
+                  missing.stream().map(this::afterWrites).toArray(CompletableFuture[]::new));
             })
         .thenApply(all -> repairReports());
   }
@@ -208,7 +206,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   /** The highest sequence number of a log; fails if the log is damaged. */
   public CompletableFuture<Long> highestSequenceNr(String persistenceId) {
-    return settled(persistenceId).thenApply(events -> events.view().highestSequenceNr());
+    return afterWrites(persistenceId).thenApply(events -> events.view().highestSequenceNr());
   }
 
   /** Marks a log as damaged, because other nodes have events up to a higher sequence number. */
@@ -276,7 +274,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         : replication.get().replicate(persistenceId, forAll.get());
   }
 
-  CompletableFuture<Done> write(PendingBatch batch, Durability durability) {
+  CompletableFuture<Done> write(LogRecord.Batch batch, Durability durability) {
     return change(
         batch.persistenceId(), () -> writeHere(batch, durability), () -> StoreChange.write(batch));
   }
@@ -289,11 +287,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return StoreChange.apply(change, this);
   }
 
-  CompletableFuture<Done> writeHere(PendingBatch batch) {
-    return writeHere(batch, Durability.PROCESS);
-  }
-
-  private CompletableFuture<Done> writeHere(PendingBatch batch, Durability durability) {
+  CompletableFuture<Done> writeHere(LogRecord.Batch batch, Durability durability) {
     CompletableFuture<Done> written = null;
     while (written == null) { // its slot may have been retired just now
       written = slot(batch.persistenceId()).write(stages.get(durability), batch);
@@ -302,9 +296,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /** The log once every write submitted until now has been answered. */
-  CompletableFuture<EventLog> settled(String persistenceId) {
+  CompletableFuture<EventLog> afterWrites(String persistenceId) {
     return slot(persistenceId)
-        .settled()
+        .afterWrites()
         .thenApply(
             events ->
                 run(
@@ -314,24 +308,22 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                     }));
   }
 
-  CompletableFuture<Done> saveSnapshot(
-      String persistenceId, PendingBatch.Event record, long timestamp) {
+  CompletableFuture<Done> saveSnapshot(String persistenceId, LogRecord record, long timestamp) {
     return change(
         persistenceId,
         () -> saveSnapshotHere(persistenceId, record, timestamp),
         () -> StoreChange.saveSnapshot(persistenceId, record, timestamp));
   }
 
-  CompletableFuture<Done> saveSnapshotHere(
-      String persistenceId, PendingBatch.Event record, long timestamp) {
+  CompletableFuture<Done> saveSnapshotHere(String persistenceId, LogRecord record, long timestamp) {
     return async(
         () -> {
           try {
             snapshots.save(persistenceId, record, timestamp);
-            health.succeeded();
+            monitor.succeeded();
             return Done.getInstance();
           } catch (IOException e) {
-            health.failed("snapshot of " + persistenceId, e);
+            monitor.failed("snapshot of " + persistenceId, e);
             throw e;
           }
         });
@@ -365,14 +357,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   CompletableFuture<Done> deleteToHere(String persistenceId, long sequenceNr) {
-    return settled(persistenceId)
+    return afterWrites(persistenceId)
         .thenApplyAsync(
             events -> {
               try {
                 events.deleteTo(sequenceNr);
                 return Done.getInstance();
               } catch (IOException e) {
-                health.failed("deletion in " + events.directory(), e);
+                monitor.failed("deletion in " + events.directory(), e);
                 throw new CompletionException(e);
               }
             },
@@ -414,7 +406,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private CompletableFuture<Done> removal(
       String persistenceId, LogSlot old, Consumer<EventLog> before) {
     return (isUsable(old) ? old : slotFor(persistenceId))
-        .settled()
+        .afterWrites()
         .handleAsync(
             (events, unreadable) -> {
               Optional<EventLog> readable = Optional.ofNullable(events);
@@ -480,7 +472,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return CompletableFuture.supplyAsync(() -> run(work), executor);
   }
 
-  /** Does something within a future, which fails with the cause. */
+  /** Runs an operation within a future, which fails with its IOException. */
   private static <T> T run(Blocking<T> work) {
     try {
       return work.run();
@@ -517,7 +509,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           data.path(),
           e);
     }
-    watch.close();
+    monitor.close();
     data.detach();
   }
 
@@ -589,22 +581,17 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
      *
      * @return null if the slot is retired: then the write belongs into another one
      */
-    synchronized CompletableFuture<Done> write(CommitStage stage, PendingBatch batch) {
+    synchronized CompletableFuture<Done> write(CommitStage stage, LogRecord.Batch batch) {
       if (isRetired) {
         return null;
       }
       isUsed = true;
       if (isIdle()) {
-        var commit = new CommitStage.Commit(opening.join(), batch);
-        stage.submit(commit);
-        lastWrite = commit.confirmed();
+        lastWrite = submit(stage, opening.join(), batch);
         return lastWrite;
       }
       CompletableFuture<Done> mine =
-          lastWrite
-              .handle((done, error) -> Done.getInstance())
-              .thenCombine(opening, (done, log) -> log)
-              .thenComposeAsync(log -> submit(stage, new CommitStage.Commit(log, batch)), executor);
+          afterWrites().thenComposeAsync(log -> submit(stage, log, batch), executor);
       lastWrite = mine;
       // Not before: an earlier write that ends meanwhile may call caughtUp on this very thread.
       isQueueing = true;
@@ -617,7 +604,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return isOpen() && !isQueueing;
     }
 
-    private static CompletableFuture<Done> submit(CommitStage stage, CommitStage.Commit commit) {
+    private static CompletableFuture<Done> submit(
+        CommitStage stage, EventLog log, LogRecord.Batch batch) {
+      var commit = new CommitStage.Commit(log, batch);
       stage.submit(commit);
       return commit.confirmed();
     }
@@ -633,7 +622,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /** The log as soon as it is open and every write submitted until now has been answered. */
-    synchronized CompletableFuture<EventLog> settled() {
+    synchronized CompletableFuture<EventLog> afterWrites() {
       return lastWrite
           .handle((done, error) -> Done.getInstance())
           .thenCombine(opening, (done, log) -> log);

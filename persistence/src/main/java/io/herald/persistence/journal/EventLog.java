@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.Durability;
+import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,9 +31,10 @@ final class EventLog {
   private List<LogFile> files;
   private LogFile active; // null: the next append creates a file
   private long writtenSequenceNr;
-  private final List<PendingBatch> unwritten = new ArrayList<>(); // end of the active file
+  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // end of the active file
   private volatile long unwrittenBytes; // which only the commit log has; any thread may ask
-  private LogFile overlong; // the last file, if bytes after its end could not be cut off; else null
+  private LogFile
+      toTruncate; // the last file, if bytes after its end could not be removed; else null
 
   private volatile View view;
   private volatile boolean directoryDurable;
@@ -92,15 +94,15 @@ final class EventLog {
 
   /**
    * Writes a batch into the page cache, without making it visible or durable. If that fails the
-   * file is cut back to where it was.
+   * file is truncated to its previous end.
    */
-  synchronized Mark append(PendingBatch batch) throws IOException {
+  synchronized Mark append(LogRecord.Batch batch) throws IOException {
     if (closed) {
       throw new IOException("the log of " + persistenceId + " has been closed");
     }
     checkIsNext(batch);
-    cutOverlong();
-    writeUnwritten();
+    truncatePending();
+    writeBack();
     rollIfFull(batch);
     if (active == null) {
       // Named after the next sequence number, even if that event is rejected. So the name of a file
@@ -118,11 +120,10 @@ final class EventLog {
     return mark;
   }
 
-  private long write(PendingBatch batch) throws IOException {
+  private long write(LogRecord.Batch batch) throws IOException {
     LogFile file = active;
     try (FileHandles.Lease lease = openToAppend(file)) {
-      WriteBuffer buffer =
-          WriteBuffer.ofThisThread().start(lease.file(), file.isCreated() ? file.end() : 0);
+      WriteBuffer buffer = lease.file().writeAt(file.isCreated() ? file.end() : 0);
       if (!file.isCreated()) {
         file.encodeHeader(buffer.room(LogFile.HEADER_BYTES));
       }
@@ -130,7 +131,7 @@ final class EventLog {
       return buffer.finish();
     } catch (Throwable e) {
       if (file.isCreated()) {
-        cutOff(file, e);
+        truncate(file, e);
       } else {
         active = null;
         discard(file, e);
@@ -150,21 +151,21 @@ final class EventLog {
   }
 
   /** Removes the bytes after the end of the last file, at the latest before the next write. */
-  private void cutOff(LogFile file, Throwable cause) {
-    overlong = file;
+  private void truncate(LogFile file, Throwable cause) {
+    toTruncate = file;
     try {
-      cutOverlong();
+      truncatePending();
     } catch (IOException e) {
       cause.addSuppressed(e);
     }
   }
 
-  private void cutOverlong() throws IOException {
-    if (overlong != null) {
-      try (FileHandles.Lease lease = context.handles().open(overlong.path())) {
-        lease.file().truncate(writtenTo(overlong));
+  private void truncatePending() throws IOException {
+    if (toTruncate != null) {
+      try (FileHandles.Lease lease = context.handles().open(toTruncate.path())) {
+        lease.file().truncate(writtenTo(toTruncate));
       }
-      overlong = null;
+      toTruncate = null;
     }
   }
 
@@ -182,7 +183,7 @@ final class EventLog {
     Files.deleteIfExists(file.path());
   }
 
-  private void checkIsNext(PendingBatch batch) {
+  private void checkIsNext(LogRecord.Batch batch) {
     long first = batch.firstSequenceNr();
     if (first <= writtenSequenceNr) {
       throw new AlreadyWrittenException(
@@ -192,7 +193,7 @@ final class EventLog {
     }
   }
 
-  private Mark advance(PendingBatch batch, long end) {
+  private Mark advance(LogRecord.Batch batch, long end) {
     indexRecords(active, batch);
     active.end(end);
     writtenSequenceNr = batch.lastSequenceNr();
@@ -204,55 +205,53 @@ final class EventLog {
    * file later. The log file must have room for it, and must exist even after a crash of the
    * process or, with {@link Durability#POWER}, after a power failure, with all that is in front.
    */
-  synchronized boolean canWriteLater(long bytes, Durability durability) {
+  synchronized boolean canReserve(long bytes, Durability durability) {
     return !closed
         && active != null
-        && overlong == null
+        && toTruncate == null
         && (durability == Durability.POWER ? active.isDurable() : active.isCreated())
-        && bytes <= RecordHeader.BODY_BYTES_MAX
+        && bytes <= LogRecord.Header.BODY_BYTES_MAX
         && active.end() + bytes <= context.settings().segmentFileBytes();
   }
 
   /**
-   * Reserves the place of a batch without writing it. {@link #canWriteLater} must have allowed
-   * that.
+   * Reserves the place of a batch without writing it. {@link #canReserve} must have allowed that.
    */
-  synchronized CommitFile.PlacedBatch writeLater(PendingBatch batch) {
+  synchronized CommitLog.PlacedBatch reserve(LogRecord.Batch batch) {
     checkIsNext(batch);
     long position = active.end();
     long bytes = batch.recordBytes();
     unwritten.add(batch);
     unwrittenBytes += bytes;
     Mark mark = advance(batch, position + bytes);
-    return new CommitFile.PlacedBatch(this, active, position, (int) bytes, batch, mark);
+    return new CommitLog.PlacedBatch(this, active, position, (int) bytes, batch, mark);
   }
 
   /** Writes waiting batches to their places. If that fails, they continue to wait. */
-  void writeUnwritten() throws IOException {
+  void writeBack() throws IOException {
     if (unwrittenBytes == 0) {
       return;
     }
     synchronized (this) {
       if (unwrittenBytes > 0) {
         try (FileHandles.Lease lease = context.handles().open(active.path())) {
-          WriteBuffer buffer =
-              WriteBuffer.ofThisThread().start(lease.file(), active.end() - unwrittenBytes);
-          for (PendingBatch batch : unwritten) {
+          WriteBuffer buffer = lease.file().writeAt(active.end() - unwrittenBytes);
+          for (LogRecord.Batch batch : unwritten) {
             batch.writeTo(buffer, active.salt());
           }
           buffer.finish();
-          keepUnwritten(0);
+          retainUnwritten(0);
         }
       }
     }
   }
 
-  private void keepUnwritten(int count) {
+  private void retainUnwritten(int count) {
     unwritten.subList(count, unwritten.size()).clear();
-    unwrittenBytes = unwritten.stream().mapToLong(PendingBatch::recordBytes).sum();
+    unwrittenBytes = unwritten.stream().mapToLong(LogRecord.Batch::recordBytes).sum();
   }
 
-  /** Takes back all batches that have not been published, because they are not durable. */
+  /** Rolls back all batches that have not been published, because they are not durable. */
   synchronized void rollBack(Throwable cause) {
     View confirmed = view;
     long writtenTo = active == null ? Long.MAX_VALUE : writtenTo(active);
@@ -261,7 +260,7 @@ final class EventLog {
         unwritten.stream()
             .filter(batch -> batch.firstSequenceNr() <= confirmed.highestSequenceNr())
             .count();
-    keepUnwritten((int) kept);
+    retainUnwritten((int) kept);
     for (LogFile file : without(files, confirmed.files())) {
       discard(file, cause);
     }
@@ -272,7 +271,7 @@ final class EventLog {
       last.end(confirmed.end());
       last.index().dropFrom(confirmed.end());
       if (last != active || writtenTo > confirmed.end()) {
-        cutOff(last, cause);
+        truncate(last, cause);
       }
     }
   }
@@ -292,7 +291,7 @@ final class EventLog {
     return List.copyOf(all);
   }
 
-  private void rollIfFull(PendingBatch batch) throws IOException {
+  private void rollIfFull(LogRecord.Batch batch) throws IOException {
     if (active == null || active.end() == LogFile.HEADER_BYTES) {
       return;
     }
@@ -302,7 +301,7 @@ final class EventLog {
   }
 
   private void seal() throws IOException {
-    writeUnwritten();
+    writeBack();
     if (context.isReplicated()) { // so that only the end of the newest file can be lost
       try (FileHandles.Lease lease = context.handles().open(active.path())) {
         lease.file().force();
@@ -314,11 +313,11 @@ final class EventLog {
     active = null;
   }
 
-  private void indexRecords(LogFile file, PendingBatch batch) {
+  private void indexRecords(LogFile file, LogRecord.Batch batch) {
     long position = file.end();
-    for (List<PendingBatch.Event> write : batch.writes()) {
+    for (List<LogRecord> write : batch.writes()) {
       file.index().offer(position, write.get(0).sequenceNr());
-      for (PendingBatch.Event record : write) {
+      for (LogRecord record : write) {
         position += record.recordBytes();
       }
     }
@@ -332,18 +331,18 @@ final class EventLog {
   long force(LogFile file) throws IOException {
     synchronized (file) { // the operating system reports a failure to only one of several callers
       long end;
-      int cuts;
+      int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
         if (file.mustBeRewritten()) {
           restore(file);
         }
         synchronized (this) {
           end = writtenTo(file);
-          cuts = file.cuts();
+          truncations = file.truncations();
         }
         lease.file().force();
       } catch (IOException e) {
-        file.markLost();
+        file.markFsyncFailed();
         throw e;
       }
       if (!file.isNameDurable()) {
@@ -355,7 +354,7 @@ final class EventLog {
         file.markNameDurable();
       }
       synchronized (this) {
-        file.markDurable(end, cuts);
+        file.markDurable(end, truncations);
       }
       return end;
     }
@@ -367,7 +366,7 @@ final class EventLog {
    *
    * @return whether the file has been forced and, if necessary, repaired
    */
-  boolean hasRepaired(LogFile file, long damageEnd) throws IOException {
+  boolean tryRepair(LogFile file, long damageEnd) throws IOException {
     synchronized (this) {
       if (file.durableTo() >= damageEnd || writtenTo(file) < damageEnd) {
         return false;
@@ -390,7 +389,7 @@ final class EventLog {
 
   /**
    * Writes the part of a file that may not be on the disk over itself. Without that, an fsync does
-   * nothing for pages that the operating system takes for written.
+   * nothing for pages that the operating system considers written.
    */
   synchronized void rewrite(LogFile file) throws IOException {
     long end = writtenTo(file);
@@ -413,7 +412,7 @@ final class EventLog {
       if (purged) {
         return;
       }
-      writeUnwritten();
+      writeBack();
       boolean isSealed = isSealed(file);
       long end = force(file);
       if (isClosed()) {
@@ -447,7 +446,7 @@ final class EventLog {
               .toList();
     }
     view = new View(visible, mark.end(), mark.sequenceNr(), old.deletedTo());
-    context.health().succeeded();
+    context.monitor().succeeded();
   }
 
   boolean isClosed() {
@@ -484,7 +483,7 @@ final class EventLog {
     synchronized (deletion) {
       synchronized (this) {
         closed = true;
-        keepUnwritten(0);
+        retainUnwritten(0);
       }
       purged = true;
       for (LogFile file : allFiles()) {
@@ -494,8 +493,8 @@ final class EventLog {
     }
   }
 
-  /** Does something while no file of this log can be deleted; 0 if all are gone already. */
-  long whileKept(EmbeddedStore.Blocking<Long> task) throws IOException {
+  /** Runs a task while no file of this log can be deleted; 0 if the log has been purged. */
+  long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
     }
@@ -616,7 +615,7 @@ final class EventLog {
       FileHandles handles,
       RepairReport.Collector repairs,
       DamagedLogs damaged,
-      StoreHealth.Monitor health,
+      StoreMonitor monitor,
       BackgroundSync sync,
       boolean isReplicated) {}
 }

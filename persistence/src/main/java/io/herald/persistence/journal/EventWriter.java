@@ -30,12 +30,13 @@ public interface EventWriter {
   static EventWriter of(ActorSystem<?> system) {
     var classic = (ExtendedActorSystem) Adapter.toClassic(system);
     EmbeddedStore store = EmbeddedStore.of(system);
-    var serialization = new EventSerialization(classic);
+    var converter = new LogRecord.Converter(classic);
     return new EventWriter() {
       @Override
       public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
-        List<PendingBatch.Event> records = List.of(record(sequenceNr, event));
-        return store.write(new PendingBatch(persistenceId, List.of(records)), store.durability());
+        List<LogRecord> records = List.of(record(sequenceNr, event));
+        return store.write(
+            new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
       }
 
       @Override
@@ -45,9 +46,8 @@ public interface EventWriter {
             persistenceId, record(sequenceNr, state), System.currentTimeMillis());
       }
 
-      private PendingBatch.Event record(long sequenceNr, Object payload) {
-        return serialization.record(
-            sequenceNr, System.currentTimeMillis(), payload, Option.empty());
+      private LogRecord record(long sequenceNr, Object payload) {
+        return converter.record(sequenceNr, System.currentTimeMillis(), payload, Option.empty());
       }
     };
   }

@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The open files of the store, at most {@code openFilesMax}: the least recently used one that
- * nobody is using is closed first. Thousands of persistence ids need no more file descriptors than
- * that; a handle that was closed is opened again at its next use.
+ * The open files of the store, at most {@code openFilesMax}: the least recently used idle one is
+ * closed first. Thousands of persistence ids need no more file descriptors than that; a handle that
+ * was closed is opened again at its next use.
  */
 final class FileHandles implements AutoCloseable {
   private final Storage storage;

@@ -22,7 +22,7 @@ import java.util.zip.CRC32C;
  *  0  magic    8  "HERALDLG"
  *  8  version  4  1
  * 12  incarnation 4  a random number
- * 16  records, see {@link RecordHeader}
+ * 16  records, see {@link LogRecord}
  * </pre>
  */
 final class LogFile {
@@ -43,7 +43,7 @@ final class LogFile {
   private long end = HEADER_BYTES;
   private long cachedTo;
   private long durableTo;
-  private int cuts; // how often it became shorter
+  private int truncations;
   private boolean created;
   private boolean sealed;
   // Written by the thread that forces the file.
@@ -143,12 +143,12 @@ final class LogFile {
 
   /** Whether the file has the record of an index entry. */
   boolean hasRecordAt(Storage.File target, long bytes, SparseIndex.Entry entry) throws IOException {
-    if (entry.position() + RecordHeader.BYTES > bytes) {
+    if (entry.position() + LogRecord.Header.BYTES > bytes) {
       return false;
     }
-    var buffer = ByteBuffer.allocate(RecordHeader.BYTES);
+    var buffer = ByteBuffer.allocate(LogRecord.Header.BYTES);
     target.readFully(buffer, entry.position());
-    RecordHeader header = RecordHeader.decode(buffer, 0, salt);
+    LogRecord.Header header = LogRecord.Header.decode(buffer, 0, salt);
     return header != null && header.sequenceNr() == entry.sequenceNr();
   }
 
@@ -158,7 +158,7 @@ final class LogFile {
   }
 
   void end(long position) {
-    cuts += position < end ? 1 : 0;
+    truncations += position < end ? 1 : 0;
     end = position;
     cachedTo = Math.min(cachedTo, position);
     durableTo = Math.min(durableTo, position);
@@ -170,19 +170,19 @@ final class LogFile {
   }
 
   /** The number of times that the file has been shortened. */
-  int cuts() {
-    return cuts;
+  int truncations() {
+    return truncations;
   }
 
   /**
    * Notes that an fsync has succeeded.
    *
    * @param position the end of the file when the fsync began
-   * @param cutsBefore {@link #cuts} at that time; if it has changed since, the end of the file may
-   *     have other content
+   * @param truncationsBefore {@link #truncations} at that time; if it has changed since, the end of
+   *     the file may have other content
    */
-  void markDurable(long position, int cutsBefore) {
-    if (cuts == cutsBefore) {
+  void markDurable(long position, int truncationsBefore) {
+    if (truncations == truncationsBefore) {
       durableTo = Math.max(durableTo, position);
       mustBeRewritten = false;
     }
@@ -202,7 +202,7 @@ final class LogFile {
    * Called after an fsync has failed. The operating system then considers the pages written,
    * although they may not be on the disk, and the next fsync succeeds without writing them.
    */
-  void markLost() {
+  void markFsyncFailed() {
     mustBeRewritten = true;
   }
 

@@ -99,7 +99,7 @@ final class LogReader {
   private LogFile.SparseIndex.Entry indexed(long sequenceNr) throws IOException {
     if (!file.index().isOnDiskOnly()) {
       LogFile.SparseIndex.Entry entry = file.index().floor(sequenceNr);
-      // Released by the background sync just now: look into the sidecar instead.
+      // Released by the background sync just now: read the sidecar instead.
       if (entry != null || !file.index().isOnDiskOnly()) {
         return entry;
       }
@@ -151,7 +151,7 @@ final class LogReader {
   }
 
   private boolean read(EventLog.View view, Sink sink) throws IOException {
-    log.writeUnwritten();
+    log.writeBack();
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
       boolean isNewest = view.isLast(file);
       long limit = isNewest ? view.end() : lease.file().bytes();
@@ -202,7 +202,7 @@ final class LogReader {
           found == RecordScanner.Found.RECORD && scanner.header().sequenceNr() >= nextSequenceNr;
       boolean isIntact = isWanted && scanner.isBodyIntact();
       boolean isDamaged = found == RecordScanner.Found.DAMAGE || (isWanted && !isIntact);
-      if (isDamaged && log.hasRepaired(file, scanner.nextPosition())) {
+      if (isDamaged && log.tryRepair(file, scanner.nextPosition())) {
         return; // the same place again
       }
       if (found == RecordScanner.Found.DAMAGE) {
@@ -229,7 +229,7 @@ final class LogReader {
   }
 
   private void take(RecordScanner scanner, boolean isIntact, Sink sink) throws IOException {
-    RecordHeader header = scanner.header();
+    LogRecord.Header header = scanner.header();
     if (header.sequenceNr() > toSequenceNr) {
       done = true;
     } else if (!isIntact) {
@@ -259,6 +259,6 @@ final class LogReader {
      * @param body manifest, writer, adapter manifest, metadata, payload; valid during the call only
      * @return false if no more records are wanted
      */
-    boolean accept(RecordHeader header, ByteBuffer body);
+    boolean accept(LogRecord.Header header, ByteBuffer body);
   }
 }

@@ -165,7 +165,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
         }
         file.end(keptEnd);
         file.markCached();
-        file.markDurable(context.before().exists() ? keptEnd : durableTo, file.cuts());
+        file.markDurable(context.before().exists() ? keptEnd : durableTo, file.truncations());
         return keptSequenceNr;
       }
     }
@@ -173,7 +173,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
     private void fillIsolated(Storage.File target) throws IOException {
       for (RepairReport lost : isolated) {
         var filler = ByteBuffer.allocate((int) lost.bytes());
-        RecordHeader.filler(lost.fromSequenceNr(), lost.bytes()).encode(filler, file.salt());
+        LogRecord.Header.filler(lost.fromSequenceNr(), lost.bytes()).encode(filler, file.salt());
         target.writeFully(filler.clear(), lost.position());
       }
     }
@@ -232,7 +232,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
           damage.add(RepairReport.corruptRecord(persistenceId, file.path(), scanner, from, to));
           insideWrite = insideWrite && !headerLost;
         } else {
-          RecordHeader header = scanner.header();
+          LogRecord.Header header = scanner.header();
           if (!insideWrite) {
             writeStart = scanner.position();
             writeFirst = header.sequenceNr();

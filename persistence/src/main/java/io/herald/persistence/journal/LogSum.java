@@ -32,7 +32,7 @@ public record LogSum(
       throws IOException {
     EventLog log;
     try {
-      log = store.settled(persistenceId).join();
+      log = store.afterWrites(persistenceId).join();
     } catch (CompletionException e) {
       throw new IOException(FileTrouble.words(e.getCause()), e);
     }
@@ -66,7 +66,7 @@ public record LogSum(
     private long last;
 
     @Override
-    public boolean accept(RecordHeader header, ByteBuffer body) {
+    public boolean accept(LogRecord.Header header, ByteBuffer body) {
       ByteBuffer event = ByteBuffer.allocate(2 * Long.BYTES + 2 * Integer.BYTES);
       event.putLong(header.sequenceNr()).putLong(header.timestamp());
       checksum.update(event.putInt(header.serializerId()).putInt(header.bodyChecksum()).flip());

@@ -24,7 +24,7 @@ final class RecordScanner {
   private long position;
   private long nextPosition;
   private long lastSequenceNr;
-  private RecordHeader header;
+  private LogRecord.Header header;
   private int bodyAt;
 
   /**
@@ -46,7 +46,7 @@ final class RecordScanner {
     if (position >= limit) {
       return Found.END;
     }
-    RecordHeader candidate = headerAt(position);
+    LogRecord.Header candidate = headerAt(position);
     if (candidate == null) {
       nextPosition = search(position + 1);
       return Found.DAMAGE;
@@ -63,7 +63,7 @@ final class RecordScanner {
     if (at < 0) {
       return false;
     }
-    bodyAt = at + RecordHeader.BYTES;
+    bodyAt = at + LogRecord.Header.BYTES;
     return header.isIntact(window.bytes(), bodyAt);
   }
 
@@ -72,7 +72,7 @@ final class RecordScanner {
     return window.bytes().duplicate().position(bodyAt).limit(bodyAt + header.bodyBytes());
   }
 
-  RecordHeader header() {
+  LogRecord.Header header() {
     return header;
   }
 
@@ -91,17 +91,17 @@ final class RecordScanner {
 
   /** The sequence number of the record that comes next, or 0 if none does. */
   long peekSequenceNr() throws IOException {
-    RecordHeader following = headerAt(nextPosition);
+    LogRecord.Header following = headerAt(nextPosition);
     return following == null ? 0 : following.sequenceNr();
   }
 
   /** The header at a position, if it is intact and its record can be there; else null. */
-  private RecordHeader headerAt(long at) throws IOException {
-    int index = window.indexOf(at, RecordHeader.BYTES);
+  private LogRecord.Header headerAt(long at) throws IOException {
+    int index = window.indexOf(at, LogRecord.Header.BYTES);
     if (index < 0) {
       return null;
     }
-    RecordHeader candidate = RecordHeader.decode(window.bytes(), index, salt);
+    LogRecord.Header candidate = LogRecord.Header.decode(window.bytes(), index, salt);
     boolean fits =
         candidate != null
             && candidate.sequenceNr() > lastSequenceNr
@@ -112,14 +112,14 @@ final class RecordScanner {
   /** The next position that holds an intact header, or the limit. */
   private long search(long from) throws IOException {
     long at = from;
-    while (at + RecordHeader.BYTES <= limit) {
-      int index = window.indexOf(at, RecordHeader.BYTES);
+    while (at + LogRecord.Header.BYTES <= limit) {
+      int index = window.indexOf(at, LogRecord.Header.BYTES);
       if (index < 0) {
         return limit;
       }
       ByteBuffer bytes = window.bytes();
-      int last = bytes.limit() - RecordHeader.BYTES;
-      while (index <= last && bytes.getInt(index) != RecordHeader.MAGIC) {
+      int last = bytes.limit() - LogRecord.Header.BYTES;
+      while (index <= last && bytes.getInt(index) != LogRecord.Header.MAGIC) {
         index++;
         at++;
       }

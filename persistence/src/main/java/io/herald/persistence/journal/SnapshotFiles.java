@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -16,8 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * The snapshots of all persistence ids, one file each, named {@code SEQNR-TIMESTAMP.snap}. A file
- * holds one record ({@link RecordHeader}) and appears under its name only when it is complete and
- * on disk. Blocks; for the store's dispatcher.
+ * holds one record ({@link LogRecord}) and appears under its name only when it is complete and on
+ * disk. Blocks; for the store's dispatcher.
  */
 final class SnapshotFiles {
   private static final String SUFFIX = ".snap";
@@ -77,7 +78,7 @@ final class SnapshotFiles {
   }
 
   /** Writes a snapshot; one of the same sequence number is replaced. Durable on return. */
-  void save(String persistenceId, PendingBatch.Event record, long timestamp) throws IOException {
+  void save(String persistenceId, LogRecord record, long timestamp) throws IOException {
     synchronized (stripe(persistenceId)) {
       Path directory = directory(persistenceId);
       if (!Files.isDirectory(directory)) {
@@ -89,7 +90,7 @@ final class SnapshotFiles {
       long sequenceNr = record.sequenceNr();
       Path temporary = directory.resolve("new.tmp");
       try (Storage.File file = storage.create(temporary)) {
-        WriteBuffer buffer = WriteBuffer.ofThisThread().start(file, 0);
+        WriteBuffer buffer = file.writeAt(0);
         record.writeTo(buffer, LogFile.salt(persistenceId, sequenceNr));
         buffer.finish();
         file.force();
@@ -135,7 +136,7 @@ final class SnapshotFiles {
 
   /** Decodes a snapshot; if it is damaged, reports that and returns nothing. */
   <T> Optional<T> read(
-      String persistenceId, SnapshotName name, BiFunction<RecordHeader, ByteBuffer, T> decoder)
+      String persistenceId, SnapshotName name, BiFunction<LogRecord.Header, ByteBuffer, T> decoder)
       throws IOException {
     try (Storage.File file = storage.open(name.path())) {
       Optional<RecordScanner> intact = intact(file, persistenceId, name);

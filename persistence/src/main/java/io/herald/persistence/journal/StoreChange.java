@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.config.Durability;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -17,7 +18,7 @@ import java.util.function.Function;
  *  0  kind      1  0 to 4
  *  1  id bytes  2
  *  3  persistence id, and then for
- *     WRITE             the events as in a log file ({@link RecordHeader}) whose salt is 0
+ *     WRITE             the events as in a log file ({@link LogRecord}) whose salt is 0
  *     SAVE_SNAPSHOT     its time 8, and the snapshot like an event
  *     DELETE_SNAPSHOTS  highest sequence number, latest time, lowest number, earliest time, 8 each
  *     DELETE_EVENTS     highest sequence number 8
@@ -45,11 +46,11 @@ public final class StoreChange {
   }
 
   /** Serializes a write. All events of the batch become one atomic write. */
-  static ByteBuffer write(PendingBatch batch) {
+  static ByteBuffer write(LogRecord.Batch batch) {
     ByteBuffer change = start(WRITE, batch.persistenceId(), Math.toIntExact(batch.recordBytes()));
     int remaining = batch.writes().stream().mapToInt(List::size).sum();
-    for (List<PendingBatch.Event> write : batch.writes()) {
-      for (PendingBatch.Event event : write) {
+    for (List<LogRecord> write : batch.writes()) {
+      for (LogRecord event : write) {
         remaining--;
         event.encode(change, remaining, SALT);
       }
@@ -57,7 +58,7 @@ public final class StoreChange {
     return change.flip();
   }
 
-  static ByteBuffer saveSnapshot(String persistenceId, PendingBatch.Event state, long timestamp) {
+  static ByteBuffer saveSnapshot(String persistenceId, LogRecord state, long timestamp) {
     ByteBuffer change =
         start(SAVE_SNAPSHOT, persistenceId, Long.BYTES + state.recordBytes()).putLong(timestamp);
     state.encode(change, 0, SALT);
@@ -118,11 +119,11 @@ public final class StoreChange {
       byte kind, String id, ByteBuffer change) {
     switch (kind) {
       case WRITE:
-        var batch = new PendingBatch(id, List.of(events(change)));
-        return store -> store.writeHere(batch);
+        var batch = new LogRecord.Batch(id, List.of(events(change)));
+        return store -> store.writeHere(batch, Durability.PROCESS);
       case SAVE_SNAPSHOT:
         long timestamp = change.getLong();
-        PendingBatch.Event state = events(change).get(0);
+        LogRecord state = events(change).get(0);
         return store -> store.saveSnapshotHere(id, state, timestamp);
       case DELETE_SNAPSHOTS:
         var which =
@@ -144,7 +145,7 @@ public final class StoreChange {
     byte kind = change.get();
     String id = id(change);
     switch (kind) {
-      case WRITE -> log.publish(log.append(new PendingBatch(id, List.of(events(change)))));
+      case WRITE -> log.publish(log.append(new LogRecord.Batch(id, List.of(events(change)))));
       case SAVE_SNAPSHOT -> {
         long timestamp = change.getLong();
         snapshots.save(id, events(change).get(0), timestamp);
@@ -159,7 +160,7 @@ public final class StoreChange {
     return id(change.duplicate().position(change.position() + 1));
   }
 
-  /** Whether a change deletes everything that there is of a persistence id. */
+  /** Whether a change deletes all data of a persistence id. */
   public static boolean isPurge(ByteBuffer change) {
     return change.get(change.position()) == PURGE;
   }
@@ -170,10 +171,10 @@ public final class StoreChange {
     return new String(name, StandardCharsets.UTF_8);
   }
 
-  private static List<PendingBatch.Event> events(ByteBuffer records) {
-    var events = new ArrayList<PendingBatch.Event>();
+  private static List<LogRecord> events(ByteBuffer records) {
+    var events = new ArrayList<LogRecord>();
     do {
-      events.add(PendingBatch.Event.decode(records, SALT));
+      events.add(LogRecord.decode(records, SALT));
     } while (records.hasRemaining());
     return events;
   }

@@ -154,7 +154,7 @@ public final class StoreCheck {
   }
 
   private static void show(Contents contents, String persistenceId, RecordScanner scanner) {
-    RecordHeader header = scanner.header();
+    LogRecord.Header header = scanner.header();
     ByteBuffer body = scanner.body();
     byte[] manifest = new byte[header.manifestBytes()];
     body.get(manifest);
@@ -168,16 +168,16 @@ public final class StoreCheck {
     for (Path path : list(data.commit())) {
       if (path.toString().endsWith(CommitLog.SUFFIX)) {
         try (Storage.File file = storage.open(path)) {
-          countWaiting(new CommitFile.Reader(file));
+          countWaiting(new CommitLog.Reader(file));
         }
       }
     }
   }
 
-  private void countWaiting(CommitFile.Reader reader) throws IOException {
+  private void countWaiting(CommitLog.Reader reader) throws IOException {
     for (ByteBuffer body = reader.next(); body != null; body = reader.next()) {
       while (body.hasRemaining()) {
-        CommitFile.Group.Entry.read(body);
+        CommitLog.Group.Entry.read(body);
         waitingBatches++;
       }
     }

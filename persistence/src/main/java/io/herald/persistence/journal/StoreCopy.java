@@ -21,7 +21,7 @@ public final class StoreCopy {
   private final EmbeddedStore store;
   private final Queue<String> ids = new ArrayDeque<>();
   private final Queue<ByteBuffer> ready = new ArrayDeque<>();
-  private final List<PendingBatch.Event> write = new ArrayList<>(); // not complete yet
+  private final List<LogRecord> write = new ArrayList<>(); // not complete yet
   private LogReader reader; // null: the next id is to begin
 
   public StoreCopy(EmbeddedStore store, Predicate<String> isWanted) throws IOException {
@@ -59,7 +59,7 @@ public final class StoreCopy {
   }
 
   private void begin(String id) throws IOException {
-    EventLog log = store.settled(id).join();
+    EventLog log = store.afterWrites(id).join();
     for (SnapshotFiles.SnapshotName name : store.snapshots().find(id, any -> true)) {
       try {
         store
@@ -76,33 +76,33 @@ public final class StoreCopy {
     }
     long deletedTo = log.view().deletedTo();
     if (deletedTo > 0) { // keeps sequence numbers from being reused
-      ready.add(StoreChange.write(new PendingBatch(id, List.of(List.of(filler(deletedTo))))));
+      ready.add(StoreChange.write(new LogRecord.Batch(id, List.of(List.of(filler(deletedTo))))));
       ready.add(StoreChange.deleteEvents(id, deletedTo));
     }
     reader = new LogReader(log, 1, Long.MAX_VALUE);
   }
 
-  private static PendingBatch.Event filler(long sequenceNr) {
+  private static LogRecord filler(long sequenceNr) {
     byte[] none = {};
-    var names = new PendingBatch.Event.Names(none, none, none, none);
-    return new PendingBatch.Event(
-        sequenceNr, 0, 0, RecordHeader.FILLER, names, new ByteBuffer[] {ByteBuffer.wrap(none)});
+    var names = new LogRecord.Names(none, none, none, none);
+    return new LogRecord(
+        sequenceNr, 0, 0, LogRecord.Header.FILLER, names, new ByteBuffer[] {ByteBuffer.wrap(none)});
   }
 
-  private boolean take(String id, RecordHeader header, ByteBuffer body) {
+  private boolean take(String id, LogRecord.Header header, ByteBuffer body) {
     write.add(event(header, body));
     if (header.remaining() == 0) {
-      ready.add(StoreChange.write(new PendingBatch(id, List.of(List.copyOf(write)))));
+      ready.add(StoreChange.write(new LogRecord.Batch(id, List.of(List.copyOf(write)))));
       write.clear();
     }
     return true;
   }
 
   /** Copies the body, whose buffer is used again. */
-  private static PendingBatch.Event event(RecordHeader header, ByteBuffer body) {
+  private static LogRecord event(LogRecord.Header header, ByteBuffer body) {
     var record = ByteBuffer.allocate(header.recordBytes());
     header.encode(record, 0);
     record.put(body.duplicate().limit(body.position() + header.bodyBytes())).flip();
-    return PendingBatch.Event.decode(record, 0);
+    return LogRecord.decode(record, 0);
   }
 }

@@ -54,12 +54,12 @@ public record ManifestState(
     return last != null && last.isOpen() ? last : null;
   }
 
-  /** The number the next segment gets. */
+  /** The number of the next segment. */
   public long nextSegment() {
     return segments.isEmpty() ? 1 : segments.get(segments.size() - 1).number() + 1;
   }
 
-  /** The number that the next segment gets which has only what is unfinished in others. */
+  /** The number of the next segment for carried-over messages; negative. */
   public long nextCarriedSegment() {
     return Stream.concat(segments.stream(), replaced.stream())
             .mapToLong(Segment::number)

@@ -26,7 +26,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   }
 
   /**
-   * The persistence id of a channel's cursor. The offset it began at tells a channel from one of
+   * The persistence id of a channel's cursor. Its start offset distinguishes a channel from one of
    * the same name that was deleted before.
    */
   public String cursorPersistenceId(ChannelName channel, long startOffset) {

@@ -47,19 +47,29 @@ public record SegmentState(
   /** One index entry for so many bytes of frames. */
   private static final long INDEX_BYTES = 256 * 1024;
 
+  /** Approximate limit of the data that is recovered from events instead of a snapshot. */
+  private static final long SNAPSHOT_BYTES = 8L * 1024 * 1024;
+
   /** The state behind {@code event}, which has this sequence number. */
   public SegmentState apply(MessagesAppended event, long sequenceNr) {
-    long gap = nextOffset < 0 ? 0 : event.batch().baseOffset() - nextOffset;
-    boolean isIndexed = index.size() == 0 || unindexedBytes >= INDEX_BYTES;
-    int size = event.batch().sizeBytes();
+    MessageBatch batch = event.batch();
+    boolean isFirst = nextOffset < 0;
+    long gap = isFirst ? 0 : batch.baseOffset() - nextOffset;
+    boolean isIndexed = isFirst || unindexedBytes >= INDEX_BYTES;
+    int size = batch.sizeBytes();
     return new SegmentState(
-        event.batch().endOffset(),
+        batch.endOffset(),
         bytes + size,
         sequenceNr,
-        isIndexed ? index.with(event.batch().baseOffset(), sequenceNr) : index,
+        isIndexed ? index.with(batch.baseOffset(), sequenceNr) : index,
         isIndexed ? size : unindexedBytes + size,
         lostMessages + gap,
-        keys.with(event.batch()));
+        batch.metadata().keys().isEmpty() ? keys : keys.with(batch));
+  }
+
+  /** Whether to store a snapshot of this state, whose newest batch is {@code last}. */
+  public boolean needsSnapshot(MessageBatch last) {
+    return bytes / SNAPSHOT_BYTES > (bytes - last.sizeBytes()) / SNAPSHOT_BYTES;
   }
 
   /**

@@ -50,7 +50,7 @@ public class VarintReader {
     return position == bytes.length;
   }
 
-  /** Refuses bytes that nobody has read. */
+  /** Throws if there are unread bytes. */
   public void expectEnd() {
     if (position != bytes.length) {
       throw new IllegalArgumentException(bytes.length - position + " bytes are left over");

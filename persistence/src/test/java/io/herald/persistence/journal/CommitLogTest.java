@@ -310,7 +310,7 @@ final class CommitLogTest {
   private static boolean isCommitLogUsed(Path directory) throws IOException {
     for (Path path : commitFiles(directory)) {
       try (Storage.File file = Storage.Disk.openToRead(path)) {
-        if (CommitFile.firstGroup(file) > 0) {
+        if (new CommitLog.Reader(file).firstGroup() > 0) {
           return true;
         }
       }

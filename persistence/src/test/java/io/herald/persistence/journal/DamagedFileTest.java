@@ -202,10 +202,10 @@ final class DamagedFileTest {
   private byte[] bytes(Random random) {
     var bytes = new byte[random.nextInt(random.nextInt(8) == 0 ? 2000 : 200)];
     random.nextBytes(bytes);
-    if (random.nextInt(5) == 0 && bytes.length > RecordHeader.BYTES + 20) {
+    if (random.nextInt(5) == 0 && bytes.length > LogRecord.Header.BYTES + 20) {
       ByteBuffer fake = ByteBuffer.wrap(bytes);
       fake.position(random.nextInt(10));
-      new RecordHeader(0, 0, 0, 0, 3, 0, 1 + random.nextInt(300), 1, 1, 0)
+      new LogRecord.Header(0, 0, 0, 0, 3, 0, 1 + random.nextInt(300), 1, 1, 0)
           .encode(fake, LogFile.salt("another|1", 1));
     }
     return bytes;
@@ -217,7 +217,7 @@ final class DamagedFileTest {
       ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file));
       int at = LogFile.HEADER_BYTES;
       while (at < bytes.limit()) {
-        RecordHeader header = RecordHeader.decode(bytes, at, LogFile.salt(PID, first));
+        LogRecord.Header header = LogRecord.Header.decode(bytes, at, LogFile.salt(PID, first));
         int end = at + header.recordBytes();
         places.put(header.sequenceNr(), new Place(file, at, end));
         at = end;

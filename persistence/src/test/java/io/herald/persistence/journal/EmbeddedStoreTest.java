@@ -299,7 +299,7 @@ final class EmbeddedStoreTest {
     }
   }
 
-  private static PendingBatch batch(int writes) {
-    return new PendingBatch("p", Collections.nCopies(writes, List.of()));
+  private static LogRecord.Batch batch(int writes) {
+    return new LogRecord.Batch("p", Collections.nCopies(writes, List.of()));
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.persistence.JournalProtocol;
 import io.herald.config.Durability;
+import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -145,8 +145,8 @@ final class PowerCutTest {
     int kind = random.nextInt(20);
     if (random.nextInt(4) == 0) {
       lazySequenceNr = Math.max(lazySequenceNr, untilItWorks(() -> store.highest(LAZY))) + 1;
-      PendingBatch.Event event = RawStore.record(lazySequenceNr, 0, new byte[random.nextInt(900)]);
-      var batch = new PendingBatch(LAZY, List.of(List.of(event)));
+      LogRecord event = RawStore.record(lazySequenceNr, 0, new byte[random.nextInt(900)]);
+      var batch = new LogRecord.Batch(LAZY, List.of(List.of(event)));
       store.store().write(batch, Durability.PROCESS).join();
     }
     if (kind == 0) {
@@ -157,7 +157,7 @@ final class PowerCutTest {
       untilItWorks(() -> store.store().deleteTo(pid, to).join());
       id.events.keySet().removeIf(nr -> nr <= to);
     } else if (kind == 2 && id.highest > id.snapshot) {
-      PendingBatch.Event snapshot = RawStore.record(id.highest, 0, new byte[99]);
+      LogRecord snapshot = RawStore.record(id.highest, 0, new byte[99]);
       untilItWorks(() -> store.store().saveSnapshot(pid, snapshot, 1).join());
       id.snapshot = id.highest;
     } else {

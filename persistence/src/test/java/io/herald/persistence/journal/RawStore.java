@@ -47,28 +47,28 @@ final class RawStore implements AutoCloseable {
     return store;
   }
 
-  static PendingBatch.Event record(long sequenceNr, int remaining, byte[] payload) {
-    return new PendingBatch.Event(
+  static LogRecord record(long sequenceNr, int remaining, byte[] payload) {
+    return new LogRecord(
         sequenceNr,
         sequenceNr * 10,
         remaining,
         4711,
-        new PendingBatch.Event.Names(
+        new LogRecord.Names(
             "m".getBytes(java.nio.charset.StandardCharsets.US_ASCII), NONE, NONE, NONE),
         new ByteBuffer[] {ByteBuffer.wrap(payload)});
   }
 
   /** Writes payloads from a sequence number on, as one atomic write. */
   CompletableFuture<Done> write(String persistenceId, long from, byte[]... payloads) {
-    var records = new ArrayList<PendingBatch.Event>();
+    var records = new ArrayList<LogRecord>();
     for (int i = 0; i < payloads.length; i++) {
       records.add(record(from + i, payloads.length - 1 - i, payloads[i]));
     }
-    return store.write(new PendingBatch(persistenceId, List.of(records)), durability);
+    return store.write(new LogRecord.Batch(persistenceId, List.of(records)), durability);
   }
 
   EventLog log(String persistenceId) {
-    return store.settled(persistenceId).join();
+    return store.afterWrites(persistenceId).join();
   }
 
   /** Uses all logs, also those that are gone; returns what was damaged. */

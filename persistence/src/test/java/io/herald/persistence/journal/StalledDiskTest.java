@@ -48,16 +48,16 @@ final class StalledDiskTest {
   }
 
   private static CompletableFuture<Done> writeCursor(RawStore store, long sequenceNr) {
-    PendingBatch.Event event = RawStore.record(sequenceNr, 0, new byte[10]);
+    LogRecord event = RawStore.record(sequenceNr, 0, new byte[10]);
     return store
         .store()
-        .write(new PendingBatch("cursor", List.of(List.of(event))), Durability.PROCESS);
+        .write(new LogRecord.Batch("cursor", List.of(List.of(event))), Durability.PROCESS);
   }
 
   @Test
   void theWatchSaysWhatTheDiskDoesNotAnswer() throws Exception {
-    try (StallWatch watch = new StallWatch(disk, directory);
-        Storage.File file = watch.create(directory.resolve("log"))) {
+    try (StoreMonitor watch = new StoreMonitor(disk, directory);
+        Storage.File file = watch.storage().create(directory.resolve("log"))) {
       disk.stall();
       long begin = System.nanoTime();
       CompletableFuture<Integer> writing =

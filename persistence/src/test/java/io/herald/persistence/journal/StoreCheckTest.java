@@ -105,7 +105,7 @@ class StoreCheckTest {
 
   @Test
   void damageIsReportedAndLeftAsItIs() throws IOException {
-    flip(onlyFile("journal", LogFile.SUFFIX), LogFile.HEADER_BYTES + RecordHeader.BYTES + 30);
+    flip(onlyFile("journal", LogFile.SUFFIX), LogFile.HEADER_BYTES + LogRecord.Header.BYTES + 30);
     flip(onlyFile("snapshots", ".snap"), 100);
     Map<Path, String> before = content();
     assertThat(check().damagedPlaces()).isEqualTo(2);

@@ -1,6 +1,7 @@
 package io.herald.protocol.command;
 
 import io.herald.protocol.command.ClientCommand.Auth;
+import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Cls;
 import io.herald.protocol.command.ClientCommand.Fin;
 import io.herald.protocol.command.ClientCommand.Identify;

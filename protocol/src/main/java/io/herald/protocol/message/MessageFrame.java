@@ -28,6 +28,7 @@ public final class MessageFrame {
   /** The highest number of attempts; the count stays there and does not wrap around. */
   public static final int ATTEMPTS_MAX = 0xffff;
 
+  private static final int TYPE = FrameType.MESSAGE.code();
   private static final byte JSON_HEADERS = 4;
 
   private static final int TYPE_AT = 4;
@@ -60,7 +61,7 @@ public final class MessageFrame {
 
   private static void layOutHeader(byte[] target, int at, int bodyBytes) {
     INT.set(target, at, HEADER_BYTES - 4 + bodyBytes);
-    INT.set(target, at + TYPE_AT, FrameType.MESSAGE.code());
+    INT.set(target, at + TYPE_AT, TYPE);
     SHORT.set(target, at + ATTEMPTS_AT, (short) 1);
   }
 

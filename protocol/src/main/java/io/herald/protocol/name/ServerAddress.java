@@ -21,7 +21,7 @@ public final class ServerAddress {
     return host.length() <= LENGTH_MAX && HOST.matcher(host).matches();
   }
 
-  /** Whether somebody could connect to this. */
+  /** Whether a client could connect to this address. */
   public static boolean isValid(String host, int port) {
     return isHost(host) && port > 0 && port <= PORT_MAX;
   }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
@@ -15,18 +16,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that the disk does not respond. This causes no error: an operation just does not return,
- * and publishers wait for their OK. This class reports the reason.
- *
- * <p>Writes through memory are not watched, because the files are forced soon after.
+ * Tracks the {@link StoreHealth}. The store is unhealthy from a failed write or fsync until the
+ * next successful one, and while the disk is stalled. A stall causes no error: an operation just
+ * does not return, and publishers wait for their OK. So all file operations go through {@link
+ * #storage}, which records when they began. Writes to mapped memory are exempt, because an fsync
+ * follows soon.
  */
-final class StallWatch implements Storage, AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(StallWatch.class);
+final class StoreMonitor implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
 
   /** Longer than a disk needs that is only busy. */
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
-  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
+  private static final Duration STALL_LOG_INTERVAL = Duration.ofMinutes(1);
+
+  /** On a full disk, thousands of writes fail per second. */
+  private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
   private record Operation(String name, Path path, long begun) {}
 
@@ -36,23 +41,57 @@ final class StallWatch implements Storage, AutoCloseable {
   private final ScheduledExecutorService timer =
       Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-watch"));
   private volatile Operation stalled; // the oldest; null if the disk answers
-  private long logged;
+  private long stallLoggedNanos;
+  private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
+  private volatile Instant failureLogged = Instant.MIN;
 
-  StallWatch(Storage storage, Path directory) {
+  StoreMonitor(Storage storage, Path directory) {
     this.storage = storage;
     this.directory = directory;
   }
 
   /** Starts to check every second. */
-  StallWatch start() {
+  StoreMonitor start() {
     var unused =
         timer.scheduleWithFixedDelay(() -> check(System.nanoTime()), 1, 1, TimeUnit.SECONDS);
     return this;
   }
 
+  /** The storage that the store must use, so that stalls are detected. */
+  Storage storage() {
+    return new WatchedStorage();
+  }
+
+  StoreHealth health() {
+    StoreHealth last = lastWrite;
+    return stall().map(stall -> new StoreHealth(false, stall, last.since())).orElse(last);
+  }
+
+  void succeeded() {
+    if (!lastWrite.isHealthy()) {
+      log.info("The store can write again");
+      lastWrite = new StoreHealth(true, "OK", Instant.now());
+    }
+  }
+
+  void failed(String operation, Throwable cause) {
+    Instant now = Instant.now();
+    StoreHealth before = lastWrite;
+    if (before.isHealthy() || now.isAfter(failureLogged.plus(FAILURE_LOG_INTERVAL))) {
+      failureLogged = now;
+      log.error(
+          "The store cannot write: {} failed: {}; refusing publishes until a write succeeds",
+          operation,
+          FileTrouble.words(cause));
+      log.debug("The failed write", cause);
+    }
+    Instant since = before.isHealthy() ? now : before.since();
+    lastWrite = new StoreHealth(false, operation + ": " + FileTrouble.words(cause), since);
+  }
+
   /** The operation to which the disk does not respond; empty if it responds. */
   Optional<String> stall() {
-    return Optional.ofNullable(stalled).map(operation -> words(operation, System.nanoTime()));
+    return Optional.ofNullable(stalled).map(operation -> describe(operation, System.nanoTime()));
   }
 
   /**
@@ -64,22 +103,23 @@ final class StallWatch implements Storage, AutoCloseable {
     Operation before = stalled;
     Operation oldest =
         running.values().stream()
-            .filter(operation -> now - operation.begun() >= PATIENCE.toNanos())
+            .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);
     stalled = oldest;
-    if (oldest != null && (before == null || now - logged >= LOG_INTERVAL.toNanos())) {
-      logged = now;
+    if (oldest != null
+        && (before == null || now - stallLoggedNanos >= STALL_LOG_INTERVAL.toNanos())) {
+      stallLoggedNanos = now;
       log.warn(
           "{}; publishers wait for their OK until it does. Check the disk of {}",
-          words(oldest, now),
+          describe(oldest, now),
           directory);
     } else if (oldest == null && before != null) {
       log.info("The disk responds again, after {} s", seconds(before, now));
     }
   }
 
-  private static String words(Operation operation, long now) {
+  private static String describe(Operation operation, long now) {
     return "The disk has not answered for %d s (%s %s)"
         .formatted(seconds(operation, now), operation.name(), operation.path());
   }
@@ -99,43 +139,45 @@ final class StallWatch implements Storage, AutoCloseable {
   }
 
   @Override
-  public File open(Path path) throws IOException {
-    return new WatchedFile(watched("opening", path, () -> storage.open(path)), path, true);
-  }
-
-  @Override
-  public File create(Path path) throws IOException {
-    return new WatchedFile(watched("creating", path, () -> storage.create(path)), path, true);
-  }
-
-  @Override
-  public File createMapped(Path path, long mappedBytes) throws IOException {
-    File file = watched("creating", path, () -> storage.createMapped(path, mappedBytes));
-    return file == null ? null : new WatchedFile(file, path, false);
-  }
-
-  @Override
-  public void syncDirectory(Path path) throws IOException {
-    watched(
-        "fsync of",
-        path,
-        () -> {
-          storage.syncDirectory(path);
-          return null;
-        });
-  }
-
-  @Override
   public void close() {
     timer.shutdownNow();
   }
 
-  private final class WatchedFile implements File {
-    private final File file;
+  private final class WatchedStorage implements Storage {
+    @Override
+    public File open(Path path) throws IOException {
+      return new WatchedFile(watched("opening", path, () -> storage.open(path)), path, true);
+    }
+
+    @Override
+    public File create(Path path) throws IOException {
+      return new WatchedFile(watched("creating", path, () -> storage.create(path)), path, true);
+    }
+
+    @Override
+    public File createMapped(Path path, long mappedBytes) throws IOException {
+      File file = watched("creating", path, () -> storage.createMapped(path, mappedBytes));
+      return file == null ? null : new WatchedFile(file, path, false);
+    }
+
+    @Override
+    public void syncDirectory(Path path) throws IOException {
+      watched(
+          "fsync of",
+          path,
+          () -> {
+            storage.syncDirectory(path);
+            return null;
+          });
+    }
+  }
+
+  private final class WatchedFile implements Storage.File {
+    private final Storage.File file;
     private final Path path;
     private final boolean areWritesWatched;
 
-    WatchedFile(File file, Path path, boolean areWritesWatched) {
+    WatchedFile(Storage.File file, Path path, boolean areWritesWatched) {
       this.file = file;
       this.path = path;
       this.areWritesWatched = areWritesWatched;

@@ -1,0 +1,495 @@
+package io.herald.persistence.journal;
+
+import akka.actor.ExtendedActorSystem;
+import akka.persistence.AtomicWrite;
+import akka.persistence.PersistentRepr;
+import akka.serialization.Serialization;
+import akka.serialization.Serialization$;
+import akka.serialization.SerializationExtension;
+import akka.serialization.Serializer;
+import akka.serialization.SerializerWithStringManifest;
+import akka.serialization.Serializers;
+import io.herald.persistence.journal.Storage.WriteBuffer;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import scala.Option;
+import scala.jdk.javaapi.CollectionConverters;
+
+/**
+ * One event or snapshot as it is stored. This file has everything that knows the layout of a
+ * record: the {@link Header}, the {@link Converter} from and to objects, and the {@link Batch} of
+ * records that are written together. An instance is a record that is about to be written; its
+ * payload is not copied before that. Big endian:
+ *
+ * <pre>
+ *  0  magic             4  "HREC"
+ *  4  header version    1  1
+ *  5  reserved          1  0
+ *  6  manifest bytes    2  serializer manifest
+ *  8  writer bytes      2  writerUuid
+ * 10  adapter bytes     2  manifest of the event adapter, mostly none
+ * 12  metadata bytes    4  metadata of the event, mostly none
+ * 16  payload bytes     4
+ * 20  remaining         4  records of the same atomic write that follow this one
+ * 24  sequence number   8
+ * 32  timestamp         8  milliseconds since 1970
+ * 40  serializer id     4
+ * 44  body checksum     4  CRC32C of everything behind the header
+ * 48  header checksum   4  CRC32C of the file's salt and bytes 0 to 47
+ * 52  manifest, writer, adapter manifest, metadata, payload
+ * </pre>
+ *
+ * The salt (see {@link LogFile#salt}) differs from file to file. It keeps the search behind a
+ * corrupt header from taking a record that somebody <em>published as a message</em> for one of this
+ * file.
+ */
+final class LogRecord {
+  private final Header header;
+  private final List<byte[]> names;
+  private final ByteBuffer[] payload;
+
+  /** The serialized parts of an event without its payload; empty if absent. */
+  record Names(byte[] manifest, byte[] writer, byte[] adapter, byte[] metadata) {
+    private List<byte[]> inOrder() {
+      return List.of(manifest, writer, adapter, metadata);
+    }
+  }
+
+  LogRecord(
+      long sequenceNr,
+      long timestamp,
+      int remaining,
+      int serializerId,
+      Names names,
+      ByteBuffer[] payload) {
+    this.names = names.inOrder();
+    this.payload = payload;
+    long payloadBytes = 0;
+    for (ByteBuffer part : payload) {
+      payloadBytes += part.remaining();
+    }
+    checkSizes(names, payloadBytes);
+    this.header =
+        new Header(
+            names.manifest().length,
+            names.writer().length,
+            names.adapter().length,
+            names.metadata().length,
+            (int) payloadBytes,
+            remaining,
+            sequenceNr,
+            timestamp,
+            serializerId,
+            checksum());
+  }
+
+  private static void checkSizes(Names names, long payloadBytes) {
+    for (byte[] name : names.inOrder().subList(0, 3)) {
+      if (name.length > Header.NAME_BYTES_MAX) {
+        throw new IllegalArgumentException(
+            "the manifest or writer id of an event is longer than 65535 bytes");
+      }
+    }
+    if (payloadBytes + names.metadata().length > Header.BODY_BYTES_MAX) {
+      throw new IllegalArgumentException(
+          "the event has %d bytes; the limit is %d".formatted(payloadBytes, Header.BODY_BYTES_MAX));
+    }
+  }
+
+  private int checksum() {
+    var crc = new CRC32C();
+    names.forEach(crc::update);
+    for (ByteBuffer part : payload) {
+      crc.update(part.duplicate());
+    }
+    return (int) crc.getValue();
+  }
+
+  long sequenceNr() {
+    return header.sequenceNr();
+  }
+
+  int recordBytes() {
+    return header.recordBytes();
+  }
+
+  /**
+   * Writes the record into a buffer, in the format of a file.
+   *
+   * @param remaining records of the same atomic write that follow
+   */
+  void encode(ByteBuffer target, int remaining, long salt) {
+    header.encode(target, remaining, salt);
+    names.forEach(target::put);
+    for (ByteBuffer part : payload) {
+      target.put(part.duplicate());
+    }
+  }
+
+  /** Reads a record that {@link #encode} has written; keeps a view of its payload. */
+  static LogRecord decode(ByteBuffer source, long salt) {
+    Header header = Header.decode(source, source.position(), salt);
+    if (header == null) {
+      throw new IllegalArgumentException("no intact record at " + source.position());
+    }
+    source.position(source.position() + Header.BYTES);
+    var names =
+        new Names(
+            bytes(source, header.manifestBytes()),
+            bytes(source, header.writerBytes()),
+            bytes(source, header.adapterBytes()),
+            bytes(source, header.metadataBytes()));
+    ByteBuffer payload = source.slice(source.position(), header.payloadBytes());
+    source.position(source.position() + header.payloadBytes());
+    return new LogRecord(
+        header.sequenceNr(),
+        header.timestamp(),
+        header.remaining(),
+        header.serializerId(),
+        names,
+        new ByteBuffer[] {payload});
+  }
+
+  private static byte[] bytes(ByteBuffer source, int count) {
+    var bytes = new byte[count];
+    source.get(bytes);
+    return bytes;
+  }
+
+  void writeTo(WriteBuffer buffer, long salt) throws IOException {
+    header.encode(buffer.room(Header.BYTES), salt);
+    for (byte[] name : names) {
+      buffer.put(name);
+    }
+    for (ByteBuffer part : payload) {
+      buffer.put(part.duplicate());
+    }
+  }
+
+  /**
+   * The records of one persistence id that are written together, in order.
+   *
+   * @param writes one list per atomic write: all of it is stored, or nothing
+   */
+  record Batch(String persistenceId, List<List<LogRecord>> writes) {
+    long firstSequenceNr() {
+      return writes.get(0).get(0).sequenceNr();
+    }
+
+    long lastSequenceNr() {
+      List<LogRecord> last = writes.get(writes.size() - 1);
+      return last.get(last.size() - 1).sequenceNr();
+    }
+
+    /** The size of the records in a file. */
+    long recordBytes() {
+      long bytes = 0;
+      for (List<LogRecord> write : writes) {
+        for (LogRecord record : write) {
+          bytes += record.recordBytes();
+        }
+      }
+      return bytes;
+    }
+
+    /** Writes all records in the format of a file with this salt. */
+    void writeTo(WriteBuffer buffer, long salt) throws IOException {
+      for (List<LogRecord> write : writes) {
+        for (LogRecord record : write) {
+          record.writeTo(buffer, salt);
+        }
+      }
+    }
+  }
+
+  /** The first 52 bytes of a record. */
+  record Header(
+      int manifestBytes,
+      int writerBytes,
+      int adapterBytes,
+      int metadataBytes,
+      int payloadBytes,
+      int remaining,
+      long sequenceNr,
+      long timestamp,
+      int serializerId,
+      int bodyChecksum) {
+    static final int BYTES = 52;
+    static final int MAGIC = 0x48524543;
+    static final int BODY_BYTES_MAX = 1 << 30;
+    static final int NAME_BYTES_MAX = 0xFFFF;
+
+    /** Marks a record that replaces lost ones; readers skip it. */
+    static final int FILLER = Integer.MIN_VALUE;
+
+    private static final int CHECKED_BYTES = 48;
+    private static final byte VERSION = 1;
+
+    /** The header of a filler, whose body consists of zeros. */
+    static Header filler(long sequenceNr, long recordBytes) {
+      int body = (int) recordBytes - BYTES;
+      var crc = new CRC32C();
+      crc.update(ByteBuffer.allocate(body));
+      return new Header(0, 0, 0, 0, body, 0, sequenceNr, 0, FILLER, (int) crc.getValue());
+    }
+
+    boolean isFiller() {
+      return serializerId == FILLER;
+    }
+
+    int bodyBytes() {
+      return manifestBytes + writerBytes + adapterBytes + metadataBytes + payloadBytes;
+    }
+
+    int recordBytes() {
+      return BYTES + bodyBytes();
+    }
+
+    /** Puts the 52 bytes at the target's position. */
+    void encode(ByteBuffer target, long salt) {
+      encode(target, remaining, salt);
+    }
+
+    /** The same with another number of records that follow in the same atomic write. */
+    void encode(ByteBuffer target, int others, long salt) {
+      int start = target.position();
+      target.putInt(MAGIC).put(VERSION).put((byte) 0);
+      target.putShort((short) manifestBytes).putShort((short) writerBytes);
+      target.putShort((short) adapterBytes);
+      target.putInt(metadataBytes).putInt(payloadBytes).putInt(others);
+      target.putLong(sequenceNr).putLong(timestamp).putInt(serializerId).putInt(bodyChecksum);
+      target.putInt(checksum(target, start, salt));
+    }
+
+    /**
+     * Reads the header at an absolute index, or returns null if there is no intact one. The source
+     * must hold {@link #BYTES} bytes from there.
+     */
+    static Header decode(ByteBuffer source, int at, long salt) {
+      if (source.getInt(at) != MAGIC
+          || source.get(at + 4) != VERSION
+          || source.getInt(at + CHECKED_BYTES) != checksum(source, at, salt)) {
+        return null;
+      }
+      var header =
+          new Header(
+              Short.toUnsignedInt(source.getShort(at + 6)),
+              Short.toUnsignedInt(source.getShort(at + 8)),
+              Short.toUnsignedInt(source.getShort(at + 10)),
+              source.getInt(at + 12),
+              source.getInt(at + 16),
+              source.getInt(at + 20),
+              source.getLong(at + 24),
+              source.getLong(at + 32),
+              source.getInt(at + 40),
+              source.getInt(at + 44));
+      return header.isPlausible() ? header : null;
+    }
+
+    /** True if the body at an absolute index of the source is what was written. */
+    boolean isIntact(ByteBuffer source, int bodyAt) {
+      var crc = new CRC32C();
+      crc.update(source.duplicate().position(bodyAt).limit(bodyAt + bodyBytes()));
+      return (int) crc.getValue() == bodyChecksum;
+    }
+
+    private boolean isPlausible() {
+      return metadataBytes >= 0
+          && payloadBytes >= 0
+          && remaining >= 0
+          && sequenceNr > 0
+          && (long) metadataBytes + payloadBytes <= BODY_BYTES_MAX;
+    }
+
+    private static int checksum(ByteBuffer bytes, int start, long salt) {
+      // CRC32C takes no seed; mixing the salt into its result does the same for our purpose.
+      var crc = new CRC32C();
+      crc.update(bytes.duplicate().position(start).limit(start + CHECKED_BYTES));
+      return (int) crc.getValue() ^ Long.hashCode(salt);
+    }
+  }
+
+  /** Converts events and snapshots to records and back, with Akka's serializers. */
+  static final class Converter {
+    private static final byte[] NONE = new byte[0];
+
+    private final ExtendedActorSystem system;
+    private final Serialization serialization;
+    private final Map<Integer, Serializer> byId = new ConcurrentHashMap<>();
+
+    Converter(ExtendedActorSystem system) {
+      this.system = system;
+      this.serialization = SerializationExtension.get(system);
+    }
+
+    /** The records of one atomic write. Throws what the serializer throws. */
+    List<LogRecord> records(AtomicWrite write, long now) {
+      return withTransportInformation(
+          () -> {
+            int remaining = write.size();
+            var records = new ArrayList<LogRecord>(remaining);
+            for (PersistentRepr event : CollectionConverters.asJava(write.payload())) {
+              remaining--;
+              records.add(record(event, remaining, now));
+            }
+            return records;
+          });
+    }
+
+    private LogRecord record(PersistentRepr event, int remaining, long now) {
+      return record(
+          event.sequenceNr(),
+          event.timestamp() == 0 ? now : event.timestamp(),
+          remaining,
+          event.payload(),
+          event.writerUuid(),
+          event.manifest(),
+          event.metadata());
+    }
+
+    /** The record of a snapshot, or of an event that is an atomic write of its own. */
+    LogRecord record(long sequenceNr, long timestamp, Object payload, Option<Object> metadata) {
+      return withTransportInformation(
+          () -> record(sequenceNr, timestamp, 0, payload, "", "", metadata));
+    }
+
+    private LogRecord record(
+        long sequenceNr,
+        long timestamp,
+        int remaining,
+        Object payload,
+        String writer,
+        String adapterManifest,
+        Option<Object> metadata) {
+      Serializer serializer = serialization.findSerializerFor(payload);
+      String manifest = Serializers.manifestFor(serializer, payload);
+      var names =
+          new Names(utf8(manifest), utf8(writer), utf8(adapterManifest), metadata(metadata));
+      return new LogRecord(
+          sequenceNr,
+          timestamp,
+          remaining,
+          serializer.identifier(),
+          names,
+          buffers(serializer, payload));
+    }
+
+    private static ByteBuffer[] buffers(Serializer serializer, Object payload) {
+      if (serializer instanceof GatheringSerializer gathering) {
+        return gathering.toBuffers(payload);
+      }
+      return new ByteBuffer[] {ByteBuffer.wrap(serializer.toBinary(payload))};
+    }
+
+    /**
+     * Serializer id 4, manifest bytes 2, manifest, the rest: the metadata's own serialized form.
+     */
+    private byte[] metadata(Option<Object> metadata) {
+      if (metadata.isEmpty()) {
+        return NONE;
+      }
+      Object value = metadata.get();
+      Serializer serializer = serialization.findSerializerFor(value);
+      byte[] manifest = utf8(Serializers.manifestFor(serializer, value));
+      byte[] content = serializer.toBinary(value);
+      return ByteBuffer.allocate(6 + manifest.length + content.length)
+          .putInt(serializer.identifier())
+          .putShort((short) manifest.length)
+          .put(manifest)
+          .put(content)
+          .array();
+    }
+
+    private static byte[] utf8(String text) {
+      return text.isEmpty() ? NONE : text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Creates a decoder, which is for one thread. */
+    Decoder decoder() {
+      return new Decoder();
+    }
+
+    /** Decodes the bodies of records, one after the other. */
+    final class Decoder {
+      private String writer = "";
+      private String adapter = "";
+      private byte[] metadata = NONE;
+
+      /** Reads all parts of a body and returns the payload object. */
+      Object payload(Header header, ByteBuffer body) {
+        String manifest = text(body, header.manifestBytes());
+        writer = text(body, header.writerBytes());
+        adapter = text(body, header.adapterBytes());
+        metadata = bytes(body, header.metadataBytes());
+        byte[] payload = bytes(body, header.payloadBytes());
+        return deserialize(header.serializerId(), manifest, payload);
+      }
+
+      private static String text(ByteBuffer body, int bytes) {
+        return bytes == 0 ? "" : new String(bytes(body, bytes), StandardCharsets.UTF_8);
+      }
+
+      String writer() {
+        return writer;
+      }
+
+      String adapterManifest() {
+        return adapter;
+      }
+
+      Option<Object> metadata() {
+        if (metadata.length == 0) {
+          return Option.empty();
+        }
+        ByteBuffer all = ByteBuffer.wrap(metadata);
+        int serializerId = all.getInt();
+        String name = text(all, Short.toUnsignedInt(all.getShort()));
+        byte[] content = bytes(all, all.remaining());
+        return Option.apply(deserialize(serializerId, name, content));
+      }
+    }
+
+    private Object deserialize(int serializerId, String manifest, byte[] bytes) {
+      Serializer serializer = byId.get(serializerId);
+      if (serializer == null) {
+        Option<Serializer> found = serialization.serializerByIdentity().get(serializerId);
+        if (found.isDefined()) {
+          serializer = found.get();
+          byId.put(serializerId, serializer);
+        }
+      }
+      if (serializer instanceof GatheringSerializer gathering) {
+        return gathering.fromBytes(bytes, 0, bytes.length, manifest);
+      }
+      if (serializer instanceof SerializerWithStringManifest named) {
+        return withSystem(named, bytes, manifest);
+      }
+      return serialization.deserialize(bytes, serializerId, manifest).get();
+    }
+
+    private Object withSystem(
+        SerializerWithStringManifest serializer, byte[] bytes, String manifest) {
+      return withTransportInformation(
+          () -> {
+            try {
+              return serializer.fromBinary(bytes, manifest);
+            } catch (java.io.NotSerializableException e) {
+              throw new IllegalStateException(
+                  "cannot read an event with manifest [" + manifest + "]", e);
+            }
+          });
+    }
+
+    /** Actor references inside an event need to know the address of this system. */
+    private <T> T withTransportInformation(Supplier<T> work) {
+      return Serialization$.MODULE$.withTransportInformation(system, work::get);
+    }
+  }
+}
