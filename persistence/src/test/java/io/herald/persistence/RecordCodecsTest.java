@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.persistence.RecordSerializer.RecordCodecs;
-import io.herald.persistence.serialization.VarintReader;
-import io.herald.persistence.serialization.VarintWriter;
+import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

@@ -2,7 +2,7 @@ package io.herald.broker.wire;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
-import io.herald.persistence.serialization.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintReader;
 import java.nio.ByteBuffer;
 
 /**

@@ -2,7 +2,7 @@ package io.herald.broker.wire;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
-import io.herald.persistence.serialization.VarintWriter;
+import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -7,8 +7,8 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.serialization.Codec;
-import io.herald.persistence.serialization.VarintReader;
-import io.herald.persistence.serialization.VarintWriter;
+import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
 
 /**

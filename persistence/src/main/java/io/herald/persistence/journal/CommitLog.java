@@ -47,7 +47,8 @@ final class CommitLog {
 
   private final Storage storage;
   private final Path directory;
-  private final EmbeddedStoreSettings settings;
+  private final long fileBytesMax;
+  private final long unwrittenBytesMax;
   private final StoreMonitor monitor;
   private final FsyncThreads fsync;
   private final ExecutorService flusher =
@@ -68,7 +69,8 @@ final class CommitLog {
   CommitLog(Storage storage, Path directory, EmbeddedStoreSettings settings, StoreMonitor monitor) {
     this.storage = storage;
     this.directory = directory;
-    this.settings = settings;
+    this.fileBytesMax = settings.commitLogBytes();
+    this.unwrittenBytesMax = settings.commitLogBufferBytes();
     this.monitor = monitor;
     this.fsync = new FsyncThreads(new DaemonThread("herald-store-flush"), settings.fsyncThreads());
   }
@@ -83,7 +85,7 @@ final class CommitLog {
     var group = new Group(nextGroup, placements);
     if (active == null) {
       active = create();
-    } else if (active.end() + group.bytes() > settings.commitLogBytes() && active.end() > 0) {
+    } else if (active.end() + group.bytes() > fileBytesMax && active.end() > 0) {
       roll();
     }
     try {
@@ -93,7 +95,7 @@ final class CommitLog {
       throw e;
     }
     nextGroup++;
-    if (unwrittenBytes.addAndGet(group.bytes()) > settings.commitLogBufferBytes()) {
+    if (unwrittenBytes.addAndGet(group.bytes()) > unwrittenBytesMax) {
       writeBack();
     }
   }
@@ -135,13 +137,13 @@ final class CommitLog {
 
   /** Whether the active file has room for one more batch. If not, it starts to make room. */
   private boolean hasRoom() {
-    if (unwrittenBytes.get() > settings.commitLogBufferBytes()) {
+    if (unwrittenBytes.get() > unwrittenBytesMax) {
       if (isWritingBack.compareAndSet(false, true)) {
         fsync.execute(this::writeBack);
       }
       return false;
     }
-    if (active != null && active.end() + 2 * OFFERED_BYTES_MAX <= settings.commitLogBytes()) {
+    if (active != null && active.end() + 2 * OFFERED_BYTES_MAX <= fileBytesMax) {
       return true;
     }
     if (!flushing.isDone()) {
@@ -158,8 +160,7 @@ final class CommitLog {
   private CommitFile createMapped() {
     try {
       CommitFile created =
-          CommitFile.createMapped(
-              storage, directory.resolve(nextFile++ + SUFFIX), settings.commitLogBytes());
+          CommitFile.createMapped(storage, directory.resolve(nextFile++ + SUFFIX), fileBytesMax);
       offersEnded |= created == null;
       return created;
     } catch (IOException e) {

@@ -40,6 +40,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private static final Executor COPYING = task -> new Thread(task, "herald-store-copy").start();
 
   private final DataDirectory data;
+  private final Durability durability;
   private final Executor executor;
   private final StoreMonitor monitor;
   private final EventLog.Context context;
@@ -60,6 +61,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       Optional<Replication> replication,
       Executor executor) {
     this.data = data;
+    this.durability = settings.durability();
     this.replication = replication;
     this.executor = executor;
     this.monitor = monitor;
@@ -79,7 +81,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             monitor,
             new BackgroundSync(monitor, settings, commitLog::writeBack),
             isReplicated);
-    boolean isPower = settings.durability() == Durability.POWER;
+    boolean isPower = durability == Durability.POWER;
     this.stages =
         Map.of(
             Durability.POWER,
@@ -161,7 +163,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   /** The durability that {@code herald.persistence.embedded-journal} confirms. */
   public Durability durability() {
-    return context.settings().durability();
+    return durability;
   }
 
   /**

@@ -24,6 +24,7 @@ final class EventLog {
   private final String persistenceId;
   private final Path directory;
   private final byte[] directoryName; // ASCII
+  private final long fileBytesMax;
   private final Object deletion = new Object(); // taken before this
   private boolean purged; // guarded by deletion
 
@@ -49,6 +50,7 @@ final class EventLog {
     this.persistenceId = persistenceId;
     this.directory = directory;
     this.directoryName = directory.getFileName().toString().getBytes(StandardCharsets.US_ASCII);
+    this.fileBytesMax = context.settings().segmentFileBytes();
     this.files = recovered.files();
     this.view = recovered;
     this.writtenSequenceNr = recovered.highestSequenceNr();
@@ -211,7 +213,7 @@ final class EventLog {
         && toTruncate == null
         && (durability == Durability.POWER ? active.isDurable() : active.isCreated())
         && bytes <= LogRecord.Header.BODY_BYTES_MAX
-        && active.end() + bytes <= context.settings().segmentFileBytes();
+        && active.end() + bytes <= fileBytesMax;
   }
 
   /**
@@ -295,7 +297,7 @@ final class EventLog {
     if (active == null || active.end() == LogFile.HEADER_BYTES) {
       return;
     }
-    if (active.end() + batch.recordBytes() > context.settings().segmentFileBytes()) {
+    if (active.end() + batch.recordBytes() > fileBytesMax) {
       seal();
     }
   }

@@ -1,8 +1,8 @@
 package io.herald.persistence.partition;
 
 import io.herald.persistence.serialization.Codec;
-import io.herald.persistence.serialization.VarintReader;
-import io.herald.persistence.serialization.VarintWriter;
+import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
 
 /**

@@ -3,6 +3,8 @@ package io.herald.persistence.serialization;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.HexFormat;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
