@@ -75,8 +75,10 @@ class DelayAndExpiryTest {
     String now = later.remove(3);
     assertThat(peek("deferred")).contains(later.get(0), later.get(3));
     assertThat(peek("ready")).containsExactly(now);
-    node.post("/channel/cancel?topic=t&channel=c&id=" + later.get(0));
-    node.post("/channel/cancel?topic=t&channel=c&id=" + later.get(3));
+    String ids = String.join("&id=", later.get(0), now, later.get(3));
+    JsonNode cancelled = node.post("/channel/cancel?topic=t&channel=c&id=" + ids);
+    assertThat(cancelled.path("done").asInt()).isEqualTo(2);
+    assertThat(cancelled.path("not_deferred")).extracting(JsonNode::asText).containsExactly(now);
     node.restart();
     List<String> got = new ArrayList<>();
     try (NsqConnection consumer = node.consumer("t", "c", 10)) {

@@ -1,12 +1,15 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static java.util.function.Predicate.not;
 
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.redrive.Redrive;
 import io.herald.broker.redrive.Redrive.RedriveFilter;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionRequest;
@@ -28,8 +31,11 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.ToLongFunction;
@@ -40,6 +46,7 @@ import java.util.function.ToLongFunction;
  */
 record ChannelRoutes(Broker broker) {
   private static final int BODY_BYTES_MAX = 256;
+  private static final int CANCEL_IDS_MAX = 100;
   private static final int REDRIVE_LIMIT_DEFAULT = 1000;
 
   static void addTo(RouteTable routes, Broker broker) {
@@ -120,17 +127,45 @@ record ChannelRoutes(Broker broker) {
     return partition;
   }
 
+  /** Cancels one message after the other, and is refused only if none of them is deferred. */
   private CompletionStage<Cancelled> cancel(Exchange exchange) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
-    long id = exchange.query().messageId();
+    List<Long> ids = exchange.query().messageIds(CANCEL_IDS_MAX);
+    Map<String, HttpError> refused = new LinkedHashMap<>();
+    CompletionStage<?> all = CompletableFuture.completedStage(null);
+    for (long id : ids) {
+      all = all.thenCompose(before -> cancel(topic, new CancelMessage(id, channel), refused));
+    }
+    return (ids.size() == 1 ? all : BrokerException.afterStoring(all))
+        .thenApply(
+            ended -> {
+              List<String> done =
+                  ids.stream().map(MessageId::toString).filter(not(refused::containsKey)).toList();
+              if (done.isEmpty()) {
+                throw refused.values().iterator().next();
+              }
+              return new Cancelled(
+                  topic, channel, done.get(0), true, done.size(), List.copyOf(refused.keySet()));
+            });
+  }
+
+  private CompletionStage<?> cancel(
+      TopicName topic, CancelMessage request, Map<String, HttpError> refused) {
     return broker
-        .ask(topic, new CancelMessage(id, channel))
-        .thenApply(done -> new Cancelled(topic, channel, MessageId.toString(id), true))
+        .ask(topic, request)
         .exceptionally(
             failure -> {
-              throw new CompletionException(
-                  InspectRoutes.isUnknown(failure) ? InspectRoutes.unknown(topic, id) : failure);
+              HttpError error = HttpError.of(failure);
+              if (InspectRoutes.isUnknown(failure)) {
+                error = InspectRoutes.unknown(topic, request.id());
+              } else if (!error.code().equals(Reason.MESSAGE_NOT_DEFERRED.name())) {
+                throw failure instanceof CompletionException e
+                    ? e
+                    : new CompletionException(failure);
+              }
+              refused.put(MessageId.toString(request.id()), error);
+              return null;
             });
   }
 

@@ -167,8 +167,20 @@ public final class HttpAnswers {
     }
   }
 
-  /** {@code POST /channel/cancel}. */
-  public record Cancelled(TopicName topic, ChannelName channel, String id, boolean isCancelled) {}
+  /**
+   * {@code POST /channel/cancel}.
+   *
+   * @param id the first message that is cancelled
+   * @param done how many are cancelled
+   * @param notDeferred ids of the others
+   */
+  public record Cancelled(
+      TopicName topic,
+      ChannelName channel,
+      String id,
+      boolean isCancelled,
+      int done,
+      List<String> notDeferred) {}
 
   /** {@code POST /channel/redrive}. */
   public record Redriven(

@@ -129,7 +129,20 @@ public final class QueryParameters {
 
   /** The message id in {@code id}, or 400. */
   public long messageId() {
-    long id = id(find("id").orElse(""));
+    return validId(find("id").orElse(""));
+  }
+
+  /** The different ids of all parameters {@code id}: at least one, and at most {@code max}. */
+  public List<Long> messageIds(int max) {
+    List<Long> ids = all("id").stream().map(QueryParameters::validId).distinct().toList();
+    if (ids.size() > max) {
+      throw HttpError.invalid("id: at most " + max + " in one request");
+    }
+    return ids.isEmpty() ? List.of(messageId()) : ids;
+  }
+
+  private static long validId(String text) {
+    long id = id(text);
     if (id == MessageId.NONE) {
       throw HttpError.invalid(
           "id: must be 16 of the digits 0-9 and a-f, as clients print a message's id");
