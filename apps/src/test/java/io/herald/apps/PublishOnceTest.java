@@ -151,6 +151,13 @@ class PublishOnceTest {
   }
 
   @Test
+  void keysOutliveTheEmptyingOfTheirTopic() throws Exception {
+    once("a", "/pub?topic=t", "a1");
+    assertThat(post("/topic/empty?topic=t", "").statusCode()).isEqualTo(200);
+    assertThat(isRepeat(once("a", "/pub?topic=t", "a2"))).isTrue();
+  }
+
+  @Test
   void keysOutliveTheirSegment() throws Exception {
     stop();
     start("--segment-bytes=1MiB", "--durability=process");
