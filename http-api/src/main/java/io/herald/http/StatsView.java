@@ -11,7 +11,6 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.Count;
-import io.herald.broker.stats.Counter;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.MemoryStats;
@@ -34,6 +33,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 
 /**
@@ -101,7 +101,7 @@ record StatsView(
   }
 
   /** Number of messages that the client has published, by requested topic. */
-  List<Map.Entry<TopicName, Counter>> published(ClientStats client) {
+  List<Map.Entry<TopicName, AtomicLong>> published(ClientStats client) {
     return client.published().entrySet().stream()
         .filter(entry -> topic.isEmpty() || entry.getKey().value().equals(topic))
         .filter(entry -> caller.mayUse(entry.getKey().value()))
@@ -297,15 +297,15 @@ record StatsView(
 
     /** Lists all topics of a producer; nsqd shows only one, at random. */
     private static void writePublished(
-        JsonGenerator json, List<Map.Entry<TopicName, Counter>> published) throws IOException {
+        JsonGenerator json, List<Map.Entry<TopicName, AtomicLong>> published) throws IOException {
       if (published.isEmpty()) {
         return;
       }
       json.writeArrayFieldStart("pub_counts");
-      for (Map.Entry<TopicName, Counter> entry : published) {
+      for (Map.Entry<TopicName, AtomicLong> entry : published) {
         json.writeStartObject();
         json.writeStringField("topic", entry.getKey().value());
-        json.writeNumberField("count", entry.getValue().value());
+        json.writeNumberField("count", entry.getValue().get());
         json.writeEndObject();
       }
       json.writeEndArray();
@@ -459,21 +459,21 @@ record StatsView(
                   client.identity().userAgent());
       String connected =
           goText(Duration.between(client.connectedAt(), now).truncatedTo(ChronoUnit.SECONDS));
-      List<Map.Entry<TopicName, Counter>> published = view.published(client);
+      List<Map.Entry<TopicName, AtomicLong>> published = view.published(client);
       return published.isEmpty()
           ? describeConsumer(client, who, connected)
           : describeProducer(published, who, connected);
     }
 
     private static String describeProducer(
-        List<Map.Entry<TopicName, Counter>> published, String who, String connected) {
+        List<Map.Entry<TopicName, AtomicLong>> published, String who, String connected) {
       return String.format(
           Locale.ROOT,
           "[V2 %-21s] msgs: %-8d topics: %s connected: %s",
           who,
-          published.stream().mapToLong(entry -> entry.getValue().value()).sum(),
+          published.stream().mapToLong(entry -> entry.getValue().get()).sum(),
           published.stream()
-              .map(entry -> entry.getKey() + "=" + entry.getValue().value())
+              .map(entry -> entry.getKey() + "=" + entry.getValue().get())
               .collect(Collectors.joining(",")),
           connected);
     }

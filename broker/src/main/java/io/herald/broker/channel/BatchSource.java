@@ -7,6 +7,7 @@ import io.herald.broker.loop.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -34,7 +35,7 @@ final class BatchSource {
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   private final ChannelContext context;
-  private final ChannelSpec spec;
+  private final ChannelName name;
   private final ChannelLedger ledger;
   private final ForeignMessages foreign;
   private final DeferredAhead deferred;
@@ -56,7 +57,7 @@ final class BatchSource {
       ForeignMessages foreign,
       DeferredAhead deferred) {
     this.context = context;
-    this.spec = context.spec();
+    this.name = context.spec().name();
     this.ledger = ledger;
     this.foreign = foreign;
     this.deferred = deferred;
@@ -135,8 +136,8 @@ final class BatchSource {
    */
   long tailAdvanced(Channel.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
-    int foreignCount = foreign.note(batch, spec.name());
-    deferred.note(batch, spec.name(), NodeClock.millis());
+    int foreignCount = foreign.note(batch, name);
+    deferred.note(batch, name, NodeClock.millis());
     long added = makeReadable(advanced.tail(), foreignCount);
     boolean isNext = batches.isEmpty() && batch.contains(ledger.readOffset());
     if (isNext && !isAsking && reading == null && ledger.consumerCount() > 0) {
@@ -170,7 +171,7 @@ final class BatchSource {
         return null;
       } else if (batch.baseOffset() > ledger.readOffset()) {
         lose(batch.baseOffset());
-      } else if (!batch.metadata().isFor(spec.name())) {
+      } else if (!batch.metadata().isFor(name)) {
         ledger.passOver(Math.min(batch.endOffset(), readableTo));
       } else {
         return batch;
@@ -188,7 +189,7 @@ final class BatchSource {
     long end = Math.min(upTo, readableTo);
     long lost = end - ledger.readOffset();
     if (lost > 0) {
-      spec.logSkipped(context.log(), lost, ledger.readOffset());
+      context.spec().logSkipped(context.log(), lost, ledger.readOffset());
       ledger.skipUnread(end);
     }
   }
@@ -241,7 +242,7 @@ final class BatchSource {
     }
     isAsking = false;
     if (failure != null) {
-      context.log().error("{}: cannot read stored messages; retrying", spec, failure);
+      context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
       stopReading();
       isAsking = true;
       context.after(RETRY_AFTER, () -> isAsking = false);

@@ -8,6 +8,7 @@ import akka.actor.typed.Signal;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
+import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
 import io.herald.broker.connection.ConnectionMessage;
@@ -34,7 +35,6 @@ import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Count;
-import io.herald.broker.stats.Counter;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.TopicContext;
@@ -56,6 +56,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -183,6 +184,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   private final ChannelContext parts;
   private final ChannelSpec spec;
+  private final TimerScheduler<Command> timers;
   private final int consumersMax;
   private final ChannelCursor cursor;
   private final ChannelStats stats;
@@ -204,6 +206,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     TopicContext shared = parts.shared();
     this.parts = parts;
     this.spec = parts.spec();
+    this.timers = parts.timers();
     this.consumersMax = shared.broker().maxChannelConsumers();
     this.zone = shared.broker().topologyZone();
     this.region = shared.broker().topologyRegion();
@@ -234,7 +237,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       TopicContext shared,
       ChannelSpec spec,
       Configured config,
-      Counter progress,
+      AtomicLong progress,
       Ownership ownership,
       ActorRef<TopicPartition.Command> partition) {
     return Behaviors.setup(
@@ -277,7 +280,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private boolean isDraining;
     private String loadFailure; // of the last attempt to load the cursor, or null
 
-    Opening(ChannelContext parts, StashBuffer<Command> early, Configured config, Counter progress) {
+    Opening(
+        ChannelContext parts, StashBuffer<Command> early, Configured config, AtomicLong progress) {
       super(parts.actor());
       this.parts = parts;
       this.early = early;
@@ -507,7 +511,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       tickAtMillis = wakeAt;
       long until = wakeAt - NodeClock.millis();
       long delay = Math.max(1, Math.min(until, TICK_MAX_MILLIS));
-      parts.timers().startSingleTimer(Tick.INSTANCE, Duration.ofMillis(delay));
+      timers.startSingleTimer(Tick.INSTANCE, Duration.ofMillis(delay));
     }
   }
 

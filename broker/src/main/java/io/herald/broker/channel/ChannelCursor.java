@@ -9,7 +9,6 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.request.StoredCursor;
-import io.herald.broker.stats.Counter;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
@@ -25,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
@@ -56,7 +56,7 @@ final class ChannelCursor {
   private final PersistencePlugins plugins;
   private final Duration interval; // shortest time between two flushes
   private final CursorOpened start; // where a cursor begins that was never stored
-  private final Counter progress; // everything below it is finished, and that is stored
+  private final AtomicLong progress; // everything below it is finished, and that is stored
   private final Ownership ownership;
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
@@ -75,7 +75,7 @@ final class ChannelCursor {
       PersistencePlugins plugins,
       Duration interval,
       CursorOpened start,
-      Counter progress,
+      AtomicLong progress,
       Ownership ownership) {
     this.context = context;
     this.timers = timers;

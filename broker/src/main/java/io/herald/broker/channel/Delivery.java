@@ -2,6 +2,7 @@ package io.herald.broker.channel;
 
 import static io.herald.broker.stats.Count.*;
 
+import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.connection.ConnectionMessage.Deliver;
@@ -209,7 +210,7 @@ final class Delivery {
 
   void disconnectAll() {
     for (Outbox outbox : outboxes.values()) {
-      outbox.consumer.connection().tell(Disconnect.INSTANCE);
+      outbox.connection.tell(Disconnect.INSTANCE);
     }
     countedBytes = ClientMemory.ofThisProcess().recount(countedBytes, 0);
   }
@@ -360,7 +361,7 @@ final class Delivery {
     }
     boolean moreWaits = !ledger.isPaused() && depth() > 0;
     for (Outbox outbox : asking) {
-      int inFlight = ledger.inFlightCount(outbox.consumer.id());
+      int inFlight = ledger.inFlightCount(outbox.id);
       boolean isAnyForIt = moreWaits && waitsFor(outbox);
       outbox.tell(new ReadySet(partition, inFlight, isAnyForIt));
       if (isAnyForIt) {
@@ -379,7 +380,7 @@ final class Delivery {
 
   /** Whether some of the messages that wait may be for a consumer. */
   private boolean waitsFor(Outbox outbox) {
-    return !filters.isAny() || batches.unread() > 0 || ledger.isAnyWaitingFor(outbox.consumer.id());
+    return !filters.isAny() || batches.unread() > 0 || ledger.isAnyWaitingFor(outbox.id);
   }
 
   /** Number of messages that could be delivered now if a consumer were ready. */
@@ -492,7 +493,7 @@ final class Delivery {
     Outbox outbox = outboxes.get(consumer);
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
-    outbox.add(withHeaders(slice, firstOffset, batch, outbox.consumer.headers()));
+    outbox.add(withHeaders(slice, firstOffset, batch, outbox.headers));
     touched.add(outbox);
   }
 
@@ -512,7 +513,7 @@ final class Delivery {
   private void holdOverfull() {
     for (Outbox outbox : touched) {
       if (outbox.isOverfull()) {
-        ledger.hold(outbox.consumer.id(), true);
+        ledger.hold(outbox.id, true);
       }
     }
   }
@@ -527,7 +528,7 @@ final class Delivery {
   }
 
   private void publish(Outbox outbox) {
-    outbox.stats.set(IN_FLIGHT, ledger.inFlightCount(outbox.consumer.id()));
+    outbox.stats.set(IN_FLIGHT, ledger.inFlightCount(outbox.id));
   }
 
   void settle(long consumer, Settlement settlement, long writtenBytes) {
@@ -575,7 +576,7 @@ final class Delivery {
 
   private void settle(
       Outbox outbox, Settlement settlement, int n, long now, List<Failure> failures) {
-    long consumer = outbox.consumer.id();
+    long consumer = outbox.id;
     long offset = settlement.offset(n);
     long argument = settlement.argument(n);
     byte kind = settlement.kind(n);
@@ -670,6 +671,10 @@ final class Delivery {
 
     private final int partition;
     private final Subscriber consumer;
+    private final long id;
+    private final ActorRef<ConnectionMessage> connection;
+    private final boolean isLocal;
+    private final Headers.Layout headers;
     private final Counts stats;
     private final LongConsumer delivered;
     private List<FrameSlice> slices = new ArrayList<>();
@@ -681,6 +686,10 @@ final class Delivery {
     Outbox(Subscriber consumer, int partition, LongConsumer delivered) {
       this.partition = partition;
       this.consumer = consumer;
+      this.id = consumer.id();
+      this.connection = consumer.connection();
+      this.isLocal = consumer.isLocal();
+      this.headers = consumer.headers();
       this.stats = consumer.stats().partition(partition);
       this.delivered = delivered;
     }
@@ -704,7 +713,7 @@ final class Delivery {
         stats.add(MESSAGES, slice.count());
         delivered.accept(slice.count());
       }
-      if (consumer.isLocal()) {
+      if (isLocal) {
         tell(new Deliver(partition, slices));
       } else {
         DeliverParts.of(slices, REMOTE_BYTES_MAX)
@@ -716,7 +725,7 @@ final class Delivery {
     /** Sends the consumer a message whose loss must be detected. */
     void tell(ConnectionMessage message) {
       sentCount++;
-      consumer.connection().tell(message);
+      connection.tell(message);
     }
 
     void settled() {

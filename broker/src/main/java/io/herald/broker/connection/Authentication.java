@@ -57,13 +57,13 @@ final class Authentication {
 
   /** Asks for {@code commonName}, that of the client's TLS certificate, each time it needs it. */
   Authentication(
-      ConnectionContext context,
+      AuthServers servers,
       ActorRef<ConnectionMessage> self,
       OutboundQueue outbound,
       ClientStats stats,
       String remoteIp,
       Supplier<String> commonName) {
-    this.servers = context.authServers().orElse(null);
+    this.servers = servers;
     this.self = self;
     this.outbound = outbound;
     this.stats = stats;
@@ -81,18 +81,12 @@ final class Authentication {
     if (grant != null) {
       throw new ProtocolException(ErrorCode.E_INVALID, "AUTH already set");
     }
-    if (servers == null) {
-      throw new ProtocolException(ErrorCode.E_AUTH_DISABLED, "AUTH disabled");
-    }
     secret = Arrays.copyOfRange(auth.array(), auth.from(), auth.from() + auth.length());
     ask();
   }
 
   /** Whether the command may be executed now; if not, it is held. */
   boolean admits(ClientCommand.Publish publish) throws ProtocolException {
-    if (servers == null) {
-      return true;
-    }
     requireAuth(publish.word());
     if (isExpired()) {
       hold(publish.copied());
@@ -110,9 +104,6 @@ final class Authentication {
 
   /** Whether the command may be executed now; if not, it is held. */
   boolean admits(Sub sub) throws ProtocolException {
-    if (servers == null) {
-      return true;
-    }
     requireAuth("SUB");
     if (isExpired()) {
       hold(sub);
@@ -126,7 +117,7 @@ final class Authentication {
 
   /** Refuses a command of a client that had to authenticate first. */
   void requireAuth(String command) throws ProtocolException {
-    if (servers != null && grant == null) {
+    if (grant == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command);
     }
   }

@@ -46,6 +46,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import javax.net.ssl.SSLSession;
 
 /**
@@ -75,14 +76,16 @@ final class ConnectionSession {
   private final Consumer<ActorRef<?>> watch;
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
-  private final PublishReservation reservation;
+  private final LongConsumer heartbeats;
+  private final boolean requiresTls;
   private final Publishing publishing;
-  private final Authentication authentication;
+  private final Authentication authentication; // null without auth servers
 
   private NegotiatedSettings client;
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
+  private PublishReservation reservation; // null unless a publish has arrived in part
 
   /** Number of received bytes of the magic, the first four bytes, which identify the protocol. */
   private int magicBytes;
@@ -112,46 +115,56 @@ final class ConnectionSession {
     NOW
   }
 
-  /** Expects a call of {@link #terminated} for each actor that it passes to {@code watch}. */
+  /**
+   * Starts a session.
+   *
+   * @param watch must call {@link #terminated} when an actor that it receives stops
+   * @param heartbeats receives the heartbeat interval in milliseconds, now and after each IDENTIFY;
+   *     0 = no heartbeats
+   */
   ConnectionSession(
       ConnectionContext context,
       long id,
       String remoteIp,
       ClientStats stats,
       ActorRef<ConnectionMessage> self,
-      Consumer<ActorRef<?>> watch) {
+      Consumer<ActorRef<?>> watch,
+      LongConsumer heartbeats) {
     this.context = context;
     this.id = id;
     this.stats = stats;
     this.self = self;
     this.watch = watch;
     this.decoder = new CommandDecoder(context.limits());
-    this.reservation = new PublishReservation(context.connections().memory());
+    this.heartbeats = heartbeats;
+    this.requiresTls = context.requiresTls();
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
-        new Authentication(context, self, outbound, stats, remoteIp, () -> commonName);
+        context
+            .authServers()
+            .map(
+                servers ->
+                    new Authentication(servers, self, outbound, stats, remoteIp, () -> commonName))
+            .orElse(null);
     this.client = NegotiatedSettings.defaults(context.settings(), remoteIp);
+    heartbeats.accept(client.heartbeatMillis());
   }
 
   OutboundQueue outbound() {
     return outbound;
   }
 
-  NegotiatedSettings client() {
-    return client;
-  }
-
   /** Whether more bytes may be read from the socket. */
   boolean wantsInput() {
     return takesCommands()
-        && reservation.hasRoom()
+        && (reservation == null || reservation.hasRoom())
         && !publishing.isFull()
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
   /** The memory that this client has filled, apart from a long publish that is arriving. */
   long heldBytes() {
-    return (reservation.needsTurn() ? 0 : decoder.bufferedBytes())
+    return (isReceivingLargePublish() ? 0 : decoder.bufferedBytes())
         + publishing.unansweredBytes()
         + outbound.messageBytes()
         + outbound.replyBytes();
@@ -192,8 +205,10 @@ final class ConnectionSession {
   }
 
   void ended() {
-    reservation.end();
-    authentication.ended();
+    endReservation();
+    if (authentication != null) {
+      authentication.ended();
+    }
     if (subscription != null) {
       subscription.ended();
     }
@@ -228,7 +243,7 @@ final class ConnectionSession {
     return isSubscribing()
         || publishing.isWaiting()
         || upgrade != null
-        || authentication.isWaiting();
+        || (authentication != null && authentication.isWaiting());
   }
 
   private boolean takesCommands() {
@@ -267,21 +282,37 @@ final class ConnectionSession {
 
   /** Reserves memory for an incomplete publish; refuses unauthenticated clients before its body. */
   private void expect(Unfinished publish) throws ProtocolException {
-    if (publish != null) {
+    if (publish == null) {
+      endReservation();
+      return;
+    }
+    if (authentication != null) {
       authentication.requireAuth(publish.command());
     }
-    if (isReservationStale) {
-      isReservationStale = false;
-      reservation.end();
+    if (reservation == null || isReservationStale) {
+      endReservation();
+      reservation = new PublishReservation(context.connections().memory());
     }
     reservation.expect(publish, !hasReceivedCommand);
+  }
+
+  private void endReservation() {
+    isReservationStale = false;
+    if (reservation != null) {
+      reservation.end();
+      reservation = null;
+    }
+  }
+
+  private boolean isReceivingLargePublish() {
+    return reservation != null && reservation.isActive();
   }
 
   private void execute(ClientCommand command) throws ProtocolException {
     if (command instanceof Fin fin) {
       subscription.settle(Settlement.FINISH, fin.id(), 0, "");
     } else if (command instanceof ClientCommand.Publish publish) {
-      if (authentication.admits(publish)) {
+      if (authentication == null || authentication.admits(publish)) {
         publishing.accept(publish);
       }
     } else if (command instanceof Rdy rdy) {
@@ -298,10 +329,17 @@ final class ConnectionSession {
     } else if (command instanceof Cls) {
       stopConsuming();
     } else if (command instanceof Auth auth) {
-      authentication.accept(auth);
+      authenticate(auth);
     } else if (!(command instanceof Nop)) {
       throw new AssertionError("unhandled " + command);
     }
+  }
+
+  private void authenticate(Auth auth) throws ProtocolException {
+    if (authentication == null) {
+      throw new ProtocolException(ErrorCode.E_AUTH_DISABLED, "AUTH disabled");
+    }
+    authentication.accept(auth);
   }
 
   private void identify(Identify identify) throws ProtocolException {
@@ -314,6 +352,7 @@ final class ConnectionSession {
             context.tls().isPresent());
     stats.identity(client.identity());
     publishing.identified(client);
+    heartbeats.accept(client.heartbeatMillis());
     if (client.featureNegotiation()) {
       upgrade(client.features()); // may refuse, and then there is no reply
       outbound.reply(
@@ -326,7 +365,7 @@ final class ConnectionSession {
   }
 
   private void requireTls(ClientCommand command) throws ProtocolException {
-    if (context.requiresTls() && !stats.transport().tls() && !(command instanceof Identify)) {
+    if (requiresTls && !stats.transport().tls() && !(command instanceof Identify)) {
       throw new ProtocolException(
           ErrorCode.E_INVALID, "cannot " + command.word() + " in current state (TLS required)");
     }
@@ -377,7 +416,7 @@ final class ConnectionSession {
     if (client.heartbeatMillis() == 0) {
       throw new ProtocolException(ErrorCode.E_INVALID, "cannot SUB with heartbeats disabled");
     }
-    if (!authentication.admits(sub)) {
+    if (authentication != null && !authentication.admits(sub)) {
       return;
     }
     Subscriber consumer =
@@ -419,14 +458,14 @@ final class ConnectionSession {
 
   /** Whether {@link #turn} must be called after the current turn. */
   boolean needsTurn() {
-    return reservation.needsTurn()
+    return isReceivingLargePublish()
         || publishing.needsTurn()
         || (subscription != null && subscription.needsTurn());
   }
 
   /** Retries everything that had to wait. */
   void turn() {
-    if (takesCommands()) { // else it is not the client that takes time
+    if (isReceivingLargePublish() && takesCommands()) { // else the client is not the slow one
       try {
         reservation.turn();
       } catch (ProtocolException late) {

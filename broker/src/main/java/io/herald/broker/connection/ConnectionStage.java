@@ -17,6 +17,7 @@ import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.config.ClientMemory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
@@ -90,6 +91,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   }
 
   private final class Logic extends TimerGraphStageLogic {
+    private final ClientMemory memory = context.connections().memory();
     private ConnectionSession session;
     private ClientStats stats;
     private long beatMillis;
@@ -119,8 +121,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       context.connections().add(id, self);
       session =
           new ConnectionSession(
-              context, id, remoteIp, stats, self, other -> actor.watch(Adapter.toClassic(other)));
-      scheduleHeartbeats();
+              context,
+              id,
+              remoteIp,
+              stats,
+              self,
+              other -> actor.watch(Adapter.toClassic(other)),
+              this::scheduleHeartbeats);
       scheduleOnce(FIRST_COMMAND, context.settings().firstCommandTimeout());
       pull(in);
     }
@@ -184,8 +191,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     /** Ticks at half the interval, so that silence is noticed soon after two intervals. */
-    private void scheduleHeartbeats() {
-      beatMillis = session.client().heartbeatMillis();
+    private void scheduleHeartbeats(long intervalMillis) {
+      if (intervalMillis == beatMillis) {
+        return;
+      }
+      beatMillis = intervalMillis;
       cancelTimer(BEAT);
       if (beatMillis > 0) {
         beats = 0;
@@ -210,9 +220,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       } else if (session.wantsInput() && !hasBeenPulled(in) && !isClosed(in)) {
         pull(in);
       }
-      if (session.client().heartbeatMillis() != beatMillis) {
-        scheduleHeartbeats();
-      }
       if (session.needsTurn() && !isTimerActive(TURN)) {
         scheduleOnce(TURN, TURN_TIME);
       }
@@ -220,7 +227,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private void count(long heldBytes) {
-      countedBytes = context.connections().memory().recount(countedBytes, heldBytes);
+      countedBytes = memory.recount(countedBytes, heldBytes);
     }
 
     private long unsentBytes() {

@@ -24,7 +24,7 @@ final class PublishReservation {
 
   private final ClientMemory memory;
 
-  /** Null if no long publish is arriving. */
+  /** Null while the publish is small. */
   private ClientMemory.Place place;
 
   private Unfinished publish;
@@ -35,16 +35,15 @@ final class PublishReservation {
   }
 
   /**
-   * Called after each chunk of input.
+   * Called after each chunk of input that ends within the publish.
    *
-   * @param arriving the publish whose end has not arrived; null if there is none
+   * @param arriving the publish whose end has not arrived
    * @param isNewcomer whether the client has not sent a whole command yet
    * @throws ProtocolException if there is no memory for it
    */
   void expect(Unfinished arriving, boolean isNewcomer) throws ProtocolException {
     publish = arriving;
-    long bytes =
-        arriving == null ? 0 : ClientMemory.ofPublish(arriving.bodyBytes(), arriving.messages());
+    long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), arriving.messages());
     if (bytes <= ClientMemory.SHORT_BYTES) {
       end();
     } else if (place != null) {
@@ -68,8 +67,8 @@ final class PublishReservation {
     return place == null || place.isAdmitted();
   }
 
-  /** Whether {@link #turn} must be called after the current turn. */
-  boolean needsTurn() {
+  /** Whether memory is reserved or awaited; then {@link #turn} must be called. */
+  boolean isActive() {
     return place != null;
   }
 
@@ -80,9 +79,6 @@ final class PublishReservation {
    *     others wait
    */
   void turn() throws ProtocolException {
-    if (place == null) {
-      return;
-    }
     turns++;
     if (!place.isAdmitted()) {
       require(turns < WAIT_TURNS_MAX);

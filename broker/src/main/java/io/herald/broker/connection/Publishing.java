@@ -7,10 +7,12 @@ import io.herald.broker.loop.NodeClock;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.stats.ClientStats;
+import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
+import io.herald.config.ClientMemory;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -54,7 +56,9 @@ final class Publishing {
    */
   private static final int AWAY_TURNS_MAX = 25;
 
-  private final ConnectionContext context;
+  private final TopicDirectory directory;
+  private final ActorRef<Topics.Command> topics;
+  private final ClientMemory memory;
   private final long connection;
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
@@ -145,7 +149,9 @@ final class Publishing {
       ActorRef<ConnectionMessage> self,
       OutboundQueue outbound,
       ClientStats stats) {
-    this.context = context;
+    this.directory = context.directory();
+    this.topics = context.topics();
+    this.memory = context.connections().memory();
     this.connection = connection;
     this.self = self;
     this.outbound = outbound;
@@ -188,7 +194,7 @@ final class Publishing {
     }
     boolean isUnordered = false;
     if (warnsUser && !command.options().partitionKey().isEmpty()) {
-      OpenTopic topic = context.directory().find(command.topic());
+      OpenTopic topic = directory.find(command.topic());
       isUnordered = topic != null && !topic.spec().isOrdered();
     }
     if (wantsIds || isUnordered) {
@@ -207,7 +213,7 @@ final class Publishing {
     if (open != null) {
       return open; // the usual case
     }
-    OpenTopic topic = context.directory().find(name);
+    OpenTopic topic = directory.find(name);
     int index =
         topic == null
             ? PartitionChoice.ANY
@@ -224,7 +230,7 @@ final class Publishing {
     }
     if (topic == null) {
       heldFor = WaitsFor.TOPIC;
-      context.topics().tell(new Topics.Open(name, self.narrow()));
+      topics.tell(new Topics.Open(name, self.narrow()));
       return null;
     }
     PartitionRef partition = topic.partition(index, connection);
@@ -301,8 +307,7 @@ final class Publishing {
 
   /** Whether too much is unanswered, so that the socket must not be read. */
   boolean isFull() {
-    return unansweredBytes > UNANSWERED_BYTES_MAX
-        || (unansweredBytes > 0 && context.connections().memory().isHalfFull());
+    return unansweredBytes > UNANSWERED_BYTES_MAX || (unansweredBytes > 0 && memory.isHalfFull());
   }
 
   /** Whether a command is held. Later commands must not be executed then. */
@@ -366,7 +371,7 @@ final class Publishing {
 
   private void reopen(Route route) {
     enter(route, RouteState.REOPENING);
-    context.topics().tell(new Topics.Open(route.destination.topic(), self.narrow()));
+    topics.tell(new Topics.Open(route.destination.topic(), self.narrow()));
   }
 
   /**
@@ -385,7 +390,7 @@ final class Publishing {
    * @param toTheSame whether to send them even if this is the actor that has not stored them
    */
   private void sendAgain(Route route, boolean toTheSame) {
-    OpenTopic topic = context.directory().find(route.destination.topic());
+    OpenTopic topic = directory.find(route.destination.topic());
     if (topic == null) {
       reopen(route);
       return;

@@ -20,7 +20,6 @@ import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
-import io.herald.broker.stats.Counter;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.Topic;
@@ -47,6 +46,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -708,7 +708,7 @@ final class PartitionChannels {
     private final long startOffset;
 
     /** Written by the channel: all messages below it are finished, and that is stored. */
-    private final Counter progress = new Counter();
+    private final AtomicLong progress = new AtomicLong();
 
     private final List<Runnable> waiting = new ArrayList<>();
     private final List<Runnable> closers = new ArrayList<>();
@@ -723,7 +723,7 @@ final class PartitionChannels {
 
     /** All messages below it are finished, and the channel will not return to them. */
     long finishedTo() {
-      return Math.min(progress.value(), seekingTo);
+      return Math.min(progress.get(), seekingTo);
     }
 
     void seeksTo(long offset) {

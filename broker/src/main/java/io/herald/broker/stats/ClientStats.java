@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * One connection as /stats shows it. The connection itself writes identity, auth, phase and publish
@@ -14,7 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class ClientStats extends PartitionedCounts {
   private final String remoteAddress;
   private final Instant connectedAt;
-  private final Map<TopicName, Counter> published = new ConcurrentHashMap<>();
+  private final Map<TopicName, AtomicLong> published = new ConcurrentHashMap<>();
   private volatile ClientIdentity identity;
   private volatile ClientAuth auth = ClientAuth.NONE;
   private volatile SessionPhase phase = SessionPhase.CONNECTED;
@@ -74,15 +75,11 @@ public final class ClientStats extends PartitionedCounts {
   }
 
   public void published(TopicName topic, int messages) {
-    Counter counter = published.get(topic);
-    if (counter == null) {
-      counter = published.computeIfAbsent(topic, name -> new Counter());
-    }
-    counter.add(messages);
+    published.computeIfAbsent(topic, name -> new AtomicLong()).addAndGet(messages);
   }
 
   /** Messages published on this connection, by topic name. */
-  public Map<TopicName, Counter> published() {
+  public Map<TopicName, AtomicLong> published() {
     return new TreeMap<>(published);
   }
 }

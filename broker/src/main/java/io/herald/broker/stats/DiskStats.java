@@ -1,10 +1,12 @@
 package io.herald.broker.stats;
 
+import java.util.concurrent.atomic.AtomicLong;
+
 /** The disk of the node's data directory. All zero if the store has none. */
 public final class DiskStats {
-  private final Counter freeBytes = new Counter();
-  private final Counter minFreeBytes = new Counter();
-  private final Counter earlyDeletedBytes = new Counter();
+  private final AtomicLong freeBytes = new AtomicLong();
+  private final AtomicLong minFreeBytes = new AtomicLong();
+  private final AtomicLong earlyDeletedBytes = new AtomicLong();
 
   /** Sets the free space, and the part of it that must stay free. */
   public void measured(long free, long minFree) {
@@ -14,21 +16,21 @@ public final class DiskStats {
 
   /** Counts finished messages that were deleted before their retention ended. */
   public void deletedEarly(long bytes) {
-    earlyDeletedBytes.add(bytes);
+    earlyDeletedBytes.addAndGet(bytes);
   }
 
   /** The free space, at most a second old. */
   public long freeBytes() {
-    return freeBytes.value();
+    return freeBytes.get();
   }
 
   /** The free space below which finished messages are deleted early; 0 without a disk. */
   public long minFreeBytes() {
-    return minFreeBytes.value();
+    return minFreeBytes.get();
   }
 
   /** The size of finished messages deleted early since the node started, because of the disk. */
   public long earlyDeletedBytes() {
-    return earlyDeletedBytes.value();
+    return earlyDeletedBytes.get();
   }
 }

@@ -10,7 +10,6 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.stats.Counter;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.lease.SoleOwner;
@@ -21,6 +20,7 @@ import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -80,7 +80,7 @@ class BatchSourceTest {
             world.shared,
             new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false),
             new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
-            new Counter(),
+            new AtomicLong(),
             SoleOwner.INSTANCE,
             partition.ref()));
   }

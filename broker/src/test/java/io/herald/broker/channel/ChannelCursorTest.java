@@ -20,7 +20,6 @@ import io.herald.broker.delivery.Proximity;
 import io.herald.broker.keeper.StoreTrouble;
 import io.herald.broker.partition.PlayedOwnership;
 import io.herald.broker.request.StoredCursor;
-import io.herald.broker.stats.Counter;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
@@ -33,6 +32,7 @@ import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -65,7 +65,7 @@ class ChannelCursorTest {
   private final class Life {
     final TestProbe<CursorState> opened = KIT.createTestProbe();
     final TestProbe<Object> answers = KIT.createTestProbe();
-    final Counter progress = new Counter();
+    final AtomicLong progress = new AtomicLong();
     final ActorRef<Channel.Command> actor;
     private ChannelCursor cursor;
     private ChannelLedger ledger;
@@ -152,7 +152,7 @@ class ChannelCursorTest {
   void aNewCursorOpensAtTheStartOffset() {
     Life life = start(42, 100);
     assertThat(life.state()).isEqualTo(CursorState.startingAt(42));
-    assertThat(life.progress.value()).isEqualTo(42);
+    assertThat(life.progress.get()).isEqualTo(42);
     assertThat(life.cursor.isNew()).isTrue();
     life.stop();
   }
@@ -231,7 +231,7 @@ class ChannelCursorTest {
     assertThat(sought).isEqualTo(StatusReply.ack());
     CursorState replaying = CursorState.START.apply(new CursorSeeked(200, 500));
     assertThat(first.stored().cursor()).contains(replaying);
-    assertThat(first.progress.value()).isEqualTo(200);
+    assertThat(first.progress.get()).isEqualTo(200);
     first.stop();
     Life second = start(0, 1000);
     assertThat(second.state()).isEqualTo(replaying);
@@ -296,11 +296,11 @@ class ChannelCursorTest {
     life.state();
     ownership.valid(false);
     life.finishTo(10); // answered, because nothing can be stored now that counts
-    assertThat(life.progress.value()).isZero();
+    assertThat(life.progress.get()).isZero();
     assertThat(life.change(Life::pause).isError()).isTrue();
     ownership.valid(true);
     life.finishTo(20);
-    assertThat(life.progress.value()).isEqualTo(20);
+    assertThat(life.progress.get()).isEqualTo(20);
     life.stop();
   }
 

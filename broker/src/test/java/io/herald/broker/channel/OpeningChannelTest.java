@@ -16,13 +16,13 @@ import io.herald.broker.request.Asker;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionReply;
-import io.herald.broker.stats.Counter;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -56,7 +56,7 @@ class OpeningChannelTest {
                 world.shared,
                 new ChannelSpec(world.id, NAME, 0, 0, false, false),
                 new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
-                new Counter(),
+                new AtomicLong(),
                 SoleOwner.INSTANCE,
                 world.kit.<TopicPartition.Command>createTestProbe().ref()));
   }

@@ -67,7 +67,9 @@ final class SessionByHand {
             false,
             Optional.empty(),
             authServers);
-    session = new ConnectionSession(context, 1, "10.1.2.3", stats, self.ref(), watched::add);
+    session =
+        new ConnectionSession(
+            context, 1, "10.1.2.3", stats, self.ref(), watched::add, interval -> {});
     send(magic);
   }
 
