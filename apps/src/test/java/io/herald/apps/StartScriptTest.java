@@ -35,6 +35,17 @@ shift 2
 echo "$@"
 """;
 
+  /** Fails once if the file {@code broken} exists, and waits while the file {@code slow} does. */
+  private static final String MAVEN =
+      """
+      #!/bin/sh
+      echo built >>builds
+      ! rm broken || exit 1
+      while [ -f slow ]; do sleep 0.1; done
+      mkdir -p apps/target/herald/lib
+      : >apps/target/herald/lib/herald-apps.jar
+      """;
+
   @TempDir private Path directory;
   private Path script;
 
@@ -104,6 +115,42 @@ echo "$@"
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** In a container, each start has the same process id. */
+  @Test
+  void aBuildThatFailedDoesNotBlockTheNextOne() throws Exception {
+    Files.createFile(directory.resolve("broken"));
+    try (Fork twice =
+        inCheckout("sh", "-c", "(. \"$0\"); . \"$0\"", script.toString(), "version")) {
+      assertThat(twice.exitCode()).as("%s", twice.errors()).isZero();
+      assertThat(twice.lines()).containsExactly("version");
+    }
+  }
+
+  @Test
+  void twoFirstUsesShareOneBuild() throws Exception {
+    Path slow = Files.createFile(directory.resolve("slow"));
+    try (Fork one = inCheckout(script.toString(), "version");
+        Fork other = inCheckout(script.toString(), "version")) {
+      one.awaitError();
+      other.awaitError();
+      Files.delete(slow);
+      assertThat(List.of(one.exitCode(), other.exitCode())).containsOnly(0);
+    }
+    assertThat(Files.readAllLines(directory.resolve("builds"))).hasSize(1);
+  }
+
+  private Fork inCheckout(String... command) throws IOException {
+    Path bin = directory.resolve("java/bin");
+    if (!Files.exists(directory.resolve("pom.xml"))) {
+      Files.createFile(directory.resolve("pom.xml"));
+      Files.copy(bin.resolve("java"), bin.resolve("javac"), COPY_ATTRIBUTES);
+      assertThat(Files.writeString(bin.resolve("mvn"), MAVEN).toFile().setExecutable(true))
+          .isTrue();
+    }
+    return Fork.start(
+        directory, Map.of("PATH", bin + ":" + System.getenv("PATH")), List.of(command));
   }
 
   @Test
