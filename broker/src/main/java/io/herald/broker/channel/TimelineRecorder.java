@@ -152,21 +152,22 @@ final class TimelineRecorder implements MessageObserver {
         });
   }
 
-  /**
-   * Reads the timeline of a message, oldest entry first. Removes duplicates, which a failed write
-   * can cause.
-   */
+  /** Reads the timeline of a message, oldest entry first. It is empty if the store fails. */
   void timeline(long offset, Consumer<List<TimelineEntry>> then) {
     startKeeper();
     if (kept.state() == null) {
-      waiting.add(() -> timeline(offset, then));
-      return;
+      waiting.add(() -> then.accept(kept.state() == null ? List.of() : entries(offset)));
+    } else {
+      then.accept(entries(offset));
     }
-    then.accept(
-        Stream.concat(
-                kept.state().of(offset).stream(),
-                pending.stream().filter(entry -> entry.offset() == offset))
-            .distinct()
-            .toList());
+  }
+
+  /** Removes duplicates, which a failed write can cause. */
+  private List<TimelineEntry> entries(long offset) {
+    return Stream.concat(
+            kept.state().of(offset).stream(),
+            pending.stream().filter(entry -> entry.offset() == offset))
+        .distinct()
+        .toList();
   }
 }
