@@ -97,6 +97,9 @@ final class ConnectionSession {
   /** Whether a command was completed since {@link #reservation} was last updated. */
   private boolean isReservationStale;
 
+  /** Whether an IDENTIFY was executed since {@link #heartbeats} was last called. */
+  private boolean isHeartbeatStale;
+
   private Closing closing = Closing.NOT_YET;
 
   /** TLS and compression that are to be added; else null. */
@@ -119,8 +122,8 @@ final class ConnectionSession {
    * Starts a session.
    *
    * @param watch must call {@link #terminated} when an actor that it receives stops
-   * @param heartbeats receives the heartbeat interval in milliseconds, now and after each IDENTIFY;
-   *     0 = no heartbeats
+   * @param heartbeats receives the heartbeat interval in milliseconds, now and after each chunk
+   *     with an IDENTIFY; 0 = no heartbeats
    */
   ConnectionSession(
       ConnectionContext context,
@@ -275,6 +278,10 @@ final class ConnectionSession {
       publishing.send(); // executes the commands before the invalid one
       refuse(violation);
     }
+    if (isHeartbeatStale) { // once per chunk, so that a flood of IDENTIFY is no flood of timers
+      isHeartbeatStale = false;
+      heartbeats.accept(client.heartbeatMillis());
+    }
     sendSettlements();
     decoder.retain();
     sendReplies();
@@ -352,7 +359,7 @@ final class ConnectionSession {
             context.tls().isPresent());
     stats.identity(client.identity());
     publishing.identified(client);
-    heartbeats.accept(client.heartbeatMillis());
+    isHeartbeatStale = true;
     if (client.featureNegotiation()) {
       upgrade(client.features()); // may refuse, and then there is no reply
       outbound.reply(

@@ -44,6 +44,17 @@ class ConnectionSessionTest {
     assertThat(client.frames()).containsExactly("OK");
   }
 
+  /** Each report replaces a timer, and the scheduler holds cancelled timers for seconds. */
+  @Test
+  void aChunkChangesTheHeartbeatIntervalAtMostOnce() {
+    SessionByHand client = beginningWith("  V2");
+    String fast = withBody("IDENTIFY", "{\"heartbeat_interval\":1000}");
+    String slow = withBody("IDENTIFY", "{\"heartbeat_interval\":2000}");
+    client.send(fast, slow, fast, slow);
+    client.send("NOP\n");
+    assertThat(client.heartbeatIntervals).containsExactly(30_000L, 2000L);
+  }
+
   @Test
   void theMagicComesOnce() {
     SessionByHand client = beginningWith("  V2");

@@ -43,6 +43,7 @@ final class SessionByHand {
   final TestProbe<TopicPartition.Command> partition;
   final ClientMemory memory = new ClientMemory(1 << 20);
   final List<ActorRef<?>> watched = new ArrayList<>();
+  final List<Long> heartbeatIntervals = new ArrayList<>();
   private final TestProbe<ConnectionMessage> self;
   private final TopicDirectory directory = new TopicDirectory();
 
@@ -69,7 +70,7 @@ final class SessionByHand {
             authServers);
     session =
         new ConnectionSession(
-            context, 1, "10.1.2.3", stats, self.ref(), watched::add, interval -> {});
+            context, 1, "10.1.2.3", stats, self.ref(), watched::add, heartbeatIntervals::add);
     send(magic);
   }
 
