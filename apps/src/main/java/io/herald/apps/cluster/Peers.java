@@ -174,7 +174,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     remembered.forEach((known, profile) -> add(address(known), false, profile));
     awaited.addAll(peers.keySet());
     endStartIfLearned();
-    timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
+    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // then nobody waits for changes
+    timers.startTimerWithFixedDelay(Tick.INSTANCE, isAlone ? greetingInterval : TICK);
     timers.startSingleTimer(StartIsOver.INSTANCE, START_PATIENCE);
     greetAll();
   }
