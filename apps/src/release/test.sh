@@ -1,5 +1,5 @@
 # ./herald release --test reads this file: installs the packages in a Debian that has nothing but its base,
-# and uses them there. It needs root, debootstrap, iproute2 and, for the first time, a Debian mirror.
+# and uses them there. It needs root, debootstrap, iproute2, curl and, for the first time, a Debian mirror.
 
 test_release() {
   [ "$(id -u)" = 0 ] || fail "--test needs root, because it makes a root directory of its own"
@@ -23,6 +23,7 @@ test_release() {
     exec chroot "$1" sh -eu /use.sh "$2"' sh "$root" "$number" >&2 || fail "the archive does not work"
   test_service
   test_image
+  sh "$sources/memory.sh" "$work/complete/herald-$number/herald" || fail "a node needs too much memory"
 }
 
 # Installs the Debian package where systemd runs: in the same Debian, booted as a container.

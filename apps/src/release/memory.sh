@@ -1,0 +1,167 @@
+# Shows that nodes live in little memory: on their own in 256 MiB, with three copies in 384 MiB, and both in
+# 512 MiB and 1 GiB; under load, and while they copy a store of 300 MB. test.sh runs it with the archive; after
+# ./herald build it also runs on its own, as root:
+#
+#   sh apps/src/release/memory.sh ./herald
+#
+# It needs curl, iproute2 and 3 GB of disk space. A node is named after its memory in MiB.
+set -eu
+herald=$1
+if [ $# = 1 ]; then # Its own network, and no process outlives it.
+  exec unshare --mount --net --pid --fork --kill-child --mount-proc sh "$0" "$herald" inside
+fi
+ip link set lo up
+unset HERALD_HEAP HERALD_GC HERALD_JAVA_OPTS
+ALONE='256 512 1024' COPIES='384 512 1024'
+work=$(mktemp -d)
+if [ -d /sys/fs/cgroup/memory ]; then
+  shown=/sys/fs/cgroup/memory limit=memory.limit_in_bytes
+  groups=$shown$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)/herald-${work##*.}
+else
+  shown=/sys/fs/cgroup limit=memory.max
+  groups=$shown/herald-${work##*.}
+fi
+
+clients=
+clear_up() {
+  kill -9 $clients $(cat "$work"/*.pid 2>/dev/null) 2>/dev/null || true
+  wait
+  rmdir "$groups"-* || true
+  rm -rf "$work"
+}
+trap clear_up EXIT
+trap 'exit 1' INT TERM
+
+fail() {
+  echo "FAILED: $*" >&2
+  tail -n 20 "$work"/*.log >&2
+  kill $$ # a client may have noticed it
+  exit 1
+}
+
+host() {
+  echo "127.0.0.$(($1 / 256 + 1))"
+}
+
+# Starts a node with further flags. As in a container, the script sees the node's cgroup as the root.
+start() {
+  name=$1 at=$(host "$1")
+  shift
+  : >"$work/$name.log"
+  unshare --mount sh -euc 'echo $$ >"$1/cgroup.procs"; mount --bind "$1" "$2"; shift 2; exec "$@"' \
+    sh "$groups-$name" $shown "$herald" start --data-path="$work/$name" --node-name="node$name" \
+    --tcp-address="$at:4150" --http-address="$at:4151" --lookup-tcp-address="$at:4160" \
+    --lookup-http-address="$at:4161" --console-address="$at:4171" --broadcast-address="$at" \
+    "$@" >>"$work/$name.log" 2>&1 &
+  echo $! >"$work/$name.pid"
+}
+
+start_copy() {
+  start "$1" --store=replicated --cluster-secret=only-for-this-test --cluster-address="$(host "$1"):4550" \
+    --cluster-seed="$(host 384)" --cluster-seed="$(host 512)" --cluster-seed="$(host 1024)"
+}
+
+# Ends a node with a signal, and says the most that it has had in memory, with the files that it shares.
+end() {
+  pid=$(cat "$work/$1.pid")
+  echo "  of $1 MiB: $(awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status") MiB" >&2
+  rm "$work/$1.pid"
+  kill -"$2" "$pid"
+  wait "$pid" 2>/dev/null || [ "$2" = KILL ] || fail "the node with $1 MiB does not stop cleanly"
+}
+
+# Repeats a command until it succeeds, as long as all nodes live.
+await() {
+  deadline=$(($(date +%s) + 600))
+  while :; do
+    "$@" >/dev/null 2>&1 && is_done=yes || is_done=no
+    for file in "$work"/*.pid; do
+      grep -qs '^VmRSS' "/proc/$(cat "$file")/status" || fail "the node with $(basename "$file" .pid) MiB has died"
+    done
+    [ $is_done = no ] || return 0
+    [ "$(date +%s)" -lt $deadline ] || fail "not within ten minutes: $*"
+    sleep 1
+  done
+}
+
+ask() {
+  curl --silent --fail --noproxy '*' --max-time 60 "$@"
+}
+
+is_ready() {
+  ask "http://$(host "$1"):4151/ready"
+}
+
+has_copies() {
+  ask "http://$(host "$1"):4151/metrics" | grep '^herald_complete_copies 3'
+}
+
+create() {
+  for topic in 1 2 3; do
+    await ask -X POST "http://$(host "$1"):4151/topic/create?topic=t$topic"
+    await ask -X POST "http://$(host "$1"):4151/channel/create?topic=t$topic&channel=c"
+  done
+}
+
+# Sends a node 6 MB, $2 times, as fast as it takes them: small and large messages for three topics, on six
+# connections. A consumer reads meanwhile.
+load() {
+  "$herald" tail t1 --channel=c -n 20000 --nsqd-tcp-address="$(host "$1"):4150" >/dev/null 2>>"$work/tail.log" &
+  clients=$!
+  for topic in 1 2 3; do
+    for kind in mpub pub; do
+      for _ in $(seq "$2"); do
+        await ask --data-binary "@$work/lines" "http://$(host "$1"):4151/$kind?topic=t$topic"
+      done &
+      clients="$clients $!"
+    done
+  done
+  for client in $clients; do
+    wait "$client" || fail "a client of the node with $1 MiB has failed"
+  done
+  clients=
+}
+
+seq -f %099g 10000 >"$work/lines"
+"$herald" version >/dev/null # makes the archive of classes, as a package has it
+for size in 256 $COPIES; do
+  mkdir "$groups-$size"
+  echo $((size << 20)) >"$groups-$size/$limit"
+  [ ! -e "$groups-$size/memory.swappiness" ] || echo 0 >"$groups-$size/memory.swappiness"
+  [ ! -e "$groups-$size/memory.swap.max" ] || echo 0 >"$groups-$size/memory.swap.max"
+done
+
+echo "Memory: nodes of their own take 300 MB each" >&2
+for size in $ALONE; do
+  start "$size"
+  await is_ready "$size"
+  create "$size"
+  load "$size" 50
+  end "$size" TERM
+done
+
+echo "The first one gets 384 MiB and two others, which copy its store" >&2
+rm -r "$work/512" "$work/1024"
+mv "$work/256" "$work/384"
+for size in $COPIES; do
+  start_copy "$size"
+  await test -d "$work/$size/raft"
+done
+for size in $COPIES; do
+  await is_ready "$size"
+done
+await has_copies 384
+
+for pair in 384:512 512:1024 1024:384; do
+  burnt=${pair%:*} other=${pair#*:}
+  echo "The node with $burnt MiB loses its disk, and copies while the others are under load" >&2
+  end "$burnt" KILL
+  rm -r "${work:?}/$burnt"
+  start_copy "$burnt"
+  load "$other" 20
+  await is_ready "$burnt"
+  await has_copies "$burnt"
+done
+for size in $COPIES; do
+  end "$size" KILL
+done
