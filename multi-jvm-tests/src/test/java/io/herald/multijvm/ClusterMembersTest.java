@@ -98,6 +98,15 @@ class ClusterMembersTest {
   }
 
   @Test
+  void prometheusEvaluatesAllAlertsAndPanels() throws Exception {
+    expectMembers(0, 1, 2);
+    try (NsqConnection consumer = NsqConnection.open(nodes.get(1).tcp())) {
+      consumer.sub("watched", "channel");
+      MonitoringTest.assertPrometheusWatches(nodes.values(), MonitoringTest.SHARED_STORE);
+    }
+  }
+
+  @Test
   void nodesJoinLeaveAndRejoinInAnyOrder() throws Exception {
     expectMembers(0, 1, 2);
 

@@ -17,6 +17,8 @@ import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -34,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** GET /metrics of a node, and the dashboard and the alert rules that use it. */
 class MonitoringTest {
   private static final Path SHIPPED = Path.of("../docs/monitoring");
-  private static final Set<String> SHARED_STORE =
+  static final Set<String> SHARED_STORE =
       Set.of(
           "herald_complete_copies",
           "herald_lease_renewal_failures_total",
@@ -87,9 +89,10 @@ class MonitoringTest {
     try (BrokerProcess node = BrokerProcess.start(CASSANDRA.common());
         NsqConnection consumer = NsqConnection.open(node.tcp())) {
       consumer.sub(BROKER.topic(), "channel");
-      assertThat(missing(metrics(new HttpProbe(node.http()))))
-          .containsExactlyInAnyOrder(
-              "herald_complete_copies", "herald_disk_free_bytes", "herald_disk_min_free_bytes");
+      Set<String> absent =
+          Set.of("herald_complete_copies", "herald_disk_free_bytes", "herald_disk_min_free_bytes");
+      assertThat(missing(metrics(new HttpProbe(node.http())))).isEqualTo(absent);
+      assertPrometheusWatches(List.of(node), absent);
     }
   }
 
@@ -117,12 +120,23 @@ class MonitoringTest {
     }
   }
 
-  /**
-   * Whatever a node's metrics look like, a real Prometheus must read them and find what is wrong.
-   */
   @Test
   @Tag("long")
   void prometheusEvaluatesAllAlertsAndPanels() throws Exception {
+    try (NsqConnection consumer = BROKER.connect()) {
+      consumer.sub(BROKER.topic(), "channel");
+      assertPrometheusWatches(List.of(BROKER.process()), SHARED_STORE);
+    }
+  }
+
+  /**
+   * Has a real Prometheus read the nodes and one that is missing, and evaluate all alerts and
+   * panels. One of the nodes needs a channel. Skips the rest of the test if there is no Prometheus.
+   *
+   * @param absent the metrics that this kind of cluster does not have
+   */
+  static void assertPrometheusWatches(Collection<BrokerProcess> nodes, Set<String> absent)
+      throws Exception {
     Optional<Path> program = ChildProcess.find("prometheus");
     assumeTrue(program.isPresent(), "no Prometheus: apt-get install prometheus");
     Path data = WorkDirectory.create();
@@ -136,7 +150,9 @@ class MonitoringTest {
             """
                 .formatted(
                     SHIPPED.resolve("alerts.yml").toAbsolutePath(),
-                    target(BROKER.process().http()),
+                    nodes.stream()
+                        .map(node -> target(node.http()))
+                        .collect(Collectors.joining("\", \"")),
                     target(FreePort.onLoopback())));
     InetSocketAddress address = FreePort.onLoopback();
     ChildProcess process =
@@ -151,31 +167,53 @@ class MonitoringTest {
       process.awaitLine(Pattern.compile("ready to receive"), Duration.ofSeconds(30));
       var prometheus = new HttpProbe(address);
       Await.until(
-          "the node that is missing raises an alert",
-          () ->
-              prometheus
-                  .get("/api/v1/alerts")
-                  .json()
-                  .at("/data/alerts")
-                  .findValuesAsText("alertname"),
-          alerts -> alerts.contains("HeraldDown")); // other tests leave channels that lag
-      Await.until(
-          "the other node's metrics are read",
-          () -> query(prometheus, "sum(up{job=\"herald\"})").at("/data/result/0/value/1").asText(),
-          "1"::equals);
-      for (JsonNode rule : prometheus.get("/api/v1/rules").json().at("/data/groups/0/rules")) {
-        assertThat(rule.path("health").asText()).as(rule.toString()).isEqualTo("ok");
-      }
-      String dashboard = Files.readString(SHIPPED.resolve("grafana-dashboard.json"));
-      List<String> panels = new ObjectMapper().readTree(dashboard).findValuesAsText("expr");
-      assertThat(panels).hasSizeGreaterThan(20);
-      for (String panel : panels) {
-        JsonNode answer = query(prometheus, panel.replaceAll("\\$\\w+", ".*"));
-        assertThat(answer.path("status").asText()).as("%s: %s", panel, answer).isEqualTo("success");
-      }
+          "the metrics of all nodes are read",
+          () -> query(prometheus, "sum(up{job=\"herald\"})").at("/0/value/1").asInt(),
+          count -> count == nodes.size());
+      assertPanelsShowSomething(prometheus, absent);
+      assertAlertsWork(prometheus, absent);
     } finally {
       process.kill9();
       WorkDirectory.delete(data);
+    }
+  }
+
+  private static void assertPanelsShowSomething(HttpProbe prometheus, Set<String> absent)
+      throws Exception {
+    String dashboard = Files.readString(SHIPPED.resolve("grafana-dashboard.json"));
+    List<String> panels = new ObjectMapper().readTree(dashboard).findValuesAsText("expr");
+    assertThat(panels).hasSizeGreaterThan(20);
+    for (String panel : panels) {
+      // A panel that ends with "> 0" hides its lines while nothing happens.
+      String expression = panel.replaceAll("\\$\\w+", ".*").replaceFirst(" > 0$", "");
+      boolean isExpected = Collections.disjoint(names(panel), absent);
+      Await.until(
+          panel + (isExpected ? " shows something" : " is empty"),
+          () -> query(prometheus, expression),
+          lines -> lines.isEmpty() != isExpected);
+    }
+  }
+
+  private static void assertAlertsWork(HttpProbe prometheus, Set<String> absent) throws Exception {
+    Await.until(
+        "the node that is missing raises an alert",
+        () -> query(prometheus, "ALERTS{alertname=\"HeraldDown\"}"),
+        alerts -> !alerts.isEmpty());
+    JsonNode rules =
+        Await.until(
+            "all rules are evaluated without an error",
+            () -> prometheus.get("/api/v1/rules").json().at("/data/groups/0/rules"),
+            all -> all.findValuesAsText("health").stream().allMatch("ok"::equals));
+    assertThat(rules).hasSizeGreaterThan(10);
+    for (JsonNode rule : rules) {
+      String expression = rule.path("query").asText();
+      query(prometheus, expression); // Prometheus may have evaluated it before it had any metrics.
+      for (String name : names(expression)) {
+        Await.until(
+            name + (absent.contains(name) ? " is absent" : " is there"),
+            () -> query(prometheus, name),
+            series -> series.isEmpty() == absent.contains(name));
+      }
     }
   }
 
@@ -184,7 +222,12 @@ class MonitoringTest {
   }
 
   private static JsonNode query(HttpProbe prometheus, String expression) throws Exception {
-    return prometheus.get("/api/v1/query?query=" + URLEncoder.encode(expression, UTF_8)).json();
+    JsonNode answer =
+        prometheus.get("/api/v1/query?query=" + URLEncoder.encode(expression, UTF_8)).json();
+    assertThat(answer.path("status").asText())
+        .as("%s: %s", expression, answer)
+        .isEqualTo("success");
+    return answer.at("/data/result");
   }
 
   /** Prints the names of the heap's pools, one a line. */
