@@ -97,14 +97,6 @@ public final class CassandraSchema {
     // The driver would read the whole schema after each change, when no other change has followed
     // for a second.
     connection.session().setSchemaMetadataEnabled(false);
-    try {
-      return applyWithoutReading(replicationFactor);
-    } finally {
-      connection.session().setSchemaMetadataEnabled(null); // as configured
-    }
-  }
-
-  private List<String> applyWithoutReading(int replicationFactor) throws CassandraException {
     List<String> done = new ArrayList<>();
     try {
       OptionalInt before = version();
@@ -139,6 +131,8 @@ public final class CassandraSchema {
     } catch (DriverException failure) {
       throw new CassandraException(
           "the schema cannot be applied: " + CassandraConnection.reason(failure), failure);
+    } finally {
+      connection.session().setSchemaMetadataEnabled(null); // as configured
     }
   }
 

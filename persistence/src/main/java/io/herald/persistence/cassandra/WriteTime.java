@@ -3,7 +3,7 @@ package io.herald.persistence.cassandra;
 import com.datastax.oss.driver.api.core.context.DriverContext;
 import com.datastax.oss.driver.api.core.time.TimestampGenerator;
 import java.time.Instant;
-import java.util.concurrent.TimeUnit;
+import java.time.temporal.ChronoUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -18,10 +18,7 @@ public final class WriteTime implements TimestampGenerator {
 
   @Override
   public long next() {
-    Instant now = Instant.now();
-    long micros =
-        TimeUnit.SECONDS.toMicros(now.getEpochSecond())
-            + TimeUnit.NANOSECONDS.toMicros(now.getNano());
+    long micros = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
     return last.updateAndGet(previous -> Math.max(previous + 1, micros));
   }
 

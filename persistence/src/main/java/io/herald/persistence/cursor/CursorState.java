@@ -282,17 +282,23 @@ public record CursorState(
      */
     public PendingMessages merge(PendingMessages changes, long floor, OffsetRanges finished) {
       Builder merged = new Builder(size() + changes.size());
-      Sieve sieve = new Sieve(floor, finished, merged);
+      int range = 0; // advances through the finished ones in step with the offsets
       int old = 0;
       int changed = 0;
       while (old < size() || changed < changes.size()) {
         long oldOffset = old < size() ? offsets[old] : Long.MAX_VALUE;
         long changedOffset = changed < changes.size() ? changes.offsets[changed] : Long.MAX_VALUE;
-        if (changedOffset <= oldOffset) {
-          sieve.pass(changes, changed++);
-          old += changedOffset == oldOffset ? 1 : 0;
-        } else {
-          sieve.pass(this, old++);
+        long offset = Math.min(oldOffset, changedOffset);
+        PendingMessages from = changedOffset == offset ? changes : this;
+        int index = changedOffset == offset ? changed++ : old;
+        old += oldOffset == offset ? 1 : 0;
+        while (range < finished.rangeCount() && finished.end(range) <= offset) {
+          range++;
+        }
+        boolean isFinished = range < finished.rangeCount() && finished.start(range) <= offset;
+        boolean isDefault = from.dueMillis[index] == 0 && from.attempts[index] == DEFAULT_ATTEMPTS;
+        if (offset >= floor && !isFinished && !isDefault) {
+          merged.append(offset, from.dueMillis[index], from.attempts[index]);
         }
       }
       return merged.build();
@@ -312,7 +318,7 @@ public record CursorState(
     }
 
     private int insertionPoint(long offset) {
-      int found = Arrays.binarySearch(offsets, offset);
+      int found = indexOf(offset);
       return found >= 0 ? found : -found - 1;
     }
 
@@ -337,34 +343,6 @@ public record CursorState(
         text.append(dueMillis[i] == 0 ? "" : " due " + dueMillis[i]);
       }
       return text.append('}').toString();
-    }
-
-    /**
-     * Selects the entries to keep; advances through the finished ranges in step with the offsets.
-     */
-    private static final class Sieve {
-      private final long floor;
-      private final OffsetRanges finished;
-      private final Builder kept;
-      private int range;
-
-      Sieve(long floor, OffsetRanges finished, Builder kept) {
-        this.floor = floor;
-        this.finished = finished;
-        this.kept = kept;
-      }
-
-      void pass(PendingMessages from, int index) {
-        long offset = from.offsets[index];
-        while (range < finished.rangeCount() && finished.end(range) <= offset) {
-          range++;
-        }
-        boolean isFinished = range < finished.rangeCount() && finished.start(range) <= offset;
-        boolean isDefault = from.dueMillis[index] == 0 && from.attempts[index] == DEFAULT_ATTEMPTS;
-        if (offset >= floor && !isFinished && !isDefault) {
-          kept.append(offset, from.dueMillis[index], from.attempts[index]);
-        }
-      }
     }
 
     private static void write(PendingMessages pending, VarintWriter out) {

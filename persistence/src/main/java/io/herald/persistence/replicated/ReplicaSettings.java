@@ -32,7 +32,6 @@ public record ReplicaSettings(
     int changeBytesMax,
     long keptLogBytes,
     Optional<RaftTls> tls) {
-  /** Copies the list. */
   public ReplicaSettings {
     members = List.copyOf(members);
   }
