@@ -708,7 +708,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
     @Override
     public void pause(boolean paused, Consumer<StatusReply<Done>> done) {
-      if (cursor.refusal().isPresent()) {
+      if (!isOwner()) {
         done.accept(StatusReply.error(notNow()));
         return;
       }
@@ -719,7 +719,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
     @Override
     public void empty(long upTo, Consumer<StatusReply<Done>> done) {
-      if (cursor.refusal().isPresent() || cursor.isSeeking()) {
+      if (!isOwner() || cursor.isSeeking()) {
         done.accept(StatusReply.error(notNow()));
         return;
       }
@@ -734,7 +734,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     @Override
     public void cancel(
         long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> refused) {
-      if (cursor.refusal().isPresent() || cursor.isSeeking()) {
+      if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
       } else if (offset < readableTo() && ledger.cancel(offset, dueMillis, NodeClock.millis())) {
         afterStoring(() -> done.accept(true), refused);
@@ -745,7 +745,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
     @Override
     public void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> refused) {
-      if (cursor.refusal().isPresent() || cursor.isSeeking()) {
+      if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
         return;
       }
@@ -761,7 +761,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       cursor.drain(
           ledger,
           () -> {
-            if (cursor.refusal().isPresent()) {
+            if (!isOwner()) {
               refused.accept(notNow().afterStoring());
             } else {
               done.run();
@@ -769,10 +769,13 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
           });
     }
 
+    private boolean isOwner() {
+      return parts.ownership().isValid();
+    }
+
     private BrokerException notNow() {
-      String reason =
-          cursor.refusal().map(refusal -> refusal.getError().getMessage()).orElse(SEEKING);
-      return new BrokerException(Reason.NOT_AVAILABLE, reason);
+      return new BrokerException(
+          Reason.NOT_AVAILABLE, isOwner() ? SEEKING : ChannelCursor.NOT_OWNER);
     }
 
     @Override
@@ -782,7 +785,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
     @Override
     public void seek(long offset, Consumer<Sought> sought, Consumer<BrokerException> refused) {
-      if (cursor.refusal().isPresent() || cursor.isSeeking()) {
+      if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
       } else if (offset > readableTo()) {
         String message = "offset %d is beyond the end of the partition, which is offset %d";

@@ -22,7 +22,6 @@ import io.herald.persistence.lease.Ownership;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -48,7 +47,7 @@ final class ChannelCursor {
   /** If progress cannot be stored for so long, the partition may be about to move. */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private static final String NOT_OWNER = "this node may not own the partition any more; try again";
+  static final String NOT_OWNER = "this node may not own the partition any more; try again";
 
   private final ActorContext<Channel.Command> context;
   private final TimerScheduler<Channel.Command> timers;
@@ -227,9 +226,9 @@ final class ChannelCursor {
             && (unstoredSince == 0 || System.nanoTime() - unstoredSince < LATE_NANOS));
   }
 
-  /** The error to answer if this node may have lost the partition; else empty. */
-  Optional<StatusReply<Done>> refusal() {
-    return ownership.isValid() ? Optional.empty() : Optional.of(StatusReply.error(NOT_OWNER));
+  /** The answer to a change, unless this node may have lost the partition. */
+  private StatusReply<Done> ifOwned(StatusReply<Done> answer) {
+    return ownership.isValid() ? answer : StatusReply.error(NOT_OWNER);
   }
 
   void setPaused(boolean paused, Consumer<StatusReply<Done>> done) {
@@ -252,9 +251,7 @@ final class ChannelCursor {
     kept.persist(
         List.of(event),
         () -> done.accept(StatusReply.ack()),
-        () ->
-            done.accept(
-                refusal().orElseGet(() -> StatusReply.error("the cursor could not be stored"))));
+        () -> done.accept(ifOwned(StatusReply.error("the cursor could not be stored"))));
   }
 
   /** Whether a new position is still being stored. */
@@ -288,7 +285,7 @@ final class ChannelCursor {
 
   private void sought(ChannelLedger ledger, long offset, Consumer<StatusReply<Done>> done) {
     isSeeking = false;
-    done.accept(refusal().orElseGet(StatusReply::ack));
+    done.accept(ifOwned(StatusReply.ack()));
     if (ownership.isValid()) {
       progress.set(offset);
     }

@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -57,7 +58,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
 
   private final List<byte[]> letters = new ArrayList<>();
   private Headers.Builder headers = new Headers.Builder(); // copied from the messages
-  private long[] offsets = new long[0]; // of the dead letters
+  private final List<Long> offsets = new ArrayList<>(); // of the dead letters
   private int bytes;
 
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
@@ -86,7 +87,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     }
     letters.clear();
     headers = new Headers.Builder();
-    offsets = new long[0];
+    offsets.clear();
     bytes = 0;
     fetch.begin(deadLetters.take(MESSAGES_MAX));
   }
@@ -120,8 +121,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     headers.add(Headers.ofFirst(json), letters.size());
     letters.add(letter.toJson());
     bytes += letter.body().length + json.length();
-    offsets = Arrays.copyOf(offsets, offsets.length + 1);
-    offsets[offsets.length - 1] = offset;
+    offsets.add(offset);
   }
 
   /** Leaves a dead letter in this channel, because the dead-letter topics may form a circle. */
@@ -171,23 +171,14 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
   private CompletionStage<Published> publish(TopicName to, List<byte[]> bodies) {
     Publisher.Layout layout =
         Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN.with(headers.build()));
+    var keep = new CreateChannel(DeadLetterTopic.REDRIVE, List.of());
+    String key = spec.partition().toString();
     return this.<Done>ask(replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, replyTo))
         .thenCompose(
-            done ->
-                this.<PartitionAnswers>ask(
-                    replyTo ->
-                        new Topics.Ask(
-                            to, new CreateChannel(DeadLetterTopic.REDRIVE, List.of()), replyTo)))
+            done -> this.<PartitionAnswers>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
         .thenCompose(
             done ->
-                ask(
-                    replyTo ->
-                        new Topics.Publish(
-                            to,
-                            spec.partition().toString(),
-                            PartitionChoice.ANY,
-                            layout,
-                            replyTo)));
+                ask(replyTo -> new Topics.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
   }
 
   private <T> CompletionStage<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> message) {
@@ -205,7 +196,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
       }
       pause = Duration.ZERO;
       isPublishing = false;
-      Arrays.stream(offsets).forEach(deadLetters::published);
+      offsets.forEach(deadLetters::published);
       return;
     }
     if (pause.isZero()) {
@@ -218,14 +209,10 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
               to,
               failure.getMessage());
     }
-    for (int n = offsets.length - 1; n >= 0; n--) {
-      deadLetters.giveBack(offsets[n]); // each is put first, so this restores their order
+    for (int n = offsets.size() - 1; n >= 0; n--) {
+      deadLetters.giveBack(offsets.get(n)); // each is put first, so this restores their order
     }
-    pause = pause.isZero() ? PAUSE_MIN : min(pause.multipliedBy(2), PAUSE_MAX);
+    pause = pause.isZero() ? PAUSE_MIN : Collections.min(List.of(pause.multipliedBy(2), PAUSE_MAX));
     context.after(pause, () -> isPublishing = false);
-  }
-
-  private static Duration min(Duration one, Duration other) {
-    return one.compareTo(other) < 0 ? one : other;
   }
 }

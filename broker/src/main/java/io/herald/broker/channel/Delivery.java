@@ -205,7 +205,9 @@ final class Delivery {
   /** Returns the counters that a consumer's node compares with its own. */
   Channel.Checked check(long consumer, long settlementsSent) {
     Outbox outbox = outboxes.get(consumer);
-    return outbox == null ? new Channel.Checked(0, false) : outbox.check(settlementsSent);
+    return outbox == null
+        ? new Channel.Checked(0, false)
+        : new Channel.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
   }
 
   void disconnectAll() {
@@ -493,21 +495,8 @@ final class Delivery {
     Outbox outbox = outboxes.get(consumer);
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
-    outbox.add(withHeaders(slice, firstOffset, batch, outbox.headers));
+    outbox.add(slice.withHeaders(firstOffset, batch.metadata().headers(), outbox.headers));
     touched.add(outbox);
-  }
-
-  /** The frames in the form that a consumer wants; usually the same. */
-  private static FrameSlice withHeaders(
-      FrameSlice slice, long firstOffset, MessageBatch batch, Headers.Layout layout) {
-    Headers headers = batch.metadata().headers();
-    if (layout == Headers.Layout.NONE || (layout == Headers.Layout.IF_ANY && headers.isEmpty())) {
-      return slice;
-    }
-    byte[] frames =
-        MessageFrame.withHeaders(
-            slice.array(), slice.from(), slice.count(), firstOffset, headers, layout);
-    return new FrameSlice(frames, 0, frames.length, slice.count());
   }
 
   private void holdOverfull() {
@@ -536,7 +525,7 @@ final class Delivery {
     if (outbox == null) {
       return;
     }
-    outbox.settled();
+    outbox.settlements++;
     outbox.written(writtenBytes);
     ledger.hold(consumer, outbox.isOverfull());
     List<Failure> failures = settle(outbox, settlement);
@@ -726,17 +715,6 @@ final class Delivery {
     void tell(ConnectionMessage message) {
       sentCount++;
       connection.tell(message);
-    }
-
-    void settled() {
-      settlements++;
-    }
-
-    /**
-     * Returns whether all commands of the consumer have arrived, and how many messages it was sent.
-     */
-    Channel.Checked check(long settlementsSent) {
-      return new Channel.Checked(sentCount, settlements == settlementsSent);
     }
 
     void written(long bytes) {

@@ -83,7 +83,6 @@ public final class ChannelLedger {
   final InFlightWindow window;
   final NewMessages newMessages;
   final PendingDeadLetters deadLetters;
-  private long unwanted; // when they were fetched
 
   /**
    * Creates a ledger from a stored cursor. Messages that were read but not finished are
@@ -313,7 +312,6 @@ public final class ChannelLedger {
     boolean isFirstDelivery = slots.attempts[index] == 0;
     long wanted = dispatcher.wanted(offset, isFirstDelivery);
     if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
-      unwanted++;
       skip(offset);
       return Redelivery.UNWANTED;
     }
@@ -551,11 +549,6 @@ public final class ChannelLedger {
     return window.isPaused();
   }
 
-  /** NSQ's depth: unread and waiting messages, but not those in flight or deferred. */
-  public long depth(long tailOffset) {
-    return tailOffset - messages.end() + waitingCount();
-  }
-
   /** Messages waiting for redelivery, including those being fetched. */
   public int waitingCount() {
     return messages.count(WAITING) + messages.count(FETCHING);
@@ -604,11 +597,6 @@ public final class ChannelLedger {
   /** Unfinished messages that the channel lost since it was created. */
   public long droppedCount() {
     return changes.droppedCount();
-  }
-
-  /** Messages finished without delivery, because no consumer took them: all sample or filter. */
-  public long unwantedCount() {
-    return newMessages.unwanted + unwanted;
   }
 
   /** Messages that moved to the dead-letter topic since the channel was created. */

@@ -455,11 +455,6 @@ final class CursorChanges {
       return known.contains(offset);
     }
 
-    /** All offsets that are known individually. */
-    OffsetRanges recent() {
-      return known.recent().union(freshRanges());
-    }
-
     private OffsetRanges freshRanges() {
       return sorted(starts, ends, fresh, Long.MIN_VALUE);
     }

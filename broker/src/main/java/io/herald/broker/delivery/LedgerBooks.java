@@ -37,10 +37,6 @@ public record LedgerBooks(
     long burying,
     List<Difference> differences) {
 
-  static LedgerBooks of(ChannelLedger ledger) {
-    return new Audit(ledger).books();
-  }
-
   /** The number of finished messages from this offset on; it must not exceed the ack floor. */
   public long finishedFrom(long startOffset) {
     return readOffset - startOffset - unfinished.offsetCount();
@@ -86,7 +82,7 @@ public record LedgerBooks(
    * Checks every unfinished message against the queues, counters and consumers that delivery uses.
    * Scans all unfinished messages and sorts the waiting ones.
    */
-  private static final class Audit {
+  static final class Audit {
     private final ChannelLedger ledger;
 
     private final OffsetRanges.Builder unfinished = new OffsetRanges.Builder(16);

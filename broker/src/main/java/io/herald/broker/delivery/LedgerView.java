@@ -69,7 +69,7 @@ public final class LedgerView {
   }
 
   public LedgerBooks books() {
-    return LedgerBooks.of(ledger);
+    return new LedgerBooks.Audit(ledger).books();
   }
 
   private static Place place(byte state) {

@@ -34,7 +34,6 @@ final class NewMessages implements Dispatcher.Allotment {
   private long now;
   private DeliverySink sink;
   private int given;
-  long unwanted; // number of messages that no consumer took
 
   /** Takes the parts of the ledger that exist already. */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
@@ -241,6 +240,5 @@ final class NewMessages implements Dispatcher.Allotment {
   public void drop(long offset) {
     messages.append(1, FINISHED, 0, -1, 0, 0);
     changes.finished(offset);
-    unwanted++;
   }
 }

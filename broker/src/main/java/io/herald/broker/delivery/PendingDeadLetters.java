@@ -58,11 +58,6 @@ public final class PendingDeadLetters {
     }
   }
 
-  /** Messages that wait to be published to the dead-letter topic. */
-  public int waiting() {
-    return queue.size();
-  }
-
   /** Messages that are being published to the dead-letter topic. */
   public int underWay() {
     return messages.count(BURYING);

@@ -449,7 +449,7 @@ final class Redeliveries {
 
     boolean isAny(int filter) {
       RequeuedQueue queue = queues.getOrDefault(filter, NONE);
-      while (queue.size() > 0 && !filters.containsKey(queue.first(1)[0])) {
+      while (queue.size() > 0 && !filters.containsKey(queue.peek())) {
         var unused = queue.removeFirst();
         queued--;
       }

@@ -1,6 +1,7 @@
 package io.herald.broker.delivery;
 
 import java.util.Arrays;
+import java.util.function.IntPredicate;
 
 /**
  * All messages that were read but not finished, and how many are in each state.
@@ -179,31 +180,25 @@ final class UnfinishedMessages {
 
   /** Up to {@code max} offsets with this state, in ascending order. */
   long[] first(int max, byte state) {
-    long[] found = new long[Math.max(0, max)];
-    int count = stragglers.first(found, state);
-    for (long offset = ringBase; offset < end && count < found.length; offset++) {
-      if (ring.state[(int) offset & mask] == state) {
-        found[count++] = offset;
-      }
-    }
-    return Arrays.copyOf(found, count);
+    return first(max, actual -> actual == state);
   }
 
   /** The smallest unfinished offset without this state; the end if there is none. */
   long firstExcept(byte state) {
-    long straggler = stragglers.firstExcept(state);
-    if (straggler >= 0) {
-      return straggler;
-    }
-    long offset = recent();
-    while (offset < end && isFinishedOr(state, ring.state[(int) offset & mask])) {
-      offset++;
-    }
-    return offset;
+    trimRing();
+    long[] found = first(1, actual -> actual != MessageSlots.FINISHED && actual != state);
+    return found.length == 0 ? end : found[0];
   }
 
-  static boolean isFinishedOr(byte state, byte actual) {
-    return actual == MessageSlots.FINISHED || actual == state;
+  private long[] first(int max, IntPredicate isWanted) {
+    long[] found = new long[Math.max(0, max)];
+    int count = stragglers.first(found, isWanted);
+    for (long offset = ringBase; offset < end && count < found.length; offset++) {
+      if (isWanted.test(ring.state[(int) offset & mask])) {
+        found[count++] = offset;
+      }
+    }
+    return Arrays.copyOf(found, count);
   }
 
   /** Makes room at the end of the ring buffer; returns the number of free slots, at least one. */
@@ -380,25 +375,15 @@ final class UnfinishedMessages {
       }
     }
 
-    /** Copies the first offsets with this state to {@code into}; returns their number. */
-    int first(long[] into, byte state) {
+    /** Copies the first offsets with a wanted state to {@code into}; returns their number. */
+    int first(long[] into, IntPredicate isWanted) {
       int count = 0;
       for (int i = head; i < tail && count < into.length; i++) {
-        if (slots.state[i] == state) {
+        if (isWanted.test(slots.state[i])) {
           into[count++] = offsets[i];
         }
       }
       return count;
-    }
-
-    /** The smallest unfinished offset without this state, or -1. */
-    long firstExcept(byte state) {
-      for (int i = head; i < tail; i++) {
-        if (!UnfinishedMessages.isFinishedOr(state, slots.state[i])) {
-          return offsets[i];
-        }
-      }
-      return -1;
     }
 
     private void clear() {

@@ -1,5 +1,7 @@
 package io.herald.broker.wire;
 
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
 
 /**
@@ -21,6 +23,15 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
   /** The same frames in an array of their own. */
   public FrameSlice copied() {
     return new FrameSlice(Arrays.copyOfRange(array, from, to), 0, sizeBytes(), count);
+  }
+
+  /** The frames in the form that a consumer wants; usually the same. */
+  public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
+    if (layout == Headers.Layout.NONE || (layout == Headers.Layout.IF_ANY && headers.isEmpty())) {
+      return this;
+    }
+    byte[] frames = MessageFrame.withHeaders(array, from, count, firstOffset, headers, layout);
+    return new FrameSlice(frames, 0, frames.length, count);
   }
 
   /** Joins this slice and the one that follows it. */

@@ -540,7 +540,7 @@ class ChannelLedgerModelTest {
     assertThat(ledger.inFlightCount()).isEqualTo(model.count(Where.IN_FLIGHT));
     assertThat(ledger.droppedCount()).isEqualTo(model.remembered.dropped);
     assertThat(ledger.deferredCount()).isEqualTo(model.count(Where.DEFERRED));
-    assertThat(ledger.deadLetters().waiting()).isEqualTo(model.spent.size());
+    assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isEqualTo(model.spent.size());
     assertThat(ledger.deadLetters().underWay()).isEqualTo(model.count(Where.BURYING));
     assertThat(ledger.deadLetteredCount()).isEqualTo(model.remembered.dead.size());
     assertThat(ledger.expiredCount()).isEqualTo(model.remembered.expired.size());

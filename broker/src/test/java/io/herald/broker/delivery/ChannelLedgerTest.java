@@ -169,7 +169,7 @@ class ChannelLedgerTest extends LedgerByHand {
     assertThat(ledger.inFlightCount() + ledger.waitingCount() + ledger.deferredCount()).isZero();
     assertThat(ledger.capacity()).isEqualTo(4);
     assertThat(ledger.readOffset()).isEqualTo(100);
-    assertThat(ledger.depth(100)).isZero();
+    assertThat(depth(100)).isZero();
     assertThat(ledger.nextWakeMillis()).isEqualTo(Long.MAX_VALUE);
   }
 
@@ -179,6 +179,6 @@ class ChannelLedgerTest extends LedgerByHand {
     offer(4);
     ledger.requeue(1, 0, 0, NOW);
     ledger.requeue(1, 1, 1000, NOW);
-    assertThat(ledger.depth(10)).isEqualTo(7);
+    assertThat(depth(10)).isEqualTo(7);
   }
 }

@@ -21,7 +21,7 @@ class LedgerBooksTest extends LedgerByHand {
   private final Redeliveries redeliveries = ledger.redeliveries;
 
   private List<Difference> differences() {
-    return LedgerBooks.of(ledger).differences();
+    return ledger.view().books().differences();
   }
 
   @Test

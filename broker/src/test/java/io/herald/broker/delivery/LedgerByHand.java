@@ -35,6 +35,16 @@ abstract class LedgerByHand {
     ledger.ready(id, readyCount);
   }
 
+  /** Messages from offset 0 on that are finished, although no client has finished them. */
+  long unwantedCount() {
+    return ledger.readOffset() - ledger.messages.count() - ledger.finishCount();
+  }
+
+  /** NSQ's depth: unread and waiting messages, but not those in flight or deferred. */
+  long depth(long tailOffset) {
+    return tailOffset - ledger.readOffset() + ledger.waitingCount();
+  }
+
   int offer(int count) {
     return ledger.offer(ledger.readOffset(), count, Deferrals.NONE, NOW, NOW, sink);
   }

@@ -56,7 +56,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
     stored = flushed(stored);
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
-    assertThat(ledger.deadLetters().waiting()).isZero();
+    assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isZero();
     assertThat(ledger.deadLetteredCount()).isEqualTo(1);
   }
 
@@ -77,7 +77,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
     consumer(1, 1);
     offer(1);
     ledger.expire(NOW + TIMEOUT);
-    assertThat(ledger.deadLetters().waiting()).isEqualTo(1);
+    assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isEqualTo(1);
     ledger.limitAttempts(2);
     redeliverAll(NOW + TIMEOUT);
     assertThat(delivered).containsExactly("1:0+1", "1:0 x2");

@@ -65,9 +65,9 @@ class LedgerFilterTest extends LedgerByHand {
     ledger.filter(offset -> offset % 2 == 0 ? 1L << EVEN : 0, true);
     redeliverAll(NOW);
     assertThat(ledger.waitingCount()).isZero();
-    assertThat(ledger.unwantedCount()).isEqualTo(3);
+    assertThat(unwantedCount()).isEqualTo(3);
     assertThat(offer(2)).isEqualTo(2);
-    assertThat(ledger.unwantedCount()).isEqualTo(4);
+    assertThat(unwantedCount()).isEqualTo(4);
   }
 
   /** Else it would be fetched again and again. */
@@ -97,7 +97,7 @@ class LedgerFilterTest extends LedgerByHand {
     consumer(2, 100, ODD);
     assertThat(offer(1000)).isEqualTo(1000);
     assertThat(ledger.waitingCount()).isZero();
-    assertThat(ledger.inFlightCount() + ledger.unwantedCount()).isEqualTo(1000);
+    assertThat(ledger.inFlightCount() + unwantedCount()).isEqualTo(1000);
     assertThat(ledger.inFlightCount(1)).isBetween(100, 300);
   }
 

@@ -16,7 +16,7 @@ class LedgerSamplingTest extends LedgerByHand {
     assertThat(offer(10_000)).isEqualTo(10_000);
     assertThat(ledger.inFlightCount(1)).isBetween(200, 1100);
     assertThat(ledger.inFlightCount()).isEqualTo(10_000);
-    assertThat(ledger.unwantedCount()).isZero();
+    assertThat(unwantedCount()).isZero();
   }
 
   @Test
@@ -26,7 +26,7 @@ class LedgerSamplingTest extends LedgerByHand {
     consumer(2, 0);
     int taken = offer(10_000);
     assertThat(taken).isLessThan(2000);
-    assertThat(ledger.unwantedCount()).isZero();
+    assertThat(unwantedCount()).isZero();
     ledger.ready(2, 1);
     assertThat(offer(1)).isEqualTo(1);
     assertThat(ledger.inFlightCount(2)).isEqualTo(1);
@@ -56,6 +56,6 @@ class LedgerSamplingTest extends LedgerByHand {
     ledger.ready(1, 100_000);
     assertThat(offer(20_000)).isEqualTo(20_000);
     assertThat(ledger.inFlightCount()).isBetween(4_700, 5_300);
-    assertThat(ledger.unwantedCount() + ledger.inFlightCount()).isEqualTo(20_000);
+    assertThat(unwantedCount() + ledger.inFlightCount()).isEqualTo(20_000);
   }
 }
