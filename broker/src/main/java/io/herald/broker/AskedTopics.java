@@ -57,8 +57,7 @@ final class AskedTopics {
     return AskPattern.askWithStatus(topics, command::apply, patience, system.scheduler())
         .exceptionallyAsync(
             failure -> {
-              Throwable cause =
-                  failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
+              Throwable cause = BrokerException.unwrap(failure);
               if (cause instanceof TimeoutException) {
                 throw late(isChange, patience);
               }

@@ -79,6 +79,7 @@ public final class LocalBroker implements Broker {
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
 
   private static final Duration RECOVERY_TIMEOUT = Duration.ofDays(1);
+  private static final Props ON_LOOP = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
 
   private final ActorSystem<?> system;
   private final EventLoops loops;
@@ -127,55 +128,54 @@ public final class LocalBroker implements Broker {
     this.connections = new Connections(ClientMemory.ofThisProcess());
     this.reserve = new DiskReserve(store.disk(), settings.store().minFreeSpace());
     stats.leases(store.leases()::figures);
-    boolean isSharded = settings.store().store().isShared();
-    shared =
-        new TopicContext(
-            settings.broker(),
-            settings.store(),
-            store.plugins(),
-            store.eventWriter(),
-            store.purge(),
-            directory,
-            stats,
-            new TailCache.Budget(Runtime.getRuntime().maxMemory() / CACHE_SHARE),
-            reserve,
-            store.query(CurrentEventsByPersistenceIdQuery.class),
-            listener,
-            knownChannels,
-            loops.count());
-    Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
-    if (store.disk() != DiskSpace.UNLIMITED) { // before there are partitions, which need it
-      reserve.keptBy(
-          NodeActors.start(
-              system,
-              DiskKeeper.create(reserve, stats.disk(), directory::localPartitions),
-              "herald-disk-keeper",
-              onLoop));
-    }
+    shared = topicContext(listener, knownChannels);
+    startDiskKeeper();
     this.sharding =
-        isSharded
+        settings.store().store().isShared()
             ? Optional.of(
                 TopicSharding.start(
                     system, shared, store.leases(), store.parts(), store::unhealthyBecause))
             : Optional.empty();
     this.meter =
         sharding.map(TopicSharding::meter).orElseGet(() -> LoadPlacement.meter(system, stats));
-    this.topics =
-        NodeActors.start(
-            system,
-            Topics.create(
-                shared,
-                sharding.map(started -> started),
-                settings.cluster().defaultPartitions(),
-                connections::tellAll),
-            "herald-topics",
-            onLoop);
+    Behavior<Topics.Command> all =
+        Topics.create(
+            shared,
+            sharding.map(started -> started),
+            settings.cluster().defaultPartitions(),
+            connections::tellAll);
+    this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
     this.askedTopics =
         new AskedTopics(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyBecause);
-    NodeActors.start(system, LostLetters.create(), "herald-lost-letters", onLoop);
+    NodeActors.start(system, LostLetters.create(), "herald-lost-letters", ON_LOOP);
     this.publisher = Publisher.start(system, directory);
     this.loopPublisher = Publisher.onLoop(system, directory);
     startSampling();
+  }
+
+  private TopicContext topicContext(TopicListener listener, KnownChannels knownChannels) {
+    return new TopicContext(
+        settings.broker(),
+        settings.store(),
+        store.plugins(),
+        store.eventWriter(),
+        store.purge(),
+        directory,
+        stats,
+        new TailCache.Budget(Runtime.getRuntime().maxMemory() / CACHE_SHARE),
+        reserve,
+        store.query(CurrentEventsByPersistenceIdQuery.class),
+        listener,
+        knownChannels,
+        loops.count());
+  }
+
+  /** Must run before there are partitions, which need the keeper. */
+  private void startDiskKeeper() {
+    if (store.disk() != DiskSpace.UNLIMITED) {
+      var keeper = DiskKeeper.create(reserve, stats.disk(), directory::localPartitions);
+      reserve.keptBy(NodeActors.start(system, keeper, "herald-disk-keeper", ON_LOOP));
+    }
   }
 
   /**
@@ -402,10 +402,7 @@ public final class LocalBroker implements Broker {
     CompletableFuture<List<Received>> answer = new CompletableFuture<>();
     Behavior<Object> consumer =
         PolledConsumer.create(settings.broker(), connections, topics, request, answer);
-    system.systemActorOf(
-        consumer,
-        "herald-polled-" + UUID.randomUUID(),
-        DispatcherSelector.fromConfig(EventLoops.dispatcher(0)));
+    system.systemActorOf(consumer, "herald-polled-" + UUID.randomUUID(), ON_LOOP);
     return answer;
   }
 

@@ -58,8 +58,6 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
 
   private record NotRead(Throwable failure) implements Command {}
 
-  private record NodeGone(MemberRemoved event) implements Command {}
-
   /**
    * Maximum number of topics that start at the same time in the cluster: enough to keep the store
    * busy, but few enough for topics that clients are waiting for.
@@ -96,7 +94,8 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
         .subscriptions()
         .tell(
             Subscribe.create(
-                context.messageAdapter(MemberRemoved.class, NodeGone::new), MemberRemoved.class));
+                context.messageAdapter(MemberRemoved.class, gone -> ListTopics.INSTANCE),
+                MemberRemoved.class));
     timers.startTimerWithFixedDelay(ListTopics.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
   }
 

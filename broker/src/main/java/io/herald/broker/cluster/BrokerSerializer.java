@@ -18,6 +18,7 @@ import com.fasterxml.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
+import io.herald.broker.cluster.StreamLayouts.Layout;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
@@ -25,7 +26,6 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Transport;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.broker.wire.Shapes;
-import io.herald.broker.wire.WireFormat;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
 import io.herald.config.BrokerSettings;
@@ -52,7 +52,6 @@ public final class BrokerSerializer extends SerializerWithStringManifest
 
   private static final String PACKAGE = "io.herald.broker."; // omitted from manifests
   private static final String OTHER_PACKAGES = "io.herald.";
-  private static final WireFormat STREAMED = StreamLayouts.format();
 
   private final ActorRefResolver refs;
   private final ObjectMapper cbor;
@@ -78,10 +77,8 @@ public final class BrokerSerializer extends SerializerWithStringManifest
     if (!(message instanceof NodeMessage)) {
       throw new IllegalArgumentException("not a message between nodes: " + message.getClass());
     }
-    return STREAMED
-        .of(message)
-        .map(layout -> layout.manifest())
-        .orElseGet(() -> named(message.getClass().getName()));
+    Layout<?> layout = StreamLayouts.BY_TYPE.get(message.getClass());
+    return layout == null ? named(message.getClass().getName()) : layout.manifest();
   }
 
   private static String named(String type) {
@@ -100,14 +97,8 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   }
 
   private Optional<WireWriter> streamed(Object message) {
-    return STREAMED
-        .of(message)
-        .map(
-            layout -> {
-              WireWriter writer = new WireWriter(refs);
-              layout.write(message, writer);
-              return writer;
-            });
+    return Optional.ofNullable(StreamLayouts.BY_TYPE.get(message.getClass()))
+        .map(layout -> layout.write(message, new WireWriter(refs)));
   }
 
   private byte[] cbor(Object message) {
@@ -126,14 +117,14 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   @Override
   public Object fromBinary(ByteBuffer in, String manifest) throws NotSerializableException {
     try {
-      Optional<WireFormat.Layout<?>> layout = STREAMED.named(manifest);
-      if (layout.isEmpty()) {
+      Layout<?> layout = StreamLayouts.BY_MANIFEST.get(manifest);
+      if (layout == null) {
         byte[] bytes = new byte[in.remaining()];
         in.get(bytes);
         return cbor.readValue(bytes, typeOf(manifest));
       }
       WireReader reader = new WireReader(refs, in);
-      Object message = layout.get().read().apply(reader);
+      Object message = layout.read().apply(reader);
       reader.expectEnd();
       return message;
     } catch (IOException | IllegalArgumentException | ArithmeticException broken) {

@@ -39,6 +39,8 @@ import scala.jdk.javaapi.CollectionConverters;
  */
 final class LoadAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
   private static final Logger LOG = LoggerFactory.getLogger(LoadAllocation.class);
+  private static final Set<MemberStatus> STAYING =
+      Set.of(MemberStatus.up(), MemberStatus.weaklyUp(), MemberStatus.joining());
 
   private record Region(ActorRef actor, Member member, Set<Integer> shards) {
     String node() {
@@ -134,23 +136,14 @@ final class LoadAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   /** Returns the regions on reachable, full members; possibly none. */
   private List<Region> available(List<Region> regions) {
     Set<Member> unreachable = cluster.state().getUnreachable();
-    List<Region> best =
-        only(
-            regions,
-            region ->
-                region.member().status() == MemberStatus.up()
-                    && !unreachable.contains(region.member()));
-    return best.isEmpty()
-        ? only(
-            regions,
-            region ->
-                Set.of(MemberStatus.up(), MemberStatus.weaklyUp(), MemberStatus.joining())
-                    .contains(region.member().status()))
-        : best;
+    Predicate<Member> isFit =
+        member -> member.status() == MemberStatus.up() && !unreachable.contains(member);
+    List<Region> best = only(regions, isFit);
+    return best.isEmpty() ? only(regions, member -> STAYING.contains(member.status())) : best;
   }
 
-  private static List<Region> only(List<Region> regions, Predicate<Region> condition) {
-    return regions.stream().filter(condition).toList();
+  private static List<Region> only(List<Region> regions, Predicate<Member> condition) {
+    return regions.stream().filter(region -> condition.test(region.member())).toList();
   }
 
   private boolean isQuiet() {

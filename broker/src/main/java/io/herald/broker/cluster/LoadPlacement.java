@@ -25,27 +25,31 @@ import java.util.Optional;
 public record LoadPlacement(
     PartitionShards shards, LoadMeter meter, ShardAllocationStrategy strategy) {
   private static final String NOTES = "herald-shard-loads";
+  private static final double PERCENT = 100;
 
   /** Starts to publish the loads of this node to the others. */
   public static LoadPlacement start(ActorSystem<?> system, BrokerStats stats) {
-    PlacementSettings settings = PlacementSettings.of(system.settings().config());
+    Limits limits = limits(system.settings().config());
     LoadMeter meter = meter(system, stats);
     NodeNotes notes =
         new NodeNotes(system, NOTES, () -> ShardReport.write(meter.shardLoads()), Optional.empty());
     return new LoadPlacement(
-        new PartitionShards(settings.limits().shardCount()),
+        new PartitionShards(limits.shardCount()),
         meter,
-        new LoadAllocation(Cluster.get(system), notes, settings.limits()));
+        new LoadAllocation(Cluster.get(system), notes, limits));
   }
 
   /** Measures the load of the partitions on this node. */
   public static LoadMeter meter(ActorSystem<?> system, BrokerStats stats) {
-    PlacementSettings settings = PlacementSettings.of(system.settings().config());
+    Config config = system.settings().config();
+    Limits limits = limits(config);
+    Duration round = config.getDuration("akka.cluster.sharding.rebalance-interval");
+    Duration interval = round.dividedBy(2); // each round has something new
     return new LoadMeter(
         stats,
-        new PartitionShards(settings.limits().shardCount()),
-        settings.limits().idleLoad(),
-        settings.measureInterval(),
+        new PartitionShards(limits.shardCount()),
+        limits.idleLoad(),
+        interval,
         System::nanoTime);
   }
 
@@ -58,25 +62,14 @@ public record LoadPlacement(
         });
   }
 
-  /**
-   * Settings of the placement; see reference.conf.
-   *
-   * @param measureInterval minimum time over which a load is measured
-   */
-  private record PlacementSettings(Limits limits, Duration measureInterval) {
-    private static final double PERCENT = 100;
-
-    static PlacementSettings of(Config system) {
-      Config placement = system.getConfig("herald.placement");
-      Limits limits =
-          new Limits(
-              placement.getInt("threshold-percent") / PERCENT,
-              placement.getInt("moves-max"),
-              placement.getInt("idle-load"),
-              placement.getInt("rest-rounds"),
-              system.getInt("akka.cluster.sharding.number-of-shards"));
-      Duration round = system.getDuration("akka.cluster.sharding.rebalance-interval");
-      return new PlacementSettings(limits, round.dividedBy(2)); // each round has something new
-    }
+  /** See reference.conf. */
+  private static Limits limits(Config system) {
+    Config placement = system.getConfig("herald.placement");
+    return new Limits(
+        placement.getInt("threshold-percent") / PERCENT,
+        placement.getInt("moves-max"),
+        placement.getInt("idle-load"),
+        placement.getInt("rest-rounds"),
+        system.getInt("akka.cluster.sharding.number-of-shards"));
   }
 }

@@ -8,6 +8,7 @@ import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.Cluster;
 import akka.cluster.ClusterEvent.MemberExited;
 import akka.cluster.Member;
@@ -154,6 +155,7 @@ public final class NodeNotes {
 
     private NotePublisher(
         ActorContext<Command> context,
+        TimerScheduler<Command> timers,
         ReplicatorMessageAdapter<Command, LWWMap<String, String>> replicator,
         Key<LWWMap<String, String>> key,
         Supplier<String> own,
@@ -166,6 +168,13 @@ public final class NodeNotes {
       this.known = known;
       this.cluster = known.cluster;
       this.self = DistributedData.get(context.getSystem()).selfUniqueAddress();
+      replicator.subscribe(key, Changed::new);
+      ActorRef<MemberExited> exits = context.messageAdapter(MemberExited.class, Leaving::new);
+      akka.cluster.typed.Cluster.get(context.getSystem())
+          .subscriptions()
+          .tell(Subscribe.create(exits, MemberExited.class));
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
+      context.getSelf().tell(Tick.INSTANCE);
       known.lostFile.filter(file -> isFirst()).ifPresent(this::loadLost);
     }
 
@@ -177,20 +186,8 @@ public final class NodeNotes {
                   Behaviors.withTimers(
                       timers ->
                           DistributedData.withReplicatorMessageAdapter(
-                              (ReplicatorMessageAdapter<Command, LWWMap<String, String>>
-                                      adapter) -> {
-                                adapter.subscribe(key, Changed::new);
-                                akka.cluster.typed.Cluster.get(context.getSystem())
-                                    .subscriptions()
-                                    .tell(
-                                        Subscribe.create(
-                                            context.messageAdapter(
-                                                MemberExited.class, Leaving::new),
-                                            MemberExited.class));
-                                timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
-                                context.getSelf().tell(Tick.INSTANCE);
-                                return new NotePublisher(context, adapter, key, own, known);
-                              })));
+                              (ReplicatorMessageAdapter<Command, LWWMap<String, String>> adapter) ->
+                                  new NotePublisher(context, timers, adapter, key, own, known))));
       return Behaviors.supervise(running).onFailure(SupervisorStrategy.restart());
     }
 

@@ -170,8 +170,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   private void onAppend(Append append) {
-    boolean isFirst = !isGone && !timers.isTimerActive(AppendTick.INSTANCE);
-    if (isFirst) {
+    if (!isGone && !timers.isTimerActive(AppendTick.INSTANCE)) {
       timers.startTimerWithFixedDelay(
           AppendTick.INSTANCE, AppendTick.INSTANCE, settings.silence().dividedBy(SILENCE_TICKS));
       silent(isUnreachable());
@@ -295,7 +294,6 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       timers.startTimerWithFixedDelay(Tick.INSTANCE, checkInterval);
     }
 
-    /** Creates a subscription. */
     static Behavior<Object> create(
         Duration checkInterval,
         int index,

@@ -7,7 +7,6 @@ import io.herald.broker.connection.ConnectionMessage.Deliver;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.wire.FrameSlice;
-import io.herald.broker.wire.WireFormat;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
 import io.herald.protocol.message.Headers;
@@ -18,47 +17,74 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /**
  * Binary layouts of the frequent messages between nodes: appends, deliveries and the commands of
- * consumers. These are optimized for size and few copies.
+ * consumers. These are optimized for size and few copies. A released layout is never changed; a new
+ * version is added instead.
  */
 final class StreamLayouts {
   private static final int BYTES_PER_COMMAND = 2; // minimum: type and one number
 
-  private StreamLayouts() {}
-
-  static WireFormat format() {
-    WireFormat format = new WireFormat();
-    format.add(
-        TopicPartition.Append.class,
-        "partition.Append:2",
-        StreamLayouts::write,
-        StreamLayouts::append);
-    format.add(
-        AppendReply.Appended.class,
-        "append.Appended:2",
-        (reply, out) -> {
-          out.unsigned(reply.token());
-          out.unsigned(reply.firstId());
-          out.flag(reply.isRepeat());
-        },
-        in -> new AppendReply.Appended(in.unsigned(), in.unsigned(), in.flag()));
-    format.add(Deliver.class, "connection.Deliver:1", StreamLayouts::write, StreamLayouts::deliver);
-    format.add(
-        Channel.Settle.class,
-        "channel.Settle:1",
-        (settle, out) -> {
-          out.unsigned(settle.consumer());
-          out.unsigned(settle.writtenBytes());
-          write(settle.settlement(), out);
-        },
-        StreamLayouts::settle);
-    return format;
+  /**
+   * The layout of one message.
+   *
+   * @param manifest identifies the type and the version of its layout
+   * @param write writes all its components
+   * @param read reads them in the same order; an IllegalArgumentException refuses them
+   */
+  record Layout<T>(
+      Class<T> type,
+      String manifest,
+      BiConsumer<T, WireWriter> write,
+      Function<WireReader, T> read) {
+    WireWriter write(Object message, WireWriter out) {
+      write.accept(type.cast(message), out);
+      return out;
+    }
   }
+
+  private static final List<Layout<?>> ALL =
+      List.of(
+          new Layout<>(
+              TopicPartition.Append.class,
+              "partition.Append:2",
+              StreamLayouts::write,
+              StreamLayouts::append),
+          new Layout<>(
+              AppendReply.Appended.class,
+              "append.Appended:2",
+              (reply, out) -> {
+                out.unsigned(reply.token());
+                out.unsigned(reply.firstId());
+                out.flag(reply.isRepeat());
+              },
+              in -> new AppendReply.Appended(in.unsigned(), in.unsigned(), in.flag())),
+          new Layout<>(
+              Deliver.class, "connection.Deliver:1", StreamLayouts::write, StreamLayouts::deliver),
+          new Layout<>(
+              Channel.Settle.class,
+              "channel.Settle:1",
+              (settle, out) -> {
+                out.unsigned(settle.consumer());
+                out.unsigned(settle.writtenBytes());
+                write(settle.settlement(), out);
+              },
+              StreamLayouts::settle));
+
+  static final Map<Class<?>, Layout<?>> BY_TYPE =
+      ALL.stream().collect(Collectors.toUnmodifiableMap(Layout::type, layout -> layout));
+  static final Map<String, Layout<?>> BY_MANIFEST =
+      ALL.stream().collect(Collectors.toUnmodifiableMap(Layout::manifest, layout -> layout));
+
+  private StreamLayouts() {}
 
   private static void write(TopicPartition.Append append, WireWriter out) {
     out.unsigned(append.token());

@@ -34,7 +34,6 @@ import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -149,7 +148,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
     TopicName name = new TopicName(entity.getEntityId());
     return LeasedEntity.create(
         leases,
-        leaseOf(name),
+        TOPIC_LEASE + name,
         entity.getShard(),
         ownership ->
             Topic.create(
@@ -163,11 +162,12 @@ public final class TopicSharding implements Topics.ClusterTopics {
 
   private Behavior<PartitionEntity.Command> partitionEntity(
       EntityContext<PartitionEntity.Command> entity) {
+    PartitionKey key = PartitionKey.parse(entity.getEntityId());
     return LeasedEntity.create(
         leases,
         PARTITION_LEASE + entity.getEntityId(),
         entity.getShard(),
-        ownership -> partition(entity.getEntityId(), ownership),
+        ownership -> PartitionEntity.create(shared, key.topic(), key.index(), ownership, this),
         PartitionEntity.Leave.INSTANCE);
   }
 
@@ -314,11 +314,6 @@ public final class TopicSharding implements Topics.ClusterTopics {
     return placement.meter();
   }
 
-  private Behavior<PartitionEntity.Command> partition(String entityId, Ownership ownership) {
-    PartitionKey key = PartitionKey.parse(entityId);
-    return PartitionEntity.create(shared, key.topic(), key.index(), ownership, this);
-  }
-
   /** Starts a topic and informs {@code replyTo} when all its partitions run. */
   private void wake(TopicName topic, ActorRef<PartitionReply> replyTo) {
     tell(topic, Topic.Wake.INSTANCE);
@@ -337,14 +332,10 @@ public final class TopicSharding implements Topics.ClusterTopics {
 
   /** Discards the leases of a deleted topic. */
   void forget(TopicName topic, int partitions) {
-    leases.forget(leaseOf(topic));
+    leases.forget(TOPIC_LEASE + topic);
     for (int index = 0; index < partitions; index++) {
       leases.forget(PARTITION_LEASE + new PartitionKey(topic, index));
     }
-  }
-
-  private static String leaseOf(TopicName topic) {
-    return TOPIC_LEASE + topic;
   }
 
   /** Why this node cannot use the store; empty if it can. */

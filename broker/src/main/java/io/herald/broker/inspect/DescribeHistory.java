@@ -35,13 +35,10 @@ public record DescribeHistory() implements PartitionRequest, Repeatable {
     long first = partition.firstOffset();
     long tail = partition.tail();
     long[] ends = first < tail ? new long[] {first, tail - 1} : new long[0];
-    MessageReader.read(
-        partition,
-        ends,
-        0,
-        Long.MAX_VALUE,
-        asker,
-        read -> asker.answer(new HistoryRange(first, tail, time(read, 0), time(read, 1))));
+    new MessageReader(partition, ends, 0, Long.MAX_VALUE)
+        .read(
+            asker,
+            read -> asker.answer(new HistoryRange(first, tail, time(read, 0), time(read, 1))));
   }
 
   /** The time of a message; empty if it cannot be read. */

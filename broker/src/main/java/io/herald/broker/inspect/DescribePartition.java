@@ -29,7 +29,6 @@ import java.util.stream.LongStream;
  */
 public record DescribePartition() implements PartitionRequest, Repeatable {
 
-  /** The answer. */
   public record PartitionDescription(
       boolean isPaused, AppliedSettings settings, PartitionContents contents)
       implements PartitionAnswer {}
@@ -168,30 +167,27 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
             .sorted()
             .distinct()
             .toArray();
-    MessageReader.read(
-        partition,
-        offsets,
-        0,
-        Long.MAX_VALUE,
-        asker,
-        read -> {
-          Map<Long, Instant> times = new HashMap<>();
-          read.messages()
-              .forEach(each -> times.put(MessageId.offset(each.id()), each.publishedAt()));
-          LogExtent extent = partition.extent();
-          PartitionContents contents =
-              new PartitionContents(
-                  first,
-                  tail,
-                  extent.bytes(),
-                  extent.segments().size(),
-                  held,
-                  Optional.ofNullable(times.get(first)),
-                  channels.stream().map(seen -> lag(seen, tail, times, extent)).toList());
-          asker.answer(
-              new PartitionDescription(
-                  partition.isPaused(), AppliedSettings.of(partition), contents));
-        });
+    new MessageReader(partition, offsets, 0, Long.MAX_VALUE)
+        .read(
+            asker,
+            read -> {
+              Map<Long, Instant> times = new HashMap<>();
+              read.messages()
+                  .forEach(each -> times.put(MessageId.offset(each.id()), each.publishedAt()));
+              LogExtent extent = partition.extent();
+              PartitionContents contents =
+                  new PartitionContents(
+                      first,
+                      tail,
+                      extent.bytes(),
+                      extent.segments().size(),
+                      held,
+                      Optional.ofNullable(times.get(first)),
+                      channels.stream().map(seen -> lag(seen, tail, times, extent)).toList());
+              asker.answer(
+                  new PartitionDescription(
+                      partition.isPaused(), AppliedSettings.of(partition), contents));
+            });
   }
 
   private static ChannelLag lag(Seen seen, long tail, Map<Long, Instant> times, LogExtent extent) {

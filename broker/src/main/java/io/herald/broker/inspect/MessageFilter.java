@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import io.herald.protocol.message.Headers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -17,7 +18,6 @@ import java.util.List;
  * @param header {@code NAME=VALUE} of a header; empty = any
  */
 public record MessageFilter(String contains, String field, String value, String header) {
-  public static final MessageFilter ALL = new MessageFilter("", "", "", "");
 
   private static final JsonFactory JSON = new JsonFactory();
   private static final byte[] ESCAPE = {'\\'}; // names may contain escapes
@@ -94,20 +94,12 @@ public record MessageFilter(String contains, String field, String value, String 
       }
       byte first = wanted[0];
       for (int at = from; at <= to - wanted.length; at++) {
-        if (bytes[at] == first && isAt(bytes, at, wanted)) {
+        if (bytes[at] == first
+            && Arrays.equals(bytes, at, at + wanted.length, wanted, 0, wanted.length)) {
           return true;
         }
       }
       return false;
-    }
-
-    private static boolean isAt(byte[] bytes, int at, byte[] wanted) {
-      for (int n = 1; n < wanted.length; n++) {
-        if (bytes[at + n] != wanted[n]) {
-          return false;
-        }
-      }
-      return true;
     }
   }
 }

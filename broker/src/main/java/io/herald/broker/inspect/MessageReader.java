@@ -16,48 +16,33 @@ public final class MessageReader {
   private final long[] offsets;
   private final int bodyBytesMax;
   private final long totalBytesMax;
-  private final Asker asker;
-  private final Consumer<MessagesRead> then;
   private final List<StoredMessage> messages = new ArrayList<>();
   private final List<Long> lost = new ArrayList<>();
   private MessageBatch batch;
   private long bytes;
   private int next;
 
-  private MessageReader(
-      PartitionAccess partition,
-      long[] offsets,
-      int bodyBytesMax,
-      long totalBytesMax,
-      Asker asker,
-      Consumer<MessagesRead> then) {
+  /**
+   * Prepares to read the messages at these offsets.
+   *
+   * @param bodyBytesMax number of bytes to return of each body
+   * @param totalBytesMax total size of the bodies after which reading stops
+   */
+  public MessageReader(
+      PartitionAccess partition, long[] offsets, int bodyBytesMax, long totalBytesMax) {
     this.partition = partition;
     this.offsets = offsets;
     this.bodyBytesMax = bodyBytesMax;
     this.totalBytesMax = totalBytesMax;
-    this.asker = asker;
-    this.then = then;
   }
 
   /**
-   * Reads the messages at these offsets.
+   * Reads the messages that are left.
    *
-   * @param bodyBytesMax number of bytes to return of each body
-   * @param totalBytesMax total size of the bodies after which reading stops
    * @param asker refused if they cannot be read
    * @param then receives the messages; runs in the partition's actor
    */
-  public static void read(
-      PartitionAccess partition,
-      long[] offsets,
-      int bodyBytesMax,
-      long totalBytesMax,
-      Asker asker,
-      Consumer<MessagesRead> then) {
-    new MessageReader(partition, offsets, bodyBytesMax, totalBytesMax, asker, then).proceed();
-  }
-
-  private void proceed() {
+  public void read(Asker asker, Consumer<MessagesRead> then) {
     while (next < offsets.length && bytes < totalBytesMax) {
       if (batch == null || !batch.contains(offsets[next])) {
         partition.when(
@@ -66,7 +51,7 @@ public final class MessageReader {
             found -> {
               batch = found.orElse(null);
               take();
-              proceed();
+              read(asker, then);
             });
         return;
       }

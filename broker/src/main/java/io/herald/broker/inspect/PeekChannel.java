@@ -96,13 +96,9 @@ public record PeekChannel(
   private void read(PartitionAccess partition, int passed, Listed listed, Asker asker) {
     List<Peeked> found = listed.messages();
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));
-    MessageReader.read(
-        partition,
-        peeked.stream().mapToLong(Peeked::offset).toArray(),
-        bodyBytesMax,
-        BYTES_MAX,
-        asker,
-        read -> asker.answer(answer(partition.id().index(), passed, listed, read)));
+    new MessageReader(
+            partition, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
+        .read(asker, read -> asker.answer(answer(partition.id().index(), passed, listed, read)));
   }
 
   private ChannelPeek answer(int partition, int passed, Listed listed, MessagesRead read) {

@@ -9,7 +9,6 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.message.MessageFrame;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,18 +73,9 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     }
 
     private void add(MessageBatch batch, Headers headers) {
-      FrameSlice slice = new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count());
-      if (!headers.isEmpty()) {
-        byte[] frames =
-            MessageFrame.withHeaders(
-                slice.array(),
-                slice.from(),
-                slice.count(),
-                batch.baseOffset(),
-                headers,
-                Headers.Layout.IF_ANY);
-        slice = new FrameSlice(frames, 0, frames.length, slice.count());
-      }
+      FrameSlice slice =
+          new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count())
+              .withHeaders(batch.baseOffset(), headers, Headers.Layout.IF_ANY);
       slices.add(slice);
       bytes += slice.sizeBytes();
     }

@@ -33,19 +33,16 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
   @Override
   public void handle(PartitionAccess partition, Asker asker) {
     long[] offset = {MessageId.offset(id)};
-    MessageReader.read(
-        partition,
-        offset,
-        bodyBytesMax,
-        Long.MAX_VALUE,
-        asker,
-        read -> {
-          if (read.messages().isEmpty()) {
-            asker.refuse(StoredMessage.notFound(id, partition));
-          } else {
-            traceInChannels(partition, read.messages().get(0), asker);
-          }
-        });
+    new MessageReader(partition, offset, bodyBytesMax, Long.MAX_VALUE)
+        .read(
+            asker,
+            read -> {
+              if (read.messages().isEmpty()) {
+                asker.refuse(StoredMessage.notFound(id, partition));
+              } else {
+                traceInChannels(partition, read.messages().get(0), asker);
+              }
+            });
   }
 
   private void traceInChannels(PartitionAccess partition, StoredMessage message, Asker asker) {

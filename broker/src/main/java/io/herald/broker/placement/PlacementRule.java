@@ -47,15 +47,15 @@ public final class PlacementRule {
   public String place(
       int shard, Map<String, ? extends Collection<Integer>> nodes, IntToDoubleFunction loads) {
     List<NodeShare> shares = shares(nodes, loads);
-    double least = shares.stream().mapToDouble(NodeShare::load).min().orElseThrow();
+    double least = shares.stream().mapToDouble(share -> share.load).min().orElseThrow();
     return shares.stream()
-        .filter(share -> share.load() <= least + limits.idleLoad() / 2)
+        .filter(share -> share.load <= least + limits.idleLoad() / 2)
         .min(
             Comparator.comparingInt((NodeShare share) -> -distance(share, shard))
-                .thenComparing(NodeShare::load)
-                .thenComparing(NodeShare::node))
+                .thenComparing(share -> share.load)
+                .thenComparing(share -> share.node))
         .orElseThrow()
-        .node();
+        .node;
   }
 
   /**
@@ -83,9 +83,10 @@ public final class PlacementRule {
 
   /** The best move from the most loaded node that has a suitable shard; null if there is none. */
   private Move bestMove(List<NodeShare> shares, IntToDoubleFunction loads) {
-    shares.sort(Comparator.comparing(NodeShare::load).thenComparing(NodeShare::node));
+    shares.sort(
+        Comparator.comparing((NodeShare share) -> share.load).thenComparing(share -> share.node));
     for (int from = shares.size() - 1; from > 0; from--) {
-      double difference = shares.get(from).load() - shares.get(0).load();
+      double difference = shares.get(from).load - shares.get(0).load;
       if (difference <= differenceMin(shares)) {
         return null;
       }
@@ -98,8 +99,8 @@ public final class PlacementRule {
   }
 
   private Move bestMove(NodeShare from, NodeShare to, double gainMin, IntToDoubleFunction loads) {
-    double difference = from.load() - to.load();
-    return from.shards().stream()
+    double difference = from.load - to.load;
+    return from.shards.stream()
         .filter(shard -> !restingRounds.containsKey(shard))
         .filter(shard -> loads.applyAsDouble(shard) <= difference * PART_OF_DIFFERENCE_MAX)
         .filter(shard -> gain(loads.applyAsDouble(shard), difference) >= gainMin)
@@ -107,7 +108,7 @@ public final class PlacementRule {
             Comparator.comparingDouble(
                     (Integer shard) -> gain(loads.applyAsDouble(shard), difference))
                 .thenComparing(shard -> distance(to, shard) - distance(from, shard)))
-        .map(shard -> new Move(shard, loads.applyAsDouble(shard), from.node(), to.node()))
+        .map(shard -> new Move(shard, loads.applyAsDouble(shard), from.node, to.node))
         .orElse(null);
   }
 
@@ -125,24 +126,36 @@ public final class PlacementRule {
    * average shard.
    */
   private double gainMin(List<NodeShare> shares, int from) {
-    int fewer = shares.get(from).shards().size() - shares.get(0).shards().size();
+    int fewer = shares.get(from).shards.size() - shares.get(0).shards.size();
     if (fewer > 1) {
       return limits.idleLoad() / 2;
     }
-    int shards = shares.stream().mapToInt(share -> share.shards().size()).sum();
+    int shards = shares.stream().mapToInt(share -> share.shards.size()).sum();
     return Math.max(limits.idleLoad(), limits.threshold() * total(shares) / shards) / 2;
   }
 
   private static double total(List<NodeShare> shares) {
-    return shares.stream().mapToDouble(NodeShare::load).sum();
+    return shares.stream().mapToDouble(share -> share.load).sum();
   }
 
+  /**
+   * The distance to the nearest other shard of a node, on the ring of all shards. Neighbouring
+   * shards contain partitions of the same topic and should be on different nodes.
+   */
   private int distance(NodeShare share, int shard) {
-    return share.distance(shard, limits.shardCount());
+    int shardCount = limits.shardCount();
+    int nearest = shardCount;
+    for (int other : share.shards) {
+      if (other != shard) {
+        int way = Math.floorMod(other - shard, shardCount);
+        nearest = Math.min(nearest, Math.min(way, shardCount - way));
+      }
+    }
+    return nearest;
   }
 
   private static NodeShare share(List<NodeShare> shares, String node) {
-    return shares.stream().filter(share -> share.node().equals(node)).findFirst().orElseThrow();
+    return shares.stream().filter(share -> share.node.equals(node)).findFirst().orElseThrow();
   }
 
   private static List<NodeShare> shares(
@@ -169,7 +182,7 @@ public final class PlacementRule {
   public record Move(int shard, double load, String from, String to) {}
 
   /** The shards of a node during the calculation of a round. */
-  static final class NodeShare {
+  private static final class NodeShare {
     private final String node;
     private final SortedSet<Integer> shards;
     private double load;
@@ -180,39 +193,12 @@ public final class PlacementRule {
       shards.forEach(shard -> load += loads.applyAsDouble(shard));
     }
 
-    String node() {
-      return node;
-    }
-
-    SortedSet<Integer> shards() {
-      return shards;
-    }
-
-    double load() {
-      return load;
-    }
-
     /** Moves a shard to another node. */
     void moveShard(int shard, double shardLoad, NodeShare to) {
       shards.remove(shard);
       load -= shardLoad;
       to.shards.add(shard);
       to.load += shardLoad;
-    }
-
-    /**
-     * The distance to the nearest other shard of this node, on the ring of all shards. Neighbouring
-     * shards contain partitions of the same topic and should be on different nodes.
-     */
-    int distance(int shard, int shardCount) {
-      int nearest = shardCount;
-      for (int other : shards) {
-        if (other != shard) {
-          int way = Math.floorMod(other - shard, shardCount);
-          nearest = Math.min(nearest, Math.min(way, shardCount - way));
-        }
-      }
-      return nearest;
     }
   }
 }

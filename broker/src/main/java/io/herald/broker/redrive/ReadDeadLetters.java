@@ -56,14 +56,12 @@ public record ReadDeadLetters(int partition, ChannelName channel, long from, int
   }
 
   private static void read(PartitionAccess access, Waiting waiting, Asker asker) {
-    MessageReader.read(
-        access,
-        waiting.offsets(),
-        Integer.MAX_VALUE,
-        BYTES_MAX,
-        asker,
-        read ->
-            asker.answer(new DeadLettersRead(read.messages(), next(waiting, read), waiting.end())));
+    new MessageReader(access, waiting.offsets(), Integer.MAX_VALUE, BYTES_MAX)
+        .read(
+            asker,
+            read ->
+                asker.answer(
+                    new DeadLettersRead(read.messages(), next(waiting, read), waiting.end())));
   }
 
   private static long next(Waiting waiting, MessagesRead read) {

@@ -33,7 +33,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /** Finds dead letters, and sends them back to the channel in which they died. */
@@ -63,11 +62,19 @@ public final class Redrive {
       TopicName topic, ChannelName channel, RedriveFilter filter, int limit, boolean isDryRun) {
     return deadLetterTopic(topic, channel)
         .thenCompose(
-            dead -> {
-              Pass pass = new Pass(topic, channel, dead, filter, limit, isDryRun);
-              return askDead(dead, new DescribeHistory(), HistoryRange.class)
-                  .thenCompose(partitions -> pass.run(partitions.keySet()));
-            });
+            dead ->
+                askDead(dead, new DescribeHistory(), HistoryRange.class)
+                    .thenCompose(
+                        partitions ->
+                            new Pass(
+                                    topic,
+                                    channel,
+                                    dead,
+                                    partitions.keySet(),
+                                    filter,
+                                    limit,
+                                    isDryRun)
+                                .proceed()));
   }
 
   /**
@@ -86,7 +93,7 @@ public final class Redrive {
             answers -> {
               ConfigShown shown = answers.as(ConfigShown.class).values().iterator().next();
               if (!shown.channels().contains(channel)) {
-                throw new BrokerException(Reason.CHANNEL_NOT_FOUND, "no such channel");
+                throw BrokerException.noChannel();
               }
               ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
               return DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
@@ -100,8 +107,7 @@ public final class Redrive {
         .thenApply(answers -> answers.as(kind))
         .exceptionallyCompose(
             failure -> {
-              Throwable cause =
-                  failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
+              Throwable cause = BrokerException.unwrap(failure);
               return cause instanceof BrokerException refusal
                       && refusal.reason() == Reason.TOPIC_NOT_FOUND
                   ? CompletableFuture.completedFuture(new TreeMap<>())
@@ -128,7 +134,6 @@ public final class Redrive {
    * @param contains text in the body; empty = any
    */
   public record RedriveFilter(Optional<Long> id, Optional<String> contains) {
-    public static final RedriveFilter ALL = new RedriveFilter(Optional.empty(), Optional.empty());
 
     boolean matches(DeadLetter letter, long letterId) {
       boolean isWanted = id.isEmpty() || id.get() == letter.id() || id.get() == letterId;
@@ -176,7 +181,7 @@ public final class Redrive {
     private final RedriveFilter filter;
     private final int limit;
     private final boolean isDryRun;
-    private final Deque<Integer> partitions = new ArrayDeque<>();
+    private final Deque<Integer> partitions;
     private long from;
     private long redriven;
     private long left;
@@ -185,23 +190,20 @@ public final class Redrive {
         TopicName topic,
         ChannelName channel,
         TopicName deadLetterTopic,
+        Collection<Integer> partitions,
         RedriveFilter filter,
         int limit,
         boolean isDryRun) {
       this.topic = topic;
       this.channel = channel;
       this.deadLetterTopic = deadLetterTopic;
+      this.partitions = new ArrayDeque<>(partitions);
       this.filter = filter;
       this.limit = limit;
       this.isDryRun = isDryRun;
     }
 
-    CompletionStage<RedriveOutcome> run(Collection<Integer> all) {
-      partitions.addAll(all);
-      return proceed();
-    }
-
-    private CompletionStage<RedriveOutcome> proceed() {
+    CompletionStage<RedriveOutcome> proceed() {
       if (partitions.isEmpty() || redriven >= limit) {
         return CompletableFuture.completedFuture(
             new RedriveOutcome(deadLetterTopic, isDryRun, redriven, left, !partitions.isEmpty()));
@@ -214,9 +216,8 @@ public final class Redrive {
 
     private CompletionStage<RedriveOutcome> onRead(DeadLettersRead read) {
       SortedMap<Integer, Lot> lots = new TreeMap<>();
-      int count = 0;
       for (StoredMessage message : read.messages()) {
-        if (redriven + count == limit) {
+        if (redriven == limit) {
           break;
         }
         Optional<DeadLetter> letter =
@@ -225,13 +226,12 @@ public final class Redrive {
           int cameFrom = MessageId.partition(letter.get().id());
           lots.computeIfAbsent(cameFrom, Lot::new)
               .add(letter.get().failed(), message.headers(), MessageId.offset(message.id()));
-          count++;
+          redriven++;
         } else {
           left++;
         }
       }
-      int found = count;
-      return redrive(lots.values()).thenCompose(done -> onRedriven(read, found));
+      return redrive(lots.values()).thenCompose(done -> onRedriven(read));
     }
 
     private CompletionStage<?> redrive(Collection<Lot> lots) {
@@ -260,8 +260,7 @@ public final class Redrive {
                           new FinishDeadLetters(partition, REDRIVE, lot.offsets))));
     }
 
-    private CompletionStage<RedriveOutcome> onRedriven(DeadLettersRead read, int count) {
-      redriven += count;
+    private CompletionStage<RedriveOutcome> onRedriven(DeadLettersRead read) {
       if (read.next() >= read.end()) {
         partitions.remove();
         from = 0;

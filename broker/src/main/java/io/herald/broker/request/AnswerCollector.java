@@ -2,10 +2,9 @@ package io.herald.broker.request;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.javadsl.Receive;
 import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply.Answered;
@@ -29,7 +28,7 @@ import java.util.function.Consumer;
  * <p>If a change fails, the answer says whether nothing is stored, or whether that is unknown:
  * because an answer is missing, or because the topic or another partition has done its part.
  */
-public final class AnswerCollector extends AbstractBehavior<Object> {
+public final class AnswerCollector extends AbstractOnMessageBehavior<Object> {
   private enum Timer {
     TOO_LATE,
     ASK_AGAIN
@@ -95,11 +94,7 @@ public final class AnswerCollector extends AbstractBehavior<Object> {
   }
 
   @Override
-  public Receive<Object> createReceive() {
-    return newReceiveBuilder().onAnyMessage(this::onMessage).build();
-  }
-
-  private Behavior<Object> onMessage(Object message) {
+  public Behavior<Object> onMessage(Object message) {
     if (message == Timer.TOO_LATE) {
       return end(hasAllReplies() ? outcome() : StatusReply.error(late()));
     } else if (message == Timer.ASK_AGAIN) {

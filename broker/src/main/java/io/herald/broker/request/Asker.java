@@ -4,7 +4,6 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException.Reason;
-import java.util.concurrent.CompletionException;
 
 /** The recipient of one partition's answer, which must be sent exactly once. */
 public final class Asker {
@@ -12,7 +11,6 @@ public final class Asker {
   private final ActorRef<PartitionReply> replyTo;
   private volatile boolean isAnswered;
 
-  /** Creates the recipient of the answer of {@code partition}. */
   public Asker(int partition, ActorRef<PartitionReply> replyTo) {
     this.partition = partition;
     this.replyTo = replyTo;
@@ -41,14 +39,10 @@ public final class Asker {
 
   /** Refuses because of a failure; a {@link BrokerException} is passed on as it is. */
   public void refuse(Throwable failure) {
-    if (failure instanceof CompletionException && failure.getCause() != null) {
-      refuse(failure.getCause());
-      return;
-    }
     send(
         new PartitionReply.Refused(
             partition,
-            failure instanceof BrokerException refusal
+            BrokerException.unwrap(failure) instanceof BrokerException refusal
                 ? refusal
                 : new BrokerException(Reason.NOT_AVAILABLE, "partition " + partition + " failed")));
   }

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletionStage;
 public final class BrokerException extends RuntimeException implements NodeMessage {
   private static final long serialVersionUID = 1L;
 
-  /** The kinds of refusals. */
   public enum Reason {
     TOPIC_NOT_FOUND,
     CHANNEL_NOT_FOUND,
@@ -77,11 +76,17 @@ public final class BrokerException extends RuntimeException implements NodeMessa
   public static <T> CompletionStage<T> afterStoring(CompletionStage<T> step) {
     return step.exceptionallyCompose(
         failure -> {
-          Throwable cause =
-              failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
+          Throwable cause = unwrap(failure);
           return CompletableFuture.failedStage(
               cause instanceof BrokerException refusal ? refusal.afterStoring() : cause);
         });
+  }
+
+  /** The failure of a stage, without the wrapper that dependent stages get. */
+  public static Throwable unwrap(Throwable failure) {
+    return failure instanceof CompletionException && failure.getCause() != null
+        ? unwrap(failure.getCause())
+        : failure;
   }
 
   public Reason reason() {

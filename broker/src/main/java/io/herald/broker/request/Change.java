@@ -27,15 +27,10 @@ public interface Change extends TopicRequest {
   }
 
   /** Pauses or unpauses a topic. */
-  record PauseTopic(boolean paused) implements PartitionRequest, Change {
+  record PauseTopic(boolean paused) implements PartitionRequest, Change, Repeatable {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       return List.of(new TopicEvent.TopicPaused(paused));
-    }
-
-    @Override
-    public boolean isRepeatable() {
-      return true;
     }
 
     @Override
@@ -83,7 +78,8 @@ public interface Change extends TopicRequest {
    * @param channel empty = the topic itself
    * @param values valid values by name; an empty text removes the setting
    */
-  record ConfigChange(Optional<ChannelName> channel, Map<String, String> values) implements Change {
+  record ConfigChange(Optional<ChannelName> channel, Map<String, String> values)
+      implements Change, Repeatable {
     /** Copies the values, so that the record is immutable. */
     public ConfigChange {
       values = Collections.unmodifiableMap(new TreeMap<>(values));
@@ -103,11 +99,6 @@ public interface Change extends TopicRequest {
         throw BrokerException.noChannel();
       }
       return List.of(new TopicEvent.ChannelConfigured(name, given));
-    }
-
-    @Override
-    public boolean isRepeatable() {
-      return true;
     }
 
     @Override
@@ -138,7 +129,7 @@ public interface Change extends TopicRequest {
    */
   record DeclareTopic(
       int partitions, SettingValues settings, Map<ChannelName, SettingValues> channels)
-      implements Change {
+      implements Change, Repeatable {
     /** The same from names and texts. */
     public static DeclareTopic of(
         int partitions,
@@ -177,11 +168,6 @@ public interface Change extends TopicRequest {
             }
           });
       return events;
-    }
-
-    @Override
-    public boolean isRepeatable() {
-      return true;
     }
 
     @Override
@@ -237,12 +223,8 @@ public interface Change extends TopicRequest {
   }
 
   /** Pauses or unpauses a channel. */
-  record PauseChannel(ChannelName channel, boolean paused) implements ChannelRequest, Change {
-    @Override
-    public boolean isRepeatable() {
-      return true;
-    }
-
+  record PauseChannel(ChannelName channel, boolean paused)
+      implements ChannelRequest, Change, Repeatable {
     @Override
     public void handle(ChannelAccess access, Asker asker) {
       access.pause(paused, asker::settle);

@@ -7,16 +7,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Asks for the settings of a topic and its channels; answered with {@link ConfigShown}. */
-public record ShowConfig() implements PartitionRequest {
+public record ShowConfig() implements PartitionRequest, Repeatable {
   /** Every partition has the same settings. */
   @Override
   public int partition() {
     return 0;
-  }
-
-  @Override
-  public boolean isRepeatable() {
-    return true;
   }
 
   @Override

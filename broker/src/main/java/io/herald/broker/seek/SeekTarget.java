@@ -12,7 +12,6 @@ import java.time.Instant;
  * @param partition index of the message's partition, for {@link Kind#MESSAGE}; else 0
  */
 public record SeekTarget(Kind kind, long value, long nanos, int partition) {
-  /** The kinds of targets. */
   public enum Kind {
     /** The first stored message. */
     BEGINNING,

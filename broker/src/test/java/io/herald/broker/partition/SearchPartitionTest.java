@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A search through one partition, over small segments of the embedded store. */
 class SearchPartitionTest {
+  private static final MessageFilter ANY = new MessageFilter("", "", "", "");
   private static final long WIDE = 1 << 30;
 
   @TempDir private Path directory;
@@ -139,19 +140,19 @@ class SearchPartitionTest {
   @Test
   void aBoundStopsItAndIsSaid() {
     publish(List.of("one", "two", "three", "four"), 4);
-    SearchFound one = search(SeekTarget.BEGINNING, MessageFilter.ALL, 1, WIDE);
+    SearchFound one = search(SeekTarget.BEGINNING, ANY, 1, WIDE);
     assertThat(bodies(one)).containsExactly("one");
     assertThat(one.range().isComplete()).isFalse();
     assertThat(one.range().nextOffset()).isEqualTo(one.range().fromOffset() + 1);
-    SearchFound little = search(SeekTarget.BEGINNING, MessageFilter.ALL, 100, 50);
+    SearchFound little = search(SeekTarget.BEGINNING, ANY, 100, 50);
     assertThat(bodies(little)).containsExactly("one", "two");
     assertThat(little.range().bytes()).isEqualTo(2 * (34 + 3));
     assertThat(little.range().fromTime().orElseThrow())
         .isBefore(little.range().toTime().orElseThrow());
     assertThat(little.range().isComplete()).isFalse();
-    SearchFound all = search(SeekTarget.BEGINNING, MessageFilter.ALL, 4, WIDE);
+    SearchFound all = search(SeekTarget.BEGINNING, ANY, 4, WIDE);
     assertThat(all.range().isComplete()).as("as many as there are").isTrue();
-    SearchFound none = search(SeekTarget.END, MessageFilter.ALL, 4, WIDE);
+    SearchFound none = search(SeekTarget.END, ANY, 4, WIDE);
     assertThat(none.range().isComplete()).isTrue();
     assertThat(none.range().messages()).isZero();
     assertThat(none.range().fromTime()).isEmpty();
@@ -164,11 +165,11 @@ class SearchPartitionTest {
       bodies.add("m" + n + "-".repeat(30));
     }
     publish(bodies, 10);
-    List<StoredMessage> all = search(SeekTarget.BEGINNING, MessageFilter.ALL, 1000, WIDE).hits();
+    List<StoredMessage> all = search(SeekTarget.BEGINNING, ANY, 1000, WIDE).hits();
     long from = all.get(50).timestampNanos();
     long to = all.get(219).timestampNanos();
     SearchFound window =
-        search(SeekTarget.time(Instant.ofEpochSecond(0, from)), to, MessageFilter.ALL, 1000, WIDE);
+        search(SeekTarget.time(Instant.ofEpochSecond(0, from)), to, ANY, 1000, WIDE);
     assertThat(bodies(window)).isEqualTo(bodies.subList(50, 220));
     assertThat(window.range().isComplete()).isTrue();
     assertThat(window.range().nextOffset()).isEqualTo(MessageId.offset(all.get(220).id()));
