@@ -74,8 +74,20 @@ final class CarryOver {
       return;
     }
     isBusy = true;
-    log.cleaner().blockBelow(endOf(old)); // from now on, no channel returns there
-    when(channels.needed(), needed -> choose(old, needed, freed), freed);
+    when(channels.needed(), needed -> block(sparse(old, needed), freed), freed);
+  }
+
+  /**
+   * From now on, seeks into these segments are refused, which is why the channels were asked first.
+   * One of them may have been moved back since, so they are asked again.
+   */
+  private void block(List<Segment> old, LongConsumer freed) {
+    if (old.isEmpty()) {
+      end(0, freed);
+      return;
+    }
+    log.cleaner().blockBelow(endOf(old));
+    when(channels.needed(), needed -> copy(sparse(old, needed), needed, freed), freed);
   }
 
   private static long endOf(List<Segment> segments) {
@@ -103,21 +115,25 @@ final class CarryOver {
     freed.accept(bytes);
   }
 
-  private void choose(List<Segment> old, Channel.Needed needed, LongConsumer freed) {
+  /** The segments that all channels have read, if they need only few of their messages. */
+  private static List<Segment> sparse(List<Segment> old, Channel.Needed needed) {
     List<Segment> read =
         old.stream().takeWhile(each -> each.endOffset() <= needed.readTo()).toList();
     if (read.isEmpty()) {
-      end(0, freed);
-      return;
+      return read;
     }
     long base = read.get(0).baseOffset();
-    OffsetRanges kept = needed.unfinished().within(base, endOf(read));
-    if (kept.offsetCount() * MESSAGES_PER_NEEDED > endOf(read) - base) {
+    long count = needed.unfinished().within(base, endOf(read)).offsetCount();
+    return count * MESSAGES_PER_NEEDED > endOf(read) - base ? List.of() : read;
+  }
+
+  private void copy(List<Segment> old, Channel.Needed needed, LongConsumer freed) {
+    if (old.isEmpty()) {
       end(0, freed);
       return;
     }
-    Pieces pieces = new Pieces(kept);
-    when(collect(read, 0, pieces), done -> store(read, pieces.batches, freed), freed);
+    Pieces pieces = new Pieces(needed.unfinished().within(old.get(0).baseOffset(), endOf(old)));
+    when(collect(old, 0, pieces), done -> store(old, pieces.batches, freed), freed);
   }
 
   /** Reads the segments that have something to keep, one after the other. */

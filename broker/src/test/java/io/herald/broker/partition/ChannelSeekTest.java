@@ -378,6 +378,24 @@ class ChannelSeekTest {
     assertThat(late.reason()).isEqualTo(Reason.INVALID);
   }
 
+  /** While the channels were asked what they need, old positions were said to be deleted. */
+  @Test
+  void segmentsThatStayCanBeSoughtWhileTheyAreConsideredForACarryOver() {
+    publish(0, 2000);
+    var diskKeeper = world.kit.<DiskKeeper.Command>createTestProbe();
+    var asker = world.kit.<PartitionReply>createTestProbe();
+    var offsets = List.of(new PartitionOffset(0, first));
+    var seek = new SeekChannel(C, ALL, offsets, false);
+    Runnable backToBack =
+        () -> {
+          world.tell(new TopicPartition.CarryOverUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));
+          world.tell(new TopicPartition.Ask(seek, asker.ref()));
+        };
+    world.tell(new TopicPartition.Resumed(backToBack));
+    asker.expectMessageClass(PartitionReply.Answered.class);
+    diskKeeper.expectMessage(new DiskKeeper.Deleted(1, 0));
+  }
+
   private static SeekTarget time(long nanos) {
     return new SeekTarget(SeekTarget.Kind.TIME, 0, nanos, 0);
   }
