@@ -13,6 +13,7 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -39,6 +40,9 @@ class DocumentationTest {
   private static final Pattern WORD = Pattern.compile("(?:'[^']*'|\"[^\"]*\"|[^\\s'\"])+");
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)#:]*)(?:#([^)]*))?\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
+
+  /** {@code `Class`} or {@code `Class.member`}. */
+  private static final Pattern CODE = Pattern.compile("`([A-Z][a-z]\\w+)(?:\\.(\\w+))?`");
 
   /** Commands of the script, and those that take the rest of the line as it is. */
   private static final Set<String> ELSEWHERE =
@@ -92,6 +96,48 @@ class DocumentationTest {
         assertThat(front).contains("(" + page.getFileName());
       }
     }
+  }
+
+  /** Each step of a message's path names a method, and no name on that page is out of date. */
+  @Test
+  void everyClassAndMethodOfTheArchitectureExists() throws IOException {
+    Map<String, String> sources = new HashMap<>();
+    try (Stream<Path> files = Files.find(ROOT, 12, (file, attributes) -> isSource(file))) {
+      for (Path file : files.toList()) {
+        String name = file.getFileName().toString().replace(".java", "");
+        sources.merge(name, Files.readString(file), String::concat);
+      }
+    }
+    String all = String.join("", sources.values());
+    String page = Files.readString(ROOT.resolve("ARCHITECTURE.md"));
+    List<String> missing = new ArrayList<>();
+    for (Matcher name = CODE.matcher(page); name.find(); ) {
+      String type = name.group(1);
+      String member = name.group(2);
+      boolean exists =
+          member == null
+              ? all.contains(" " + type + "(") || all.contains(" " + type + " ")
+              : declares(sources.getOrDefault(type, ""), member)
+                  || all.contains(type + "." + member + "(");
+      if (!exists) {
+        missing.add(name.group());
+      }
+    }
+    assertThat(missing).isEmpty();
+    assertThat(page.lines())
+        .filteredOn(line -> line.matches("\\| \\d+ \\|.*"))
+        .as("the steps of a message")
+        .hasSizeGreaterThan(15)
+        .allMatch(step -> CODE.matcher(step).results().anyMatch(name -> name.group(2) != null));
+  }
+
+  private static boolean isSource(Path file) {
+    return file.toString().endsWith(".java");
+  }
+
+  private static boolean declares(String source, String member) {
+    String declaration = "(?m)^ +(?!return |throw )[\\w<>\\[\\].,? ]*[\\w>\\]] %s(\\(|;| [={ei])";
+    return Pattern.compile(declaration.formatted(member)).matcher(source).find();
   }
 
   private static List<Path> pages() throws IOException {
