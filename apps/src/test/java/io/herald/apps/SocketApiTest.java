@@ -137,8 +137,7 @@ class SocketApiTest {
       publisher.write(ByteBuffer.wrap(CommandBytes.MAGIC.getBytes(US_ASCII)));
       publisher.write(ByteBuffer.wrap(CommandBytes.pub("t", new byte[LARGE_BYTES])));
       FrameReader frames = new FrameReader(Channels.newInputStream(publisher));
-      frames.advance();
-      assertThat(frames.frame().text()).isEqualTo("OK");
+      assertThat(frames.advance().frame().text()).isEqualTo("OK");
       String request = "GET /stats?format=json HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n";
       reader.write(ByteBuffer.wrap(request.getBytes(US_ASCII)));
       InputStream answer = Channels.newInputStream(reader);

@@ -95,7 +95,6 @@ class UnixSocketTest {
   }
 
   private static String next(FrameReader frames) throws IOException {
-    frames.advance();
-    return frames.frame().text();
+    return frames.advance().frame().text();
   }
 }

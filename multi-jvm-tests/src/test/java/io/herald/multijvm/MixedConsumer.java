@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
+import io.herald.testkit.FrameBuffer;
 import io.herald.testkit.FrameReader;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
@@ -34,10 +35,10 @@ final class MixedConsumer {
   /** Returns when all have been consumed, finished, and the broker has read that. */
   void run() throws IOException {
     connection.rdy(READY);
-    FrameReader frames = connection.frames();
+    FrameReader reader = connection.frames();
     int next = 0;
     while (next < messages.count()) {
-      frames.advance();
+      FrameBuffer frames = reader.advance();
       if (frames.type() == Frame.MESSAGE) {
         consume(frames, next);
         next++;
@@ -52,7 +53,7 @@ final class MixedConsumer {
     connection.cls();
   }
 
-  private void consume(FrameReader frames, int index) throws IOException {
+  private void consume(FrameBuffer frames, int index) throws IOException {
     ByteBuffer bytes = frames.bytes();
     int at = frames.offset();
     ByteBuffer body = bytes.duplicate().position(at + BODY_AT).limit(at + frames.length());

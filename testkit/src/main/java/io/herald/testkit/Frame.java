@@ -7,8 +7,12 @@ import java.util.Arrays;
 /**
  * One frame that a broker sent: int32 size (4 + data), int32 type, data (NSQ protocol V2, "Data
  * Format").
+ *
+ * @param type {@link #RESPONSE}, {@link #ERROR} or {@link #MESSAGE}
+ * @param data the bytes behind the type
  */
-public final class Frame {
+@SuppressWarnings("ArrayRecordComponent") // equals compares the bytes
+public record Frame(int type, byte[] data) {
   /** Type of an answer to a command, and of a heartbeat. */
   public static final int RESPONSE = 0;
 
@@ -19,36 +23,13 @@ public final class Frame {
 
   private static final String HEARTBEAT = "_heartbeat_";
 
-  private final int type;
-  private final byte[] data;
-
-  Frame(int type, byte[] data) {
-    this.type = type;
-    this.data = data;
-  }
-
-  /** {@link #RESPONSE}, {@link #ERROR} or {@link #MESSAGE}. */
-  public int type() {
-    return type;
-  }
-
-  /** A copy of the bytes behind the type. */
-  public byte[] data() {
-    return data.clone();
-  }
-
   public String text() {
     return new String(data, UTF_8);
   }
 
   /** The first word of an error frame, such as {@code E_BAD_TOPIC}; empty for other types. */
   public String errorCode() {
-    if (type != ERROR) {
-      return "";
-    }
-    String text = text();
-    int space = text.indexOf(' ');
-    return space < 0 ? text : text.substring(0, space);
+    return type == ERROR ? text().split(" ", 2)[0] : "";
   }
 
   /** True for the response that a client must answer with any command. */

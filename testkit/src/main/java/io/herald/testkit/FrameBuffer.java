@@ -49,17 +49,12 @@ public final class FrameBuffer {
 
   /** Moves to the next frame; false if none is whole. */
   public boolean advance() {
-    int available = buffer.position() - unread;
-    if (available < HEADER) {
-      return false;
-    }
-    int size = buffer.getInt(unread);
-    if (available - Integer.BYTES < size) {
+    if (!hasWholeFrame()) {
       return false;
     }
     type = buffer.getInt(unread + Integer.BYTES);
     offset = unread + HEADER;
-    length = size - Integer.BYTES;
+    length = buffer.getInt(unread) - Integer.BYTES;
     unread = offset + length;
     return true;
   }

@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
@@ -23,6 +24,7 @@ import java.util.zip.InflaterInputStream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
+import org.xerial.snappy.SnappyFramedInputStream;
 import org.xerial.snappy.SnappyFramedOutputStream;
 
 /**
@@ -41,15 +43,17 @@ public final class NsqConnection implements Closeable {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
   private static final int DEFLATE_BUFFER = 16 * 1024;
 
-  private final Socket socket;
+  private final Socket socket = new Socket();
   private final OutputStream wire;
   private OutputStream out;
   private FrameReader reader;
   private final Queue<ReceivedMessage> arrived = new ArrayDeque<>();
   private Duration readTimeout = DEFAULT_TIMEOUT;
 
-  private NsqConnection(Socket socket, UnaryOperator<OutputStream> wire) throws IOException {
-    this.socket = socket;
+  private NsqConnection(InetSocketAddress address, UnaryOperator<OutputStream> wire)
+      throws IOException {
+    socket.setTcpNoDelay(true);
+    socket.connect(address, (int) DEFAULT_TIMEOUT.toMillis());
     this.wire = wire.apply(socket.getOutputStream());
     this.out = this.wire;
     this.reader = new FrameReader(socket.getInputStream());
@@ -66,21 +70,14 @@ public final class NsqConnection implements Closeable {
    */
   public static NsqConnection open(InetSocketAddress address, UnaryOperator<OutputStream> wire)
       throws IOException {
-    NsqConnection connection = new NsqConnection(connected(address), wire);
+    NsqConnection connection = new NsqConnection(address, wire);
     connection.send(CommandBytes.MAGIC.getBytes(US_ASCII));
     return connection;
   }
 
   /** Connects and sends nothing. */
   public static NsqConnection openWithoutMagic(InetSocketAddress address) throws IOException {
-    return new NsqConnection(connected(address), UnaryOperator.identity());
-  }
-
-  private static Socket connected(InetSocketAddress address) throws IOException {
-    Socket socket = new Socket();
-    socket.setTcpNoDelay(true);
-    socket.connect(address, (int) DEFAULT_TIMEOUT.toMillis());
-    return socket;
+    return new NsqConnection(address, UnaryOperator.identity());
   }
 
   /** How long {@link #read} waits, with {@link Await#patience}; 10 s unless set. */
@@ -120,22 +117,17 @@ public final class NsqConnection implements Closeable {
 
   /** The next frame of any type; empty if none arrives within {@code timeout}. */
   public Optional<Frame> poll(Duration timeout) throws IOException {
-    long deadline = System.nanoTime() + timeout.toNanos();
-    while (!reader.hasWholeFrame()) {
-      long left = (deadline - System.nanoTime()) / 1_000_000;
-      if (left <= 0) {
+    if (!reader.hasWholeFrame()) {
+      if (timeout.toMillis() <= 0) {
         return Optional.empty();
       }
-      socket.setSoTimeout((int) left);
-      try {
-        reader.advance();
-        return Optional.of(reader.frame());
-      } catch (SocketTimeoutException e) {
-        return Optional.empty();
-      }
+      socket.setSoTimeout((int) timeout.toMillis());
     }
-    reader.advance();
-    return Optional.of(reader.frame());
+    try {
+      return Optional.of(reader.advance().frame());
+    } catch (SocketTimeoutException e) {
+      return Optional.empty();
+    }
   }
 
   /**
@@ -211,7 +203,9 @@ public final class NsqConnection implements Closeable {
 
   /** Compresses with snappy from here on, and waits for the OK inside. */
   public void upgradeSnappy() throws IOException {
-    upgrade(new SnappyInput(reader.rest()), new SnappyFramedOutputStream(out));
+    OutputStream packing = new SnappyFramedOutputStream(out);
+    socket.setSoTimeout((int) Await.patience(readTimeout).toMillis()); // for the stream's header
+    upgrade(new SnappyFramedInputStream(new WholeChunks(reader.rest()), true), packing);
   }
 
   /** Compresses with raw deflate of a level from 1 to 9, and waits for the OK inside. */
@@ -323,5 +317,80 @@ public final class NsqConnection implements Closeable {
       throw new RefusedException(frame);
     }
     return frame.text();
+  }
+
+  /**
+   * Hands a snappy framed stream on in whole chunks, so that a decoder above it never sees a read
+   * time out in mid-chunk, which it would not survive (snappy framing format, "Chunks").
+   *
+   * <pre>
+   *   0          1               4
+   *   | uint8    | uint24 LE     | bytes ...
+   *   | type     | size of data  | data
+   * </pre>
+   */
+  private static final class WholeChunks extends InputStream {
+    private static final int HEADER = 4;
+
+    private final InputStream in;
+    private byte[] chunk = new byte[128 * 1024];
+    private int received;
+    private int given;
+
+    WholeChunks(InputStream in) {
+      this.in = in;
+    }
+
+    @Override
+    public int read() throws IOException {
+      byte[] one = new byte[1];
+      return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
+    }
+
+    @Override
+    public int read(byte[] target, int at, int length) throws IOException {
+      if (given == 0 && !receive()) {
+        return -1;
+      }
+      int count = Math.min(length, received - given);
+      System.arraycopy(chunk, given, target, at, count);
+      given += count;
+      if (given == received) {
+        given = 0;
+        received = 0;
+      }
+      return count;
+    }
+
+    @Override
+    public int available() {
+      return given == 0 ? 0 : received - given;
+    }
+
+    /** Completes the chunk; false at the end of the stream. */
+    private boolean receive() throws IOException {
+      while (received < size()) {
+        int count = in.read(chunk, received, size() - received);
+        if (count < 0) {
+          return false;
+        }
+        received += count;
+      }
+      return true;
+    }
+
+    private int size() {
+      if (received < HEADER) {
+        return HEADER;
+      }
+      int data =
+          Byte.toUnsignedInt(chunk[1])
+              | Byte.toUnsignedInt(chunk[2]) << 8
+              | Byte.toUnsignedInt(chunk[3]) << 16;
+      if (HEADER + data > chunk.length) {
+        chunk = Arrays.copyOf(chunk, HEADER + data);
+      }
+      return HEADER + data;
+    }
   }
 }

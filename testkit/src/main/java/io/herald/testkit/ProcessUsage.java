@@ -13,20 +13,13 @@ import java.util.stream.Stream;
  * CPU, memory and files of a process, read from Linux's {@code /proc/PID}, so that the figures are
  * comparable between a JVM and a Go program.
  */
-public final class ProcessUsage {
+public record ProcessUsage(long pid) {
   /** Linux reports CPU time in hundredths of a second on every platform Java runs on. */
   private static final long TICK_MILLIS = 10;
 
   private static final String OPEN_FILES = "Max open files";
   private static final int UTIME_FIELD = 11;
   private static final int STIME_FIELD = 12;
-
-  private final Path directory;
-
-  /** Reads the usage of the running process {@code pid}. */
-  public ProcessUsage(long pid) {
-    directory = Path.of("/proc", Long.toString(pid));
-  }
 
   /** CPU time used since the process started, user and system. */
   public Duration cpu() {
@@ -61,7 +54,7 @@ public final class ProcessUsage {
 
   /** How many files, sockets and pipes are open. */
   public long openFiles() {
-    try (Stream<Path> descriptors = Files.list(directory.resolve("fd"))) {
+    try (Stream<Path> descriptors = Files.list(file("fd"))) {
       return descriptors.count();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -79,11 +72,15 @@ public final class ProcessUsage {
         .orElseThrow();
   }
 
-  private String contents(String file) {
+  private String contents(String name) {
     try {
-      return Files.readString(directory.resolve(file), US_ASCII);
+      return Files.readString(file(name), US_ASCII);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  private Path file(String name) {
+    return Path.of("/proc", Long.toString(pid), name);
   }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 
 /**
  * A message as it was delivered.
@@ -13,51 +14,23 @@ import java.nio.ByteBuffer;
  *   | int64  | uint16  | 16 ASCII hex | bytes ...
  *   | ns     | attempt | id           | body
  * </pre>
+ *
+ * @param timestamp when it was published, in nanoseconds since 1970
+ * @param attempt how often it was delivered on this channel, from 1 to 65535
+ * @param id what FIN, REQ and TOUCH take: 16 ASCII hex digits
  */
-public final class ReceivedMessage {
+@SuppressWarnings("ArrayRecordComponent") // two messages are never compared
+public record ReceivedMessage(long timestamp, int attempt, String id, byte[] body) {
   private static final int ID_AT = 10;
   private static final int BODY_AT = 26;
-
-  private final long timestamp;
-  private final int attempt;
-  private final String id;
-  private final byte[] body;
-
-  private ReceivedMessage(long timestamp, int attempt, String id, byte[] body) {
-    this.timestamp = timestamp;
-    this.attempt = attempt;
-    this.id = id;
-    this.body = body;
-  }
 
   static ReceivedMessage decode(byte[] data) {
     ByteBuffer buffer = ByteBuffer.wrap(data);
     long timestamp = buffer.getLong();
     int attempt = Short.toUnsignedInt(buffer.getShort());
     String id = new String(data, ID_AT, BODY_AT - ID_AT, US_ASCII);
-    byte[] body = new byte[data.length - BODY_AT];
-    System.arraycopy(data, BODY_AT, body, 0, body.length);
-    return new ReceivedMessage(timestamp, attempt, id, body);
-  }
-
-  /** When it was published, in nanoseconds since 1970. */
-  public long timestamp() {
-    return timestamp;
-  }
-
-  /** How often it was delivered on this channel, from 1 to 65535. */
-  public int attempt() {
-    return attempt;
-  }
-
-  /** The id that FIN, REQ and TOUCH take: 16 ASCII hex digits. */
-  public String id() {
-    return id;
-  }
-
-  /** A copy of the published bytes. */
-  public byte[] body() {
-    return body.clone();
+    return new ReceivedMessage(
+        timestamp, attempt, id, Arrays.copyOfRange(data, BODY_AT, data.length));
   }
 
   public String text() {

@@ -1,16 +1,14 @@
 package io.herald.testkit.tls;
 
 import java.io.IOException;
-import java.io.StringWriter;
 import java.security.KeyPair;
 import java.security.PrivateKey;
 import java.security.interfaces.ECPrivateKey;
+import java.util.Base64;
 import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
 import org.bouncycastle.asn1.sec.SECObjectIdentifiers;
 import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
-import org.bouncycastle.util.io.pem.PemObject;
-import org.bouncycastle.util.io.pem.PemWriter;
 
 /** The formats in which openssl and others write a private key to a PEM file. */
 public enum KeyFormat {
@@ -38,7 +36,9 @@ public enum KeyFormat {
     try {
       return switch (this) {
         case PKCS8 -> block("PRIVATE KEY", key.getEncoded());
-        case PKCS1 -> block("RSA PRIVATE KEY", PrivateKeyInfo.getInstance(key.getEncoded()));
+        case PKCS1 ->
+            block(
+                "RSA PRIVATE KEY", PrivateKeyInfo.getInstance(key.getEncoded()).parsePrivateKey());
         case SEC1 -> block("EC PRIVATE KEY", sec1(pair));
         case SEC1_WITH_PARAMETERS ->
             block("EC PARAMETERS", SECObjectIdentifiers.secp256r1.getEncoded())
@@ -58,19 +58,12 @@ public enum KeyFormat {
         SECObjectIdentifiers.secp256r1);
   }
 
-  private static String block(String type, PrivateKeyInfo info) throws IOException {
-    return block(type, info.parsePrivateKey());
-  }
-
   private static String block(String type, ASN1Encodable object) throws IOException {
     return block(type, object.toASN1Primitive().getEncoded());
   }
 
-  static String block(String type, byte[] der) throws IOException {
-    StringWriter text = new StringWriter();
-    try (PemWriter writer = new PemWriter(text)) {
-      writer.writeObject(new PemObject(type, der));
-    }
-    return text.toString();
+  static String block(String type, byte[] der) {
+    String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
+    return "-----BEGIN " + type + "-----\n" + lines + "\n-----END " + type + "-----\n";
   }
 }

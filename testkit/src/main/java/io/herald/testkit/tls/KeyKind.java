@@ -3,7 +3,6 @@ package io.herald.testkit.tls;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
-import java.security.spec.ECGenParameterSpec;
 
 /** The kinds of keys that test certificates can have. */
 public enum KeyKind {
@@ -29,13 +28,8 @@ public enum KeyKind {
 
   KeyPair generate() {
     try {
-      if (this != EC_P256) {
-        KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
-        generator.initialize(2048);
-        return generator.generateKeyPair();
-      }
-      KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-      generator.initialize(new ECGenParameterSpec("secp256r1"));
+      KeyPairGenerator generator = KeyPairGenerator.getInstance(this == EC_P256 ? "EC" : "RSA");
+      generator.initialize(this == EC_P256 ? 256 : 2048);
       return generator.generateKeyPair();
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("this JDK cannot create a key of type " + this, e);

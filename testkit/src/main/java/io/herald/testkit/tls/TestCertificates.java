@@ -2,17 +2,25 @@ package io.herald.testkit.tls;
 
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
+import java.security.KeyStore;
+import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Date;
 import java.util.List;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedKeyManager;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x500.X500NameBuilder;
 import org.bouncycastle.asn1.x500.style.BCStyle;
@@ -81,7 +89,7 @@ public final class TestCertificates {
 
   /** For a client that accepts servers of this CA and has no certificate. */
   public SSLContext clientContext() {
-    return ClientContexts.trusting(certificate, null);
+    return clientContext(null);
   }
 
   /**
@@ -89,12 +97,25 @@ public final class TestCertificates {
    * CA.
    */
   public SSLContext clientContext(TestIdentity client) {
-    return ClientContexts.trusting(certificate, client);
+    try {
+      KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+      trusted.load(null, null);
+      trusted.setCertificateEntry("ca", certificate);
+      TrustManagerFactory trust =
+          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(trusted);
+      KeyManager[] keys = client == null ? null : new KeyManager[] {new FixedCertificate(client)};
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(keys, trust.getTrustManagers(), null);
+      return context;
+    } catch (GeneralSecurityException | IOException e) {
+      throw new IllegalStateException(e);
+    }
   }
 
   private TestIdentity issue(String commonName, KeyKind leafKind, Instant from) {
     KeyPair leaf = leafKind.generate();
-    X509v3CertificateBuilder builder = builder(name(commonName), leaf, from);
+    X509v3CertificateBuilder builder = builder(name(commonName), leaf, from, VALIDITY);
     try {
       builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(false));
       builder.addExtension(
@@ -134,10 +155,6 @@ public final class TestCertificates {
     return signed(builder);
   }
 
-  private X509v3CertificateBuilder builder(X500Name subject, KeyPair subjectPair, Instant from) {
-    return builder(subject, subjectPair, from, VALIDITY);
-  }
-
   private X509v3CertificateBuilder builder(
       X500Name subject, KeyPair subjectPair, Instant from, Duration validity) {
     return new JcaX509v3CertificateBuilder(
@@ -161,5 +178,55 @@ public final class TestCertificates {
 
   private static X500Name name(String commonName) {
     return new X500NameBuilder(BCStyle.INSTANCE).addRDN(BCStyle.CN, commonName).build();
+  }
+
+  /**
+   * Presents one certificate to every server that asks for one. The JDK's own key managers withhold
+   * it from servers that name other CAs, and then a test could not see how the server rejects it.
+   */
+  private static final class FixedCertificate extends X509ExtendedKeyManager {
+    private static final String ALIAS = "client";
+
+    private final TestIdentity identity;
+
+    FixedCertificate(TestIdentity identity) {
+      this.identity = identity;
+    }
+
+    @Override
+    public String chooseEngineClientAlias(String[] types, Principal[] issuers, SSLEngine engine) {
+      return chooseClientAlias(types, issuers, null);
+    }
+
+    @Override
+    public String chooseClientAlias(String[] types, Principal[] issuers, Socket socket) {
+      String algorithm = identity.privateKey().getAlgorithm();
+      return Arrays.asList(types).contains(algorithm) ? ALIAS : null;
+    }
+
+    @Override
+    public String[] getClientAliases(String type, Principal[] issuers) {
+      return new String[] {ALIAS};
+    }
+
+    @Override
+    public X509Certificate[] getCertificateChain(String alias) {
+      return identity.chain().toArray(X509Certificate[]::new);
+    }
+
+    @Override
+    public PrivateKey getPrivateKey(String alias) {
+      return identity.privateKey();
+    }
+
+    @Override
+    public String[] getServerAliases(String type, Principal[] issuers) {
+      return null;
+    }
+
+    @Override
+    public String chooseServerAlias(String type, Principal[] issuers, Socket socket) {
+      return null;
+    }
   }
 }

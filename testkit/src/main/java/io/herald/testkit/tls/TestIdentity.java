@@ -13,20 +13,10 @@ import java.util.List;
 /**
  * A key and its certificate, for tests, never for production. Made by {@link
  * TestCertificates#issue}.
+ *
+ * @param chain the certificate, then the one of the CA that signed it
  */
-public final class TestIdentity {
-  private final KeyPair pair;
-  private final List<X509Certificate> chain;
-
-  TestIdentity(KeyPair pair, List<X509Certificate> chain) {
-    this.pair = pair;
-    this.chain = List.copyOf(chain);
-  }
-
-  /** The certificate, then the one of the CA that signed it. */
-  public List<X509Certificate> chain() {
-    return chain;
-  }
+public record TestIdentity(KeyPair pair, List<X509Certificate> chain) {
 
   public PrivateKey privateKey() {
     return pair.getPrivate();
@@ -56,8 +46,6 @@ public final class TestIdentity {
       }
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
     write(file, text.toString());
   }
