@@ -22,7 +22,7 @@ import org.HdrHistogram.Histogram;
  */
 final class HttpLoad implements Callable<Void>, AutoCloseable {
   private static final int ANSWER_BYTES_MAX = 8 * 1024;
-  private static final byte[] HEAD_END = "\r\n\r\n".getBytes(US_ASCII);
+  private static final byte[] OK_END = "\r\n\r\nOK".getBytes(US_ASCII);
 
   private final Selector selector = Selector.open();
   private final List<Connection> connections = new ArrayList<>();
@@ -132,11 +132,8 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
       int end = answer.position();
       byte[] bytes = answer.array();
       boolean isWhole =
-          end > HEAD_END.length + 2
-              && bytes[end - 2] == 'O'
-              && bytes[end - 1] == 'K'
-              && Arrays.equals(
-                  bytes, end - 2 - HEAD_END.length, end - 2, HEAD_END, 0, HEAD_END.length);
+          end > OK_END.length
+              && Arrays.equals(bytes, end - OK_END.length, end, OK_END, 0, OK_END.length);
       if (isWhole) {
         okTimes.recordValue(System.nanoTime() - writtenNanos);
         answer.clear();

@@ -43,10 +43,12 @@ abstract class LoadConnection {
   }
 
   /** True when the connection is ready for the measurement. */
-  abstract boolean prepared();
+  boolean prepared() {
+    return out.position() == 0;
+  }
 
-  /** Sends the first measured command. */
-  abstract void start() throws IOException;
+  /** Sends the first measured command, if the loop is to send one. */
+  void start() {}
 
   /**
    * Handles complete frames while there is room for commands; returns how many of them made

@@ -35,6 +35,8 @@ final class LoadGenerator {
   private final String topic;
   private final long count;
   private final Set<String> topics = new LinkedHashSet<>();
+  private final Histogram okTimes = new Histogram(3); // in nanoseconds
+  private final Histogram deliveryTimes = new Histogram(3); // in nanoseconds
 
   LoadGenerator(Target target, String topic, long count) {
     this.target = target;
@@ -60,15 +62,13 @@ final class LoadGenerator {
   }
 
   private Measurement publishToOneTopic(Publishing how) throws Exception {
-    Histogram okTimes = new Histogram(3);
-    try (LoadLoop publishers = new LoadLoop(publishers(how, okTimes))) {
-      return measure(count, okTimes, new Histogram(3), List.of(publishers));
+    try (LoadLoop publishers = new LoadLoop(publishers(how))) {
+      return measure(count, List.of(publishers));
     }
   }
 
   /** The same with a topic for each connection, which waits for every OK. */
   Measurement publishToTopics(int connections) throws Exception {
-    Histogram okTimes = new Histogram(3);
     List<LoadPublisher> publishers = new ArrayList<>();
     List<ChannelConsumers> channels = new ArrayList<>();
     Publishing how = new Publishing(connections, 1, 1);
@@ -81,7 +81,7 @@ final class LoadGenerator {
       channels.add(new ChannelConsumers(name, CHANNEL, new Receipts(each, true)));
     }
     try (LoadLoop loop = new LoadLoop(publishers)) {
-      Measurement published = measure(each * connections, okTimes, new Histogram(3), List.of(loop));
+      Measurement published = measure(each * connections, List.of(loop));
       for (ChannelConsumers channel : channels) {
         channel.connect(target, 1, READY);
       }
@@ -92,10 +92,9 @@ final class LoadGenerator {
   /** Publishes with POST /pub or, if {@code batch} is more than 1, with POST /mpub. */
   Measurement publishOverHttp(int connections, int batch) throws Exception {
     target.createChannel(topic, CHANNEL);
-    Histogram okTimes = new Histogram(3);
     NumberedMessages messages = new NumberedMessages(count);
     try (HttpLoad requests = new HttpLoad(target, topic, connections, batch, messages, okTimes)) {
-      Measurement published = measure(count, okTimes, new Histogram(3), List.of(requests));
+      Measurement published = measure(count, List.of(requests));
       return checked(published, List.of(consumers(CHANNEL, 1, READY, false)));
     }
   }
@@ -104,9 +103,10 @@ final class LoadGenerator {
   Measurement drain(int connections, int readyCount) throws Exception {
     target.createChannel(topic, CHANNEL);
     publishToOneTopic(AHEAD);
+    okTimes.reset();
     ChannelConsumers channel = consumers(CHANNEL, connections, readyCount, connections == 1);
     try (LoadLoop consumers = new LoadLoop(channel.connections())) {
-      Measurement consumed = measure(count, new Histogram(3), new Histogram(3), List.of(consumers));
+      Measurement consumed = measure(count, List.of(consumers));
       return channel.receipts().verified(consumed);
     }
   }
@@ -122,12 +122,9 @@ final class LoadGenerator {
     for (int i = 0; i < channels; i++) {
       consuming.add(consumers(CHANNEL + i, consumers, READY, how.connections() == 1));
     }
-    Histogram okTimes = new Histogram(3);
     try (LoadLoop consumerLoop = new LoadLoop(connectionsOf(consuming));
-        LoadLoop publisherLoop = new LoadLoop(publishers(how, okTimes))) {
-      Measurement measured =
-          measure(
-              count * channels, okTimes, new Histogram(3), List.of(consumerLoop, publisherLoop));
+        LoadLoop publisherLoop = new LoadLoop(publishers(how))) {
+      Measurement measured = measure(count * channels, List.of(consumerLoop, publisherLoop));
       return verified(measured, consuming);
     }
   }
@@ -135,7 +132,6 @@ final class LoadGenerator {
   /** Publishes at a fixed rate, and measures the time from the schedule to the delivery. */
   Measurement latency(int perSecond) throws Exception {
     PacedPublisher publisher = new PacedPublisher(target, topic, count, perSecond);
-    Histogram deliveryTimes = new Histogram(3);
     Receipts receipts =
         new Receipts(count, true) {
           @Override
@@ -148,16 +144,11 @@ final class LoadGenerator {
     channel.connect(target, 1, READY);
     try (LoadLoop deliveries = new LoadLoop(channel.connections());
         LoadLoop answers = new LoadLoop(List.of(publisher))) {
-      return receipts.verified(
-          measure(
-              count,
-              new Histogram(3),
-              deliveryTimes,
-              List.of(deliveries, answers, publisher::publish)));
+      return receipts.verified(measure(count, List.of(deliveries, answers, publisher::publish)));
     }
   }
 
-  private List<LoadPublisher> publishers(Publishing how, Histogram okTimes) throws Exception {
+  private List<LoadPublisher> publishers(Publishing how) throws Exception {
     NumberedMessages messages = new NumberedMessages(count);
     List<LoadPublisher> publishers = new ArrayList<>();
     for (int i = 0; i < how.connections(); i++) {
@@ -197,8 +188,7 @@ final class LoadGenerator {
   }
 
   /** Runs each worker on its own thread until all have finished. */
-  private Measurement measure(
-      long messages, Histogram okTimes, Histogram deliveryTimes, List<Callable<Void>> workers)
+  private Measurement measure(long messages, List<Callable<Void>> workers)
       throws InterruptedException, ExecutionException {
     double cpuBefore = target.cpuSeconds();
     double generatorCpuBefore = generatorCpuSeconds();
@@ -294,14 +284,6 @@ final class LoadGenerator {
     long late(long number) {
       return System.nanoTime() - start - number * intervalNanos;
     }
-
-    @Override
-    boolean prepared() {
-      return out().position() == 0;
-    }
-
-    @Override
-    void start() {}
 
     @Override
     int received() throws IOException {

@@ -52,11 +52,6 @@ final class LoadPublisher extends LoadConnection {
   }
 
   @Override
-  boolean prepared() {
-    return out().position() == 0;
-  }
-
-  @Override
   void start() {
     publish();
   }

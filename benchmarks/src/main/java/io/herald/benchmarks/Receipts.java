@@ -50,13 +50,7 @@ class Receipts {
   final Measurement verified(Measurement measurement) {
     if (missing() > 0 || duplicates > 0) {
       throw new IllegalStateException(
-          "of "
-              + count
-              + " messages, "
-              + missing()
-              + " were lost and "
-              + duplicates
-              + " duplicated");
+          "of %d messages, %d were lost and %d duplicated".formatted(count, missing(), duplicates));
     }
     return ordered ? measurement.withReordered(reordered) : measurement;
   }
