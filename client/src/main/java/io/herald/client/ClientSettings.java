@@ -223,12 +223,11 @@ public final class ClientSettings {
    */
   public static final Setting<String> HEADER_FILTER =
       add(
-          new Setting<>(
-              "header_filter",
-              "",
-              "name=value or a JSON object",
-              text -> text,
-              text -> text.isEmpty() || text.startsWith("{") || text.indexOf('=') > 0));
+          "header_filter",
+          "",
+          "name=value or a JSON object",
+          text -> text,
+          text -> text.isEmpty() || text.startsWith("{") || text.indexOf('=') > 0);
 
   /**
    * Herald's own: runs the handlers of consumers and the callbacks of publishes, in place of the
@@ -384,7 +383,9 @@ public final class ClientSettings {
     return this;
   }
 
-  private static <T> Setting<T> add(Setting<T> setting) {
+  private static <T> Setting<T> add(
+      String name, T fallback, String range, Function<String, T> parser, Predicate<T> check) {
+    Setting<T> setting = new Setting<>(name, fallback, range, parser, check);
     ALL.put(setting.name, setting);
     return setting;
   }
@@ -393,12 +394,11 @@ public final class ClientSettings {
     Duration shortest = GoDuration.parse(from);
     Duration longest = GoDuration.parse(to);
     return add(
-        new Setting<>(
-            name,
-            GoDuration.parse(fallback),
-            "a duration from " + from + " to " + to,
-            ClientSettings::parseDuration,
-            value -> value.compareTo(shortest) >= 0 && value.compareTo(longest) <= 0));
+        name,
+        GoDuration.parse(fallback),
+        "a duration from " + from + " to " + to,
+        ClientSettings::parseDuration,
+        value -> value.compareTo(shortest) >= 0 && value.compareTo(longest) <= 0);
   }
 
   private static Duration parseDuration(String text) {
@@ -414,18 +414,15 @@ public final class ClientSettings {
   private static <T extends Comparable<T>> Setting<T> number(
       String name, T fallback, T from, T to, Function<String, T> parser) {
     return add(
-        new Setting<>(
-            name,
-            fallback,
-            "a number from " + from + " to " + to,
-            parser,
-            value -> value.compareTo(from) >= 0 && value.compareTo(to) <= 0));
+        name,
+        fallback,
+        "a number from " + from + " to " + to,
+        parser,
+        value -> value.compareTo(from) >= 0 && value.compareTo(to) <= 0);
   }
 
   private static Setting<Boolean> flag(String name, boolean fallback) {
-    return add(
-        new Setting<>(
-            name, fallback, "true or false", ClientSettings::parseBoolean, value -> true));
+    return add(name, fallback, "true or false", ClientSettings::parseBoolean, value -> true);
   }
 
   private static boolean parseBoolean(String text) {
@@ -437,35 +434,31 @@ public final class ClientSettings {
   }
 
   private static Setting<String> text(String name, String fallback) {
-    return add(new Setting<>(name, fallback, "a text", text -> text, value -> true));
+    return add(name, fallback, "a text", text -> text, value -> true);
   }
 
   private static Setting<String> choice(String name, String fallback, String other) {
     return add(
-        new Setting<>(
-            name,
-            fallback,
-            fallback + " or " + other,
-            text -> text,
-            text -> text.equals(fallback) || text.equals(other)));
+        name,
+        fallback,
+        fallback + " or " + other,
+        text -> text,
+        text -> text.equals(fallback) || text.equals(other));
   }
 
   private static Setting<Optional<Path>> file(String name) {
-    return add(
-        new Setting<>(
-            name, Optional.empty(), "a path", text -> Optional.of(Path.of(text)), path -> true));
+    return add(name, Optional.empty(), "a path", text -> Optional.of(Path.of(text)), path -> true);
   }
 
   private static <T> Setting<Optional<T>> object(String name, String kind) {
     return add(
-        new Setting<>(
-            name,
-            Optional.empty(),
-            kind + "; only a program can set it",
-            text -> {
-              throw new IllegalArgumentException();
-            },
-            value -> true));
+        name,
+        Optional.empty(),
+        kind + "; only a program can set it",
+        text -> {
+          throw new IllegalArgumentException();
+        },
+        value -> true);
   }
 
   private static String hostName() {

@@ -6,7 +6,6 @@ import java.nio.ByteBuffer;
 
 /** Commands that wait to be written together (NSQ protocol V2). Grows as needed. */
 final class CommandBuffer {
-  private static final byte[] NOP = "NOP\n".getBytes(US_ASCII);
   private static final int FIN = 0x46494E20; // "FIN "
   private static final int REQ = 0x52455120; // "REQ "
   private static final byte[] TOUCH = "TOUCH ".getBytes(US_ASCII);
@@ -35,10 +34,6 @@ final class CommandBuffer {
 
   void add(CommandBuffer other) {
     room(other.size()).put(other.array(), 0, other.size());
-  }
-
-  void nop() {
-    room(NOP.length).put(NOP);
   }
 
   /** A command without a body; {@code text} ends in LF. */

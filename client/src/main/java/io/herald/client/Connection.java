@@ -396,10 +396,8 @@ final class Connection implements AutoCloseable {
 
   /** Pauses for as long as other threads do the reading. */
   private void rest(User user) {
-    restingReader =
-        Thread
-            .currentThread(); // first, so that a sender either wakes this thread or is noticed by
-                              // it
+    // First, so that a sender either wakes this thread or is noticed by it.
+    restingReader = Thread.currentThread();
     boolean doOthersRead = true;
     while (doOthersRead && !isClosed && user.leavesReading()) {
       hasOtherRead = false;
@@ -573,7 +571,7 @@ final class Connection implements AutoCloseable {
       commands.clear();
       user.fill(commands);
       if (commands.size() == 0 && heartbeatIsDue) {
-        commands.nop(); // any other command is an answer, too
+        commands.line("NOP\n"); // any other command is an answer, too
       }
       heartbeatIsDue = false;
       if (commands.size() > 0) {

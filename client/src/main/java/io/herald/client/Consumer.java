@@ -222,11 +222,8 @@ public final class Consumer implements AutoCloseable {
 
   /** Statistics since the start. */
   public Stats stats() {
-    int held = 0;
     List<Session> open = sessions();
-    for (Session session : open) {
-      held += session.held();
-    }
+    int held = open.stream().mapToInt(Session::held).sum();
     return new Stats(received.sum(), finished.sum(), requeued.sum(), held, open.size());
   }
 

@@ -500,12 +500,8 @@ public final class Producer implements AutoCloseable {
     lock.lock();
     try {
       if (isComplete) {
-        List<Broker> gone = new ArrayList<>();
-        for (Broker broker : brokers) {
-          if (!broker.isFixed && !addresses.contains(broker.address())) {
-            gone.add(broker);
-          }
-        }
+        List<Broker> gone = new ArrayList<>(brokers);
+        gone.removeIf(broker -> broker.isFixed || addresses.contains(broker.address()));
         gone.removeIf(broker -> broker.connection != null || !broker.reassignAll());
         brokers.removeAll(gone);
         gone.forEach(Link::stop);
@@ -545,16 +541,7 @@ public final class Producer implements AutoCloseable {
   }
 
   /** A partition that does not answer, and the batches that must wait for it. */
-  private static final class Avoided {
-    private final PartitionAway partition;
-    private final long endNanos;
-    private final List<Batch> waiting = new ArrayList<>();
-
-    Avoided(PartitionAway partition, long endNanos) {
-      this.partition = partition;
-      this.endNanos = endNanos;
-    }
-
+  private record Avoided(PartitionAway partition, long endNanos, List<Batch> waiting) {
     boolean concerns(Batch batch) {
       return !batch.key.isEmpty() && partition.concerns(PublishKey.of(batch.key));
     }
@@ -695,12 +682,7 @@ public final class Producer implements AutoCloseable {
     }
 
     private TopicQueue queue(String topic) {
-      TopicQueue queue = queues.get(topic);
-      if (queue == null) {
-        queue = new TopicQueue(topic);
-        queues.put(topic, queue);
-      }
-      return queue;
+      return queues.computeIfAbsent(topic, TopicQueue::new);
     }
 
     private boolean offer(TopicQueue queue) {
@@ -910,7 +892,7 @@ public final class Producer implements AutoCloseable {
       try {
         Batch refused = unanswered.poll();
         if (refused != null) {
-          Avoided next = new Avoided(partition, System.nanoTime() + AVOID_NANOS);
+          Avoided next = new Avoided(partition, System.nanoTime() + AVOID_NANOS, new ArrayList<>());
           Avoided before = avoided.put(refused.queue.topic, next);
           if (before != null) {
             next.waiting.addAll(before.waiting);
@@ -1076,12 +1058,8 @@ public final class Producer implements AutoCloseable {
   /** Removes messages that have waited too long; returns their bytes. */
   private int removeOld(ArrayDeque<Pending> waiting, long now, List<Pending> expired) {
     int bytes = 0;
-    for (Iterator<Pending> it = waiting.iterator(); it.hasNext(); ) {
-      Pending message = it.next();
-      if (now - message.deadline <= 0) {
-        break;
-      }
-      it.remove();
+    while (!waiting.isEmpty() && now - waiting.peek().deadline > 0) {
+      Pending message = waiting.remove();
       bytes += message.bytes();
       expired.add(message);
     }

@@ -18,9 +18,7 @@ public final class RefusedException extends IOException {
 
   /** The code that begins the answer, such as {@code E_BAD_TOPIC} (NSQ protocol, errors). */
   public String code() {
-    String answer = getMessage();
-    int space = answer.indexOf(' ');
-    return space < 0 ? answer : answer.substring(0, space);
+    return getMessage().split(" ", 2)[0];
   }
 
   /**
