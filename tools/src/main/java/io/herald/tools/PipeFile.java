@@ -188,8 +188,8 @@ final class PipeFile {
       LOG.info("started: {}", shown(line));
     } catch (Exception e) {
       if (!isAlone) {
-        each.retryAt =
-            System.nanoTime(); // it may need a port or file that a stopping pipe still holds
+        // It may need a port or file that a stopping pipe still holds.
+        each.retryAt = System.nanoTime();
       }
       if (each.warnings.isDue()) {
         LOG.error("cannot start a pipe; retrying: {}: {}", shown(line), PipeRun.explained(e));

@@ -5,6 +5,29 @@ import io.herald.tools.pipe.MergedInput;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Step;
+import io.herald.tools.sink.ElasticsearchOutput;
+import io.herald.tools.sink.FileOutput;
+import io.herald.tools.sink.HttpOutput;
+import io.herald.tools.sink.KafkaOutput;
+import io.herald.tools.sink.MetricsOutput;
+import io.herald.tools.sink.NullOutput;
+import io.herald.tools.sink.StdoutOutput;
+import io.herald.tools.sink.SyslogOutput;
+import io.herald.tools.sink.TarOutput;
+import io.herald.tools.sink.TopicOutput;
+import io.herald.tools.source.FilesInput;
+import io.herald.tools.source.StdinInput;
+import io.herald.tools.source.SyslogInput;
+import io.herald.tools.source.TopicInput;
+import io.herald.tools.step.AddStep;
+import io.herald.tools.step.CodingSteps.DecodeStep;
+import io.herald.tools.step.CodingSteps.EncodeStep;
+import io.herald.tools.step.FieldSteps.DropStep;
+import io.herald.tools.step.FieldSteps.KeepStep;
+import io.herald.tools.step.FilterStep;
+import io.herald.tools.step.LimitStep;
+import io.herald.tools.step.SampleStep;
+import io.herald.tools.step.TopicStep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -21,7 +44,8 @@ import picocli.CommandLine.ParameterException;
  *   from topic orders --channel=search then filter --field=level=error to stdout
  * </pre>
  *
- * <p>Several {@code from} share the steps and the output.
+ * <p>Several {@code from} share the steps and the output. Each input, step and output is a picocli
+ * command with its own options and help.
  *
  * @param input behind {@code from}
  * @param steps behind each {@code then}
@@ -30,6 +54,41 @@ import picocli.CommandLine.ParameterException;
 record PipeText(Input input, List<Step> steps, Output output) {
   private static final int HELP_WIDTH = 100;
   private static final Set<String> SEPARATORS = Set.of("from", "then", "to");
+
+  /** As many as nsqd sends to one connection: outputs that store large batches need them. */
+  private static final int PIPE_IN_FLIGHT = 2500;
+
+  static final List<Supplier<Input>> INPUTS =
+      List.of(
+          () -> new TopicInput("pipe").maxInFlight(PIPE_IN_FLIGHT),
+          FilesInput::new,
+          StdinInput::new,
+          SyslogInput::new);
+
+  static final List<Supplier<Step>> STEPS =
+      List.of(
+          FilterStep::new,
+          KeepStep::new,
+          DropStep::new,
+          SampleStep::new,
+          LimitStep::new,
+          TopicStep::new,
+          AddStep::new,
+          DecodeStep::new,
+          EncodeStep::new);
+
+  static final List<Supplier<Output>> OUTPUTS =
+      List.of(
+          StdoutOutput::new,
+          FileOutput::new,
+          () -> new HttpOutput("herald"),
+          TopicOutput::new,
+          TarOutput::new,
+          KafkaOutput::new,
+          ElasticsearchOutput::new,
+          SyslogOutput::new,
+          MetricsOutput::new,
+          NullOutput::new);
 
   /** Reads a pipe; a ParameterException says in a line what is wrong. */
   static PipeText parse(CommandLine command, List<String> words) {
@@ -45,11 +104,11 @@ record PipeText(Input input, List<Step> steps, Output output) {
       }
       List<String> part = words.subList(at + 1, end);
       if (separator.equals("from") && steps.isEmpty() && output == null) {
-        inputs.add(part(command, separator, PipeParts.INPUTS, part));
+        inputs.add(part(command, separator, INPUTS, part));
       } else if (separator.equals("then") && !inputs.isEmpty() && output == null) {
-        steps.add(part(command, separator, PipeParts.STEPS, part));
+        steps.add(part(command, separator, STEPS, part));
       } else if (separator.equals("to") && !inputs.isEmpty() && output == null) {
-        output = part(command, separator, PipeParts.OUTPUTS, part);
+        output = part(command, separator, OUTPUTS, part);
       } else {
         throw new ParameterException(
             command, "expected 'from … then … to …', but found: " + separator);
@@ -59,7 +118,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
     if (output == null) {
       throw inputs.isEmpty()
           ? new ParameterException(command, "expected 'from … then … to …'; see herald pipe --help")
-          : unknown(command, "to", PipeParts.OUTPUTS);
+          : unknown(command, "to", OUTPUTS);
     }
     return new PipeText(MergedInput.of(inputs), steps, output);
   }
@@ -87,9 +146,9 @@ record PipeText(Input input, List<Step> steps, Output output) {
     }
     List<? extends Supplier<?>> known =
         switch (words.get(separator)) {
-          case "from" -> PipeParts.INPUTS;
-          case "then" -> PipeParts.STEPS;
-          default -> PipeParts.OUTPUTS;
+          case "from" -> INPUTS;
+          case "then" -> STEPS;
+          default -> OUTPUTS;
         };
     String name = separator + 1 < help ? words.get(separator + 1) : "";
     StringBuilder list = new StringBuilder();

@@ -111,8 +111,7 @@ final class PublishCommand extends Tool {
       producers.add(Producer.builder().brokers(broker).settings(settings).start());
     }
     if (!to.lookups().isEmpty()) {
-      String[] lookups = to.lookups().toArray(String[]::new);
-      producers.add(Producer.builder().lookup(lookups).settings(settings).start());
+      producers.add(to.producer(settings).start());
     }
   }
 

@@ -53,7 +53,7 @@ class PipeTextTest {
         PartOptions.commandLine(new PipeCommand(System.err))
             .setUsageHelpWidth(100)
             .getUsageMessage();
-    for (var parts : List.of(PipeParts.INPUTS, PipeParts.STEPS, PipeParts.OUTPUTS)) {
+    for (var parts : List.of(PipeText.INPUTS, PipeText.STEPS, PipeText.OUTPUTS)) {
       String names =
           parts.stream()
               .map(each -> PartOptions.commandLine(each.get()).getCommandName())

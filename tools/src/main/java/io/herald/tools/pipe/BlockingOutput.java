@@ -59,9 +59,7 @@ public abstract class BlockingOutput implements Output {
         () -> {
           try {
             result.complete(store(items));
-          } catch (Exception
-              | Error
-                  e) { // otherwise an error such as a missing native library would go unreported
+          } catch (Exception | Error e) { // else a missing native library would go unreported
             result.completeExceptionally(e);
           }
         });

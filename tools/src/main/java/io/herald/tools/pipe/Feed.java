@@ -19,36 +19,32 @@ import java.util.TreeMap;
 public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private final Outlet<List<Item>> out = Outlet.create("items");
   private final SourceShape<List<Item>> shape = SourceShape.of(out);
-  private final Map<Integer, ArrayDeque<List<Item>>> waiting = new TreeMap<>(); // guarded by itself
-  private int inputs = 1; // guarded by waiting
-  private boolean isComplete; // guarded by waiting
-  private Exception failure; // guarded by waiting
-  private AsyncCallback<Feed> callback; // guarded by waiting
+
+  // Guarded by this.
+  private final Map<Integer, ArrayDeque<List<Item>>> waiting = new TreeMap<>();
+  private int inputs = 1;
+  private boolean isComplete;
+  private Exception failure;
+  private AsyncCallback<Feed> callback;
 
   /** Adds items, which pass before all of a larger {@code rank}. */
-  public void offer(int rank, List<Item> items) {
-    synchronized (waiting) {
-      waiting.computeIfAbsent(rank, any -> new ArrayDeque<>()).add(items);
-      signal();
-    }
+  public synchronized void offer(int rank, List<Item> items) {
+    waiting.computeIfAbsent(rank, any -> new ArrayDeque<>()).add(items);
+    signal();
   }
 
   /** Sets the number of inputs; the feed completes when all of them have. */
-  void expect(int count) {
-    synchronized (waiting) {
-      inputs = count;
-    }
+  synchronized void expect(int count) {
+    inputs = count;
   }
 
   /**
    * Signals the end of an input, which calls this once. The pipe ends when all items are stored.
    */
-  public void complete() {
-    synchronized (waiting) {
-      inputs--;
-      if (inputs <= 0) {
-        close();
-      }
+  public synchronized void complete() {
+    inputs--;
+    if (inputs <= 0) {
+      close();
     }
   }
 
@@ -56,24 +52,18 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
    * Reports that items could not be read or kept. The pipe goes on, but fails with the first such
    * reason when it ends.
    */
-  public void fail(Exception reason) {
-    synchronized (waiting) {
-      failure = failure == null ? reason : failure;
-    }
+  public synchronized void fail(Exception reason) {
+    failure = failure == null ? reason : failure;
   }
 
-  Exception failure() {
-    synchronized (waiting) {
-      return failure;
-    }
+  synchronized Exception failure() {
+    return failure;
   }
 
   /** Ends the feed, even if inputs have not completed. */
-  void close() {
-    synchronized (waiting) {
-      isComplete = true;
-      signal();
-    }
+  synchronized void close() {
+    isComplete = true;
+    signal();
   }
 
   private void signal() {
@@ -103,7 +93,7 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
 
       @Override
       public void preStart() {
-        synchronized (waiting) {
+        synchronized (Feed.this) {
           callback = createAsyncCallback(feed -> next());
         }
         next();
@@ -115,7 +105,7 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
         }
         List<Item> first;
         boolean isOver;
-        synchronized (waiting) {
+        synchronized (Feed.this) {
           first = poll();
           isOver = first == null && isComplete;
         }

@@ -4,12 +4,7 @@ import java.time.Duration;
 import java.util.List;
 
 /** Several inputs that share an output. The pipe ends when all of them have ended. */
-public final class MergedInput implements Input {
-  private final List<Input> inputs;
-
-  private MergedInput(List<Input> inputs) {
-    this.inputs = inputs;
-  }
+public record MergedInput(List<Input> inputs) implements Input {
 
   /** One input is itself. */
   public static Input of(List<Input> inputs) {

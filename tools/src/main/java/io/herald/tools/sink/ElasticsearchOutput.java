@@ -12,6 +12,7 @@ import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.WholeAnswer;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
+import io.herald.tools.step.JsonBody;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.http.HttpClient;
@@ -31,6 +32,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -186,22 +188,18 @@ public final class ElasticsearchOutput implements Output {
         actions.add(new Action(item, lines(item, document)));
       }
     }
-    return refusals.isEmpty()
-        ? store(actions)
-        : store(actions).thenApply(more -> joined(refusals, more));
+    return store(actions).thenApply(more -> joined(refusals, more));
   }
 
   private static List<Refusal> joined(List<Refusal> some, List<Refusal> more) {
-    List<Refusal> all = new ArrayList<>(some);
-    all.addAll(more);
-    return all;
+    return Stream.concat(some.stream(), more.stream()).toList();
   }
 
   /** The body on one line; null if it cannot be a document. */
   private byte[] document(Item item) {
     byte[] body = item.body();
     if (!isObject(body)) {
-      return wrap ? json(wrapped(item)) : null;
+      return wrap ? JsonBody.bytes(wrapped(item)) : null;
     }
     byte[] line = body;
     for (int i = 0; i < body.length; i++) {
@@ -235,21 +233,14 @@ public final class ElasticsearchOutput implements Output {
         Strftime.format(index, item.at().atZone(ZoneOffset.UTC))
             .replace("<TOPIC>", item.topic().replace("#ephemeral", ""))
             .toLowerCase(Locale.ROOT); // as indexes must be
-    byte[] action = json(Map.of(operation.word(), Map.of("_index", name, "_id", item.id())));
+    byte[] action =
+        JsonBody.bytes(Map.of(operation.word(), Map.of("_index", name, "_id", item.id())));
     return ByteBuffer.allocate(action.length + document.length + 2)
         .put(action)
         .put((byte) '\n')
         .put(document)
         .put((byte) '\n')
         .array();
-  }
-
-  private static byte[] json(Object value) {
-    try {
-      return JSON.writeValueAsBytes(value);
-    } catch (IOException e) {
-      throw new IllegalStateException("cannot be written as JSON: " + value, e);
-    }
   }
 
   private CompletionStage<List<Refusal>> store(List<Action> actions) {

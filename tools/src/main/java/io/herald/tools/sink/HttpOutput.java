@@ -156,7 +156,7 @@ public final class HttpOutput implements Output {
   private Path authority;
 
   private final String userAgent;
-  private String[] headerWords;
+  private List<Map.Entry<String, String>> fixedHeaders;
   private List<String> addresses;
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
@@ -186,7 +186,7 @@ public final class HttpOutput implements Output {
   @Override
   public void open() throws IOException {
     check();
-    headerWords = headers.stream().flatMap(line -> header(line).stream()).toArray(String[]::new);
+    fixedHeaders = headers.stream().map(HttpOutput::header).toList();
     addresses = posts.isEmpty() ? gets : posts;
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
     int each = addresses.size() == 1 ? 0 : statusEvery; // the sum says the same
@@ -201,7 +201,7 @@ public final class HttpOutput implements Output {
             .build();
   }
 
-  private static List<String> header(String line) {
+  private static Map.Entry<String, String> header(String line) {
     String[] words = line.split(":", 2);
     require(
         words.length == 2 && !words[0].isBlank() && !words[1].isBlank(),
@@ -213,7 +213,7 @@ public final class HttpOutput implements Output {
     } catch (IllegalArgumentException e) { // else the first message would find out
       throw new IllegalArgumentException("--header: " + e.getMessage(), e);
     }
-    return List.of(name, value);
+    return Map.entry(name, value);
   }
 
   @Override
@@ -293,9 +293,7 @@ public final class HttpOutput implements Output {
                 request.setHeader(HEADER_PREFIX + name, text);
               }
             });
-    for (int i = 0; i < headerWords.length; i += 2) {
-      request.setHeader(headerWords[i], headerWords[i + 1]);
-    }
+    fixedHeaders.forEach(each -> request.setHeader(each.getKey(), each.getValue()));
     long start = System.nanoTime();
     return WholeAnswer.to(client, request.build(), BodyHandlers.discarding())
         .thenApply(

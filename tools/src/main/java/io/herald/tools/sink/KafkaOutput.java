@@ -3,7 +3,6 @@ package io.herald.tools.sink;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.step.JsonBody;
@@ -155,8 +154,7 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   private byte[] key(Item item) {
-    ObjectNode object = keyPath == null ? null : JsonBody.find(item);
-    String text = object == null ? null : keyPath.text(object);
+    String text = keyPath == null ? null : keyPath.text(JsonBody.find(item));
     return text == null ? null : text.getBytes(UTF_8);
   }
 

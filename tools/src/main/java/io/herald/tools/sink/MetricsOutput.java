@@ -170,11 +170,7 @@ public final class MetricsOutput implements Output {
     }
     if (sender != null) {
       try {
-        sender.begin();
-        for (Sample each : samples) {
-          sender.add(each.metric().name(), each.value(), each.metric().isCounter(), each.labels());
-        }
-        sender.end();
+        sender.send(samples);
       } catch (IOException e) { // before anything has counted
         return CompletableFuture.failedStage(e);
       }
@@ -186,7 +182,7 @@ public final class MetricsOutput implements Output {
   private String[] labelValues(ObjectNode object) {
     String[] values = new String[labelPaths.size()];
     for (int i = 0; i < values.length; i++) {
-      String text = object == null ? null : labelPaths.get(i).text(object);
+      String text = labelPaths.get(i).text(object);
       values[i] = text == null ? NONE : text;
     }
     List<String> key = Arrays.asList(values);
@@ -205,7 +201,7 @@ public final class MetricsOutput implements Output {
     if (metric.field() == null) {
       return OptionalDouble.of(1);
     }
-    JsonNode node = object == null ? null : metric.field().find(object);
+    JsonNode node = metric.field().find(object);
     double value = node == null ? Double.NaN : number(node);
     return !Double.isFinite(value) || (metric.isCounter() && value < 0)
         ? OptionalDouble.empty()
@@ -251,9 +247,10 @@ public final class MetricsOutput implements Output {
     private final DatagramSocket socket = new DatagramSocket();
     private final HostPort address;
     private final List<String> labelNames;
-    private final Map<String, Double> counters = new LinkedHashMap<>(); // by name and labels
     private final StringBuilder lines = new StringBuilder();
     private InetSocketAddress target;
+
+    private record Series(String name, String tags) {}
 
     StatsdSender(HostPort address, List<String> labelNames) throws IOException {
       this.address = address;
@@ -261,26 +258,24 @@ public final class MetricsOutput implements Output {
       this.labelNames = labelNames;
     }
 
-    /** Looks the server's name up again: datagrams to an address that it has left would be lost. */
-    void begin() throws IOException {
+    /**
+     * Sends values; increments of a counter are summed up first. Looks the server's name up again:
+     * datagrams to an address that it has left would be lost.
+     */
+    void send(List<Sample> samples) throws IOException {
       target = address.toConnect();
-      counters.clear();
       lines.setLength(0);
-    }
-
-    /** Adds a value. Increments of a counter are summed up before they are sent. */
-    void add(String name, double value, boolean isCounter, String[] labels) throws IOException {
-      if (isCounter) {
-        counters.merge(name + '\n' + tags(labels), value, Double::sum);
-      } else {
-        send(name, value, "|ms", tags(labels));
+      Map<Series, Double> counters = new LinkedHashMap<>();
+      for (Sample each : samples) {
+        Series series = new Series(each.metric().name(), tags(each.labels()));
+        if (each.metric().isCounter()) {
+          counters.merge(series, each.value(), Double::sum);
+        } else {
+          add(series, each.value(), "|ms");
+        }
       }
-    }
-
-    void end() throws IOException {
-      for (Map.Entry<String, Double> each : counters.entrySet()) {
-        String[] nameAndTags = each.getKey().split("\n", 2);
-        send(nameAndTags[0], each.getValue(), "|c", nameAndTags[1]);
+      for (Map.Entry<Series, Double> each : counters.entrySet()) {
+        add(each.getKey(), each.getValue(), "|c");
       }
       flush();
     }
@@ -294,9 +289,9 @@ public final class MetricsOutput implements Output {
       return tags.toString();
     }
 
-    private void send(String name, double value, String type, String tags) throws IOException {
+    private void add(Series series, double value, String type) throws IOException {
       String number = new BigDecimal(Double.toString(value)).stripTrailingZeros().toPlainString();
-      String line = name + ':' + number + type + tags;
+      String line = series.name() + ':' + number + type + series.tags();
       if (lines.length() + line.length() >= DATAGRAM_BYTES) {
         flush();
       }

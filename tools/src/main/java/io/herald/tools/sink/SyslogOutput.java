@@ -424,7 +424,7 @@ public final class SyslogOutput extends BlockingOutput {
 
     /** That of a message; null if it is no JSON. */
     int of(ObjectNode object) {
-      String text = field == null || object == null ? null : field.text(object);
+      String text = field == null ? null : field.text(object);
       return text == null
           ? fallback
           : numbers.getOrDefault(text.toLowerCase(Locale.ROOT), fallback);

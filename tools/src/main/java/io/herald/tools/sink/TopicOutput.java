@@ -83,13 +83,11 @@ public final class TopicOutput implements Output {
 
   @Override
   public CompletionStage<List<Refusal>> write(List<Item> items) {
-    List<CompletableFuture<?>> answers = new ArrayList<>(items.size());
-    for (Item item : items) {
-      answers.add(send(item));
-    }
+    List<CompletableFuture<?>> answers =
+        items.stream().<CompletableFuture<?>>map(this::send).toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-        .handle((done, failure) -> failure == null ? none() : refusals(items, answers))
-        .thenCompose(result -> result);
+        .thenApply(done -> List.<Refusal>of())
+        .exceptionallyCompose(failure -> refusals(items, answers));
   }
 
   private CompletableFuture<?> send(Item item) {
@@ -101,10 +99,6 @@ public final class TopicOutput implements Output {
     } catch (IllegalArgumentException e) { // such as an empty message
       return CompletableFuture.failedFuture(e);
     }
-  }
-
-  private static CompletionStage<List<Refusal>> none() {
-    return CompletableFuture.completedStage(List.of());
   }
 
   private CompletionStage<List<Refusal>> refusals(

@@ -10,7 +10,6 @@ import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.Charset;
@@ -132,8 +131,7 @@ public final class FilesInput implements Input {
     rejects = options.rejects();
     positions = new Positions(positionsFile);
     FollowedFile.Target target =
-        new FollowedFile.Target(
-            window, rejects, positions.savesPositions(), options, records, encoding);
+        new FollowedFile.Target(window, rejects, positionsFile != null, options, records, encoding);
     boolean startsAtEnd = start == Start.END && positions.areNew();
     files = new FollowedFiles(patterns, target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {
@@ -272,10 +270,6 @@ public final class FilesInput implements Input {
       throw new IOException(file + " is used by another process");
     }
 
-    boolean savesPositions() {
-      return file != null;
-    }
-
     /** Whether the file does not exist yet. It is written even if it has no positions. */
     boolean areNew() {
       return file == null || !Files.exists(file);
@@ -313,16 +307,8 @@ public final class FilesInput implements Input {
         text.append(JSON.writeValueAsString(position)).append('\n');
       }
       Path next = file.resolveSibling(file.getFileName() + ".new");
-      try (FileChannel channel =
-          FileChannel.open(
-              next,
-              StandardOpenOption.CREATE,
-              StandardOpenOption.WRITE,
-              StandardOpenOption.TRUNCATE_EXISTING)) {
-        ByteBuffer bytes = UTF_8.encode(text.toString());
-        while (bytes.hasRemaining()) {
-          channel.write(bytes);
-        }
+      Files.writeString(next, text);
+      try (FileChannel channel = FileChannel.open(next, StandardOpenOption.WRITE)) {
         channel.force(true);
       }
       Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);

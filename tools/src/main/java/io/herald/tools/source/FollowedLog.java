@@ -329,16 +329,11 @@ final class FollowedLog {
 
   /** Sorts the existing files by age; missing ones keep their places. */
   private void sort(Map<String, Present> there) {
-    Map<String, FollowedFile> known = byKey();
+    Map<String, FollowedFile> known = new HashMap<>();
+    files.forEach(file -> known.put(file.key(), file));
     Iterator<FollowedFile> sorted =
         there.keySet().stream().map(known::get).filter(Objects::nonNull).iterator();
     files.replaceAll(file -> there.containsKey(file.key()) ? sorted.next() : file);
-  }
-
-  private Map<String, FollowedFile> byKey() {
-    Map<String, FollowedFile> known = new HashMap<>();
-    files.forEach(file -> known.put(file.key(), file));
-    return known;
   }
 
   /** Whether the file is a compressed copy of an original that still exists and is read instead. */

@@ -5,18 +5,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.nio.charset.Charset;
 import java.util.Arrays;
 
-/** Finds the ends of lines in a file's encoding, and converts lines to UTF-8. */
-final class LineEncoding {
+/**
+ * Finds the ends of lines in a file's encoding, and converts lines to UTF-8.
+ *
+ * @param charset null if lines pass as they are
+ */
+@SuppressWarnings("ArrayRecordComponent") // two are never compared
+record LineEncoding(Charset charset, byte[] lineFeed) {
   private static final LineEncoding UNCHANGED = new LineEncoding(null, new byte[] {'\n'});
   private static final byte[] BYTE_ORDER_MARK = "\uFEFF".getBytes(UTF_8);
-
-  private final Charset charset; // null if lines pass as they are
-  private final byte[] lineFeed;
-
-  private LineEncoding(Charset charset, byte[] lineFeed) {
-    this.charset = charset;
-    this.lineFeed = lineFeed;
-  }
 
   /**
    * The encoding of a file.
@@ -37,10 +34,6 @@ final class LineEncoding {
       exact = Charset.forName(named.name() + (isHighFirst ? "BE" : "LE"));
     }
     return new LineEncoding(exact, "\n".getBytes(exact));
-  }
-
-  byte[] lineFeed() {
-    return lineFeed;
   }
 
   /** A line in UTF-8. Of a named encoding, the carriage return at its end goes, too. */

@@ -58,10 +58,12 @@ final class LineIntake {
     return new Item(topic, id, now(), 1, line, new Line(number, line));
   }
 
-  void offer(List<Item> items) {
+  /** Moves the items to the feed, and leaves the list empty. */
+  void drain(List<Item> items) {
     if (!items.isEmpty()) {
       window.add(items.size(), items.stream().mapToLong(item -> item.body().length).sum());
-      feed.offer(rank, items);
+      feed.offer(rank, List.copyOf(items));
+      items.clear();
     }
   }
 

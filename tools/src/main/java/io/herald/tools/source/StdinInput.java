@@ -141,8 +141,7 @@ public final class StdinInput implements Input {
 
   private synchronized void offer(Runnable reading) {
     reading.run();
-    intake.offer(List.copyOf(items));
-    items.clear();
+    intake.drain(items);
   }
 
   @Override

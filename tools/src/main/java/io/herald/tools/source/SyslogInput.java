@@ -3,8 +3,6 @@ package io.herald.tools.source;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.tools.pipe.Feed;
@@ -13,6 +11,7 @@ import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.TopicPattern;
+import io.herald.tools.step.JsonBody;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -54,7 +53,6 @@ import picocli.CommandLine.Option;
 @Command(name = "syslog", description = "Receive syslog messages over UDP, TCP or TLS.")
 public final class SyslogInput implements Input {
   private static final Logger LOG = LoggerFactory.getLogger(SyslogInput.class);
-  private static final ObjectMapper JSON = new ObjectMapper();
   private static final int READ_BYTES = 64 << 10;
   private static final int DATAGRAMS_AT_ONCE = 500;
   private static final int BACKLOG = 100;
@@ -209,14 +207,11 @@ public final class SyslogInput implements Input {
   }
 
   private SSLContext trust() throws IOException {
-    ClientSettings files =
+    return TlsFiles.context(
         ClientSettings.DEFAULTS
             .with(ClientSettings.TLS_CERT, Optional.of(certificate))
-            .with(ClientSettings.TLS_KEY, Optional.of(key));
-    if (clientAuthority != null) {
-      files = files.with(ClientSettings.TLS_ROOT_CA_FILE, Optional.of(clientAuthority));
-    }
-    return TlsFiles.context(files);
+            .with(ClientSettings.TLS_KEY, Optional.of(key))
+            .with(ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(clientAuthority)));
   }
 
   private static void begin(String name, Runnable work) {
@@ -255,8 +250,7 @@ public final class SyslogInput implements Input {
             add(items, line, sender);
           }
         }
-        intake.offer(List.copyOf(items));
-        items.clear();
+        intake.drain(items);
       }
     } catch (ClosedChannelException | ClosedSelectorException e) {
       LOG.debug("the datagram socket was closed: {}", e.toString());
@@ -327,8 +321,7 @@ public final class SyslogInput implements Input {
       int count;
       while (intake.awaitRoom() && (count = in.read(bytes)) >= 0) {
         frames.add(bytes, count);
-        intake.offer(List.copyOf(items));
-        items.clear();
+        intake.drain(items);
       }
     } catch (IOException e) {
       LOG.debug("lost the connection from {}: {}", sender.getRemoteSocketAddress(), e.toString());
@@ -336,7 +329,7 @@ public final class SyslogInput implements Input {
       LOG.debug("interrupted while reading");
     }
     frames.end();
-    intake.offer(List.copyOf(items));
+    intake.drain(items);
     if (buffer.tooLong() > 0) {
       LOG.warn(
           "{} lines of {} were longer than --max-line",
@@ -360,7 +353,8 @@ public final class SyslogInput implements Input {
     }
     SyslogMessage parts =
         SyslogMessage.parse(new String(line, UTF_8), Instant.now(), zone, address(sender));
-    Item item = intake.item(topic.name(parts::field), format == Format.RAW ? line : json(parts));
+    Item item =
+        intake.item(topic.name(parts::field), format == Format.RAW ? line : JsonBody.bytes(parts));
     items.add(withHeaders ? item.withHeaders(headers(parts)) : item);
   }
 
@@ -385,19 +379,9 @@ public final class SyslogInput implements Input {
     return last == '\n' || last == '\r' || last == 0;
   }
 
-  private static byte[] json(SyslogMessage parts) {
-    try {
-      return JSON.writeValueAsBytes(parts);
-    } catch (JsonProcessingException e) {
-      throw new IllegalStateException(e);
-    }
-  }
-
   @Override
   public void close(Duration patience) {
-    for (AutoCloseable door : doors) {
-      close(door);
-    }
+    doors.forEach(SyslogInput::close);
     senders.forEach(SyslogInput::close);
     if (intake != null) {
       intake.close(patience);

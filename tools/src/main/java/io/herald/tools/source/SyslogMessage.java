@@ -477,14 +477,11 @@ public record SyslogMessage(
     }
 
     private ZoneId zone(String name) {
-      if (name != null) {
-        try {
-          return ZoneId.of(name.toUpperCase(Locale.ROOT), ZONES);
-        } catch (DateTimeException e) {
-          return zone; // a custom zone name, configured on the device
-        }
+      try {
+        return name == null ? zone : ZoneId.of(name.toUpperCase(Locale.ROOT), ZONES);
+      } catch (DateTimeException e) {
+        return zone; // a custom zone name, configured on the device
       }
-      return zone;
     }
 
     private static String utc(String written) {

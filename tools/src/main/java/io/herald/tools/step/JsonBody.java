@@ -52,7 +52,7 @@ public final class JsonBody {
     return JSON.createObjectNode();
   }
 
-  static byte[] bytes(ObjectNode object) {
+  public static byte[] bytes(Object object) {
     try {
       return JSON.writeValueAsBytes(object);
     } catch (JsonProcessingException e) {

@@ -12,9 +12,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 public record JsonPath(String name) {
   private record Place(ObjectNode parent, String field) {}
 
-  /** The field's value, or null. */
+  /** The field's value; null if it is missing, or if {@code root} is null. */
   public JsonNode find(ObjectNode root) {
-    Place place = place(root, name);
+    Place place = root == null ? null : place(root, name);
     return place == null ? null : place.parent().get(place.field());
   }
 

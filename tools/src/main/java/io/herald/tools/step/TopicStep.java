@@ -58,7 +58,7 @@ public final class TopicStep implements Step {
         return group <= match.groupCount() ? match.group(group) : null;
       }
       object = object == null ? JsonBody.find(item) : object;
-      return object == null ? null : new JsonPath(field).text(object);
+      return new JsonPath(field).text(object);
     }
   }
 }
