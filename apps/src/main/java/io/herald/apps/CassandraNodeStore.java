@@ -12,7 +12,6 @@ import io.herald.broker.BrokerStore;
 import io.herald.config.CassandraSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.cassandra.CassandraConnection;
@@ -24,11 +23,8 @@ import io.herald.persistence.cassandra.CassandraPurge;
 import io.herald.persistence.cassandra.CassandraSchema;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.journal.EventWriter;
-import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.StoreParts;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
@@ -97,8 +93,26 @@ final class CassandraNodeStore implements NodeStore {
   }
 
   @Override
-  public BrokerStore open(ActorSystem<?> started) {
-    return new ForBroker(started, health, leases.begin(started));
+  public BrokerStore open(ActorSystem<?> system) {
+    Leases begun = leases.begin(system);
+    // The plugins prepare their statements when they start, and do not retry. So they start now:
+    // Cassandra is known to answer.
+    Persistence unused = Persistence.get(system);
+    return new BrokerStore(
+        CassandraConfig.PLUGINS,
+        Optional.empty(),
+        new CassandraPurge(system),
+        PersistenceQuery.get(system)
+            .getReadJournalFor(CassandraReadJournal.class, CassandraConfig.PLUGINS.query()),
+        DiskSpace.UNLIMITED,
+        begun,
+        Optional.empty(),
+        this::unhealthyBecause);
+  }
+
+  private Optional<String> unhealthyBecause() {
+    StoreHealth now = health.health();
+    return now.isHealthy() ? Optional.empty() : Optional.of(now.reason());
   }
 
   @Override
@@ -124,65 +138,5 @@ final class CassandraNodeStore implements NodeStore {
     leases.close();
     health.close();
     connection.close();
-  }
-
-  static final class ForBroker implements BrokerStore {
-    private final CassandraHealth health;
-    private final Leases leases;
-    private final CassandraPurge purge;
-    private final CassandraReadJournal query;
-
-    ForBroker(ActorSystem<?> system, CassandraHealth health, Leases leases) {
-      this.health = health;
-      this.leases = leases;
-      // The plugins prepare their statements when they start, and do not retry. So they start now:
-      // Cassandra is known to answer.
-      Persistence unused = Persistence.get(system);
-      this.purge = new CassandraPurge(system);
-      this.query =
-          PersistenceQuery.get(system)
-              .getReadJournalFor(CassandraReadJournal.class, CassandraConfig.PLUGINS.query());
-    }
-
-    @Override
-    public PersistencePlugins plugins() {
-      return CassandraConfig.PLUGINS;
-    }
-
-    @Override
-    public Optional<EventWriter> eventWriter() {
-      return Optional.empty();
-    }
-
-    @Override
-    public PersistenceIdPurge purge() {
-      return purge;
-    }
-
-    @Override
-    public <Q> Q query(Class<Q> capability) {
-      return capability.cast(query);
-    }
-
-    @Override
-    public DiskSpace disk() {
-      return DiskSpace.UNLIMITED;
-    }
-
-    @Override
-    public Leases leases() {
-      return leases;
-    }
-
-    @Override
-    public Optional<StoreParts> parts() {
-      return Optional.empty();
-    }
-
-    @Override
-    public Optional<String> unhealthyBecause() {
-      StoreHealth now = health.health();
-      return now.isHealthy() ? Optional.empty() : Optional.of(now.reason());
-    }
   }
 }

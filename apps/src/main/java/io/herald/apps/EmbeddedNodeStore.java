@@ -15,12 +15,10 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.EventWriter;
-import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.SoleOwner;
-import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.replicated.Replicas;
 import java.io.InputStream;
 import java.util.List;
@@ -30,6 +28,12 @@ import java.util.concurrent.CompletionStage;
 
 /** The embedded store: files in the node's data directory. The node closes the directory. */
 final class EmbeddedNodeStore implements NodeStore {
+  private static final PersistencePlugins PLUGINS =
+      new PersistencePlugins(
+          "herald.persistence.embedded-journal",
+          "herald.persistence.embedded-snapshot-store",
+          EmbeddedReadJournal.IDENTIFIER);
+
   private final DataDirectory directory;
   private EmbeddedStore store;
 
@@ -46,7 +50,27 @@ final class EmbeddedNodeStore implements NodeStore {
   public BrokerStore open(ActorSystem<?> system) {
     store = EmbeddedStore.of(system);
     // This node owns everything in its data directory, which is locked.
-    return new ForBroker(system, store, SoleOwner.INSTANCE, Optional.empty());
+    return forBroker(system, store, SoleOwner.INSTANCE, Optional.empty());
+  }
+
+  /** {@code replicas} are the copies of the store, if there are others. */
+  static BrokerStore forBroker(
+      ActorSystem<?> system, EmbeddedStore store, Leases leases, Optional<Replicas> replicas) {
+    return new BrokerStore(
+        PLUGINS,
+        Optional.of(EventWriter.of(system)),
+        store,
+        PersistenceQuery.get(system)
+            .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
+        DiskSpace.of(store.dataDirectory()),
+        leases,
+        replicas.map(all -> all),
+        () -> {
+          StoreHealth health = store.health();
+          return health.isHealthy()
+              ? replicas.flatMap(Replicas::trouble)
+              : Optional.of(health.reason());
+        });
   }
 
   @Override
@@ -71,74 +95,5 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public List<String> repairs() {
     return store.repairReports().stream().map(RepairReport::toString).toList();
-  }
-
-  static final class ForBroker implements BrokerStore {
-    private static final PersistencePlugins PLUGINS =
-        new PersistencePlugins(
-            "herald.persistence.embedded-journal",
-            "herald.persistence.embedded-snapshot-store",
-            EmbeddedReadJournal.IDENTIFIER);
-
-    private final EmbeddedStore store;
-    private final EmbeddedReadJournal query;
-    private final EventWriter eventWriter;
-    private final Leases leases;
-    private final Optional<Replicas> replicas;
-
-    /** {@code replicas} are the copies of the store, if there are others. */
-    ForBroker(
-        ActorSystem<?> system, EmbeddedStore store, Leases leases, Optional<Replicas> replicas) {
-      this.store = store;
-      this.leases = leases;
-      this.replicas = replicas;
-      this.eventWriter = EventWriter.of(system);
-      this.query =
-          PersistenceQuery.get(system)
-              .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER);
-    }
-
-    @Override
-    public PersistencePlugins plugins() {
-      return PLUGINS;
-    }
-
-    @Override
-    public Optional<EventWriter> eventWriter() {
-      return Optional.of(eventWriter);
-    }
-
-    @Override
-    public PersistenceIdPurge purge() {
-      return store;
-    }
-
-    @Override
-    public <Q> Q query(Class<Q> capability) {
-      return capability.cast(query);
-    }
-
-    @Override
-    public DiskSpace disk() {
-      return DiskSpace.of(store.dataDirectory());
-    }
-
-    @Override
-    public Leases leases() {
-      return leases;
-    }
-
-    @Override
-    public Optional<StoreParts> parts() {
-      return replicas.map(all -> all);
-    }
-
-    @Override
-    public Optional<String> unhealthyBecause() {
-      StoreHealth health = store.health();
-      return health.isHealthy()
-          ? replicas.flatMap(Replicas::trouble)
-          : Optional.of(health.reason());
-    }
   }
 }

@@ -33,7 +33,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,6 +79,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {
     ClusterSettings cluster = settings.cluster();
+    int commandBytes = Math.max(settings.broker().maxBodySize(), settings.broker().maxMsgSize());
     return new ReplicaSettings(
         cluster.clusterName(),
         cluster.announcedAddress(),
@@ -87,13 +87,7 @@ final class ReplicatedNodeStore implements NodeStore {
         cluster.clusterSeed(),
         directory.resolve(ClusterDetachCommand.COPIES),
         cluster.clusterFailureAfter(),
-        IntStream.of(
-                    settings.broker().maxBodySize(),
-                    settings.broker().maxMsgSize(),
-                    StoreSettings.BATCH_BYTES_MAX)
-                .max()
-                .getAsInt()
-            + EVENT_ROOM_BYTES,
+        Math.max(commandBytes, StoreSettings.BATCH_BYTES_MAX) + EVENT_ROOM_BYTES,
         LOG_BYTES,
         Optional.of(new RaftTls(keys.shown(), keys.accepted(), keys::refused)));
   }
@@ -134,7 +128,7 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     EarlyRemoval.start(system, replicas::hasQuorumWithout);
-    return new EmbeddedNodeStore.ForBroker(
+    return EmbeddedNodeStore.forBroker(
         system, store, new FencedLeases(leases.begin(system), replicas), Optional.of(replicas));
   }
 

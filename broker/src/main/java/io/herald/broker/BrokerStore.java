@@ -1,5 +1,6 @@
 package io.herald.broker;
 
+import akka.persistence.query.javadsl.ReadJournal;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EventWriter;
@@ -7,29 +8,34 @@ import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.StoreParts;
 import java.util.Optional;
+import java.util.function.Supplier;
 
-/** The store of a node. The broker uses it without knowing which one it is. */
-public interface BrokerStore {
-  /** The plugins for everything that is stored. */
-  PersistencePlugins plugins();
-
-  /** Writes events for {@link #plugins} without an actor; empty if the store cannot do that. */
-  Optional<EventWriter> eventWriter();
-
-  /** Deletes all data of a persistence id. */
-  PersistenceIdPurge purge();
+/**
+ * The store of a node. The broker uses it without knowing which one it is.
+ *
+ * @param plugins for everything that is stored
+ * @param eventWriter writes events for the plugins without an actor; empty if the store cannot
+ * @param purge deletes all data of a persistence id
+ * @param leases determine which node owns a partition
+ * @param parts of the store, if some are nearer to this node than others
+ * @param trouble the last failure if the store is unhealthy; else empty
+ */
+public record BrokerStore(
+    PersistencePlugins plugins,
+    Optional<EventWriter> eventWriter,
+    PersistenceIdPurge purge,
+    ReadJournal journal,
+    DiskSpace disk,
+    Leases leases,
+    Optional<StoreParts> parts,
+    Supplier<Optional<String>> trouble) {
 
   /** The read journal, which must have this capability. */
-  <Q> Q query(Class<Q> capability);
+  <Q> Q query(Class<Q> capability) {
+    return capability.cast(journal);
+  }
 
-  DiskSpace disk();
-
-  /** The leases that determine which node owns a partition. */
-  Leases leases();
-
-  /** The parts of the store, if some are nearer to this node than others. */
-  Optional<StoreParts> parts();
-
-  /** The last failure if the store is unhealthy; else empty. */
-  Optional<String> unhealthyBecause();
+  Optional<String> unhealthyBecause() {
+    return trouble.get();
+  }
 }
