@@ -1,15 +1,35 @@
 package io.herald.config;
 
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigParseOptions;
+import com.typesafe.config.ConfigSyntax;
+import com.typesafe.config.ConfigValue;
+import java.io.File;
+import java.io.IOException;
 import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.tomlj.Toml;
+import org.tomlj.TomlArray;
+import org.tomlj.TomlParseResult;
+import org.tomlj.TomlPosition;
 
 /**
  * Loads settings from all sources. A flag wins over the environment, then {@code --config}, {@code
@@ -103,15 +123,13 @@ public final class SettingsLoader {
       throw (setting.type().equals(ValueType.SECRET) ? given.masked() : given)
           .refuse(outOfRange.getMessage());
     }
-    if (valuesByName.putIfAbsent(setting.name(), value) == null) {
-      originsByName.put(setting.name(), given.origin());
-    }
+    valuesByName.putIfAbsent(setting.name(), value);
+    originsByName.putIfAbsent(setting.name(), given.origin());
   }
 
   private void fallBack(Setting<?> setting) {
-    if (valuesByName.putIfAbsent(setting.name(), setting.defaultValue()) == null) {
-      originsByName.put(setting.name(), SettingOrigin.DEFAULT);
-    }
+    valuesByName.putIfAbsent(setting.name(), setting.defaultValue());
+    originsByName.putIfAbsent(setting.name(), SettingOrigin.DEFAULT);
   }
 
   /**
@@ -172,8 +190,7 @@ public final class SettingsLoader {
   private LoadedSettings loaded() {
     Settings settings = RecordReader.read(Settings.class, group -> group(group.getType()));
     new SettingRules(settings, this::effective).check();
-    List<LoadedSettings.Value> values = new ArrayList<>();
-    SettingTable.all().forEach(setting -> values.add(effective(setting)));
+    List<LoadedSettings.Value> values = SettingTable.all().stream().map(this::effective).toList();
     return new LoadedSettings(settings, values, warnings);
   }
 
@@ -209,6 +226,255 @@ public final class SettingsLoader {
 
     static String kebabCase(String camelCase) {
       return camelCase.replaceAll("([A-Z])", "-$1").toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /** Reads flags as Go does: {@code -x} is {@code --x}, {@code --x=v} is {@code --x v}. */
+  private static final class FlagSource {
+
+    static List<GivenValue> read(Program program, List<String> arguments) {
+      Map<String, List<String>> textsByName = new LinkedHashMap<>();
+      int next = 0;
+      while (next < arguments.size()) {
+        String argument = arguments.get(next++);
+        if (!argument.startsWith("-") || argument.length() < 2) {
+          throw new SettingException(
+              "unexpected argument '" + argument + "'; write settings as --name=value");
+        }
+        String flag = argument.substring(argument.startsWith("--") ? 2 : 1);
+        int equals = flag.indexOf('=');
+        String name = equals < 0 ? flag : flag.substring(0, equals);
+        Setting<?> setting = program.setting(name).orElseThrow(() -> unknown(program, name));
+        String text;
+        if (equals >= 0) {
+          text = flag.substring(equals + 1);
+        } else if (setting.type().alone() != null) {
+          text = setting.type().alone();
+        } else if (next < arguments.size()) {
+          text = arguments.get(next++);
+        } else {
+          throw new SettingException(
+              "--" + name + " (flag): needs a value: " + setting.validRange());
+        }
+        textsByName.computeIfAbsent(name, key -> new ArrayList<>()).add(text);
+      }
+      List<GivenValue> given = new ArrayList<>();
+      textsByName.forEach(
+          (flag, texts) -> {
+            String name = program.setting(flag).orElseThrow().name();
+            given.add(new GivenValue(name, "--" + flag, texts, SettingOrigin.FLAG));
+          });
+      return given;
+    }
+
+    private static SettingException unknown(Program program, String name) {
+      String hint =
+          NearMiss.of(name)
+              .filter(near -> program.setting(near).isPresent())
+              .map(near -> "did you mean --" + near + "?")
+              .orElse(
+                  program.isNode()
+                      ? "herald start --help lists all settings"
+                      : program.word() + " --help lists all flags");
+      return new SettingException("unknown flag --" + name + ": " + hint);
+    }
+  }
+
+  /** Reads variables such as {@code HERALD_TCP_ADDRESS}; commas separate the elements of a list. */
+  private static final class EnvironmentSource {
+    private static final String PREFIX = "HERALD_";
+
+    /** Variables of the launcher script. */
+    private static final Set<String> LAUNCHER =
+        Set.of("HERALD_HEAP", "HERALD_GC", "HERALD_JAVA_OPTS", "HERALD_HOME");
+
+    /** Variables that Kubernetes and Docker links set for a service called herald. */
+    private static final Pattern SERVICE_LINK =
+        Pattern.compile("HERALD_(.+_)?(SERVICE_HOST|SERVICE_PORT.*|PORT|PORT_\\d+_(TCP|UDP).*)");
+
+    static List<GivenValue> read(Map<String, String> environment) {
+      List<GivenValue> given = new ArrayList<>();
+      for (Map.Entry<String, String> variable : new TreeMap<>(environment).entrySet()) {
+        String key = variable.getKey();
+        if (key.startsWith(PREFIX) && !LAUNCHER.contains(key)) {
+          String name = key.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '-');
+          if (SettingTable.byEnvironment(key).isPresent() || UnusedFlag.byName(name).isPresent()) {
+            given.add(
+                new GivenValue(
+                    name, key, texts(name, variable.getValue()), SettingOrigin.ENVIRONMENT));
+          } else if (!SERVICE_LINK.matcher(key).matches()) {
+            throw unknown(key, name);
+          }
+        }
+      }
+      return given;
+    }
+
+    private static List<String> texts(String name, String value) {
+      boolean repeatable =
+          SettingTable.byName(name).map(setting -> setting.type().repeatable()).orElse(false);
+      return repeatable ? Arrays.asList(value.split(",", -1)) : List.of(value);
+    }
+
+    private static SettingException unknown(String key, String name) {
+      String hint =
+          NearMiss.of(name)
+              .flatMap(SettingTable::byName)
+              .<String>map(near -> "did you mean " + near.environmentName() + "?")
+              .orElse("herald start --help lists all settings");
+      return new SettingException("unknown variable " + key + " (environment): " + hint);
+    }
+  }
+
+  /** Reads Herald's own file: HOCON with flat kebab-case keys below {@code herald}. */
+  private record HoconSource(String file) {
+    private static final String ROOT = "herald";
+
+    /** Reads the file that a setting names. */
+    static List<GivenValue> read(GivenValue named) {
+      String file = named.text();
+      if (!new File(file).canRead() || new File(file).isDirectory()) {
+        throw named.refuse("must be a readable file");
+      }
+      try {
+        Config config =
+            ConfigFactory.parseFile(
+                    new File(file),
+                    ConfigParseOptions.defaults()
+                        .setSyntax(ConfigSyntax.CONF)
+                        .setAllowMissing(false))
+                .resolve();
+        return new HoconSource(file).read(config.root());
+      } catch (ConfigException unreadable) {
+        throw named.refuse("must be a HOCON file: " + unreadable.getMessage());
+      }
+    }
+
+    private List<GivenValue> read(ConfigObject root) {
+      List<GivenValue> given = new ArrayList<>();
+      for (Map.Entry<String, ConfigValue> top : new TreeMap<>(root).entrySet()) {
+        if (!top.getKey().equals(ROOT)) {
+          throw foreign(top.getKey(), top.getValue());
+        }
+        if (!(top.getValue() instanceof ConfigObject herald)) {
+          throw new SettingException(
+              "herald (" + origin(top.getValue()) + "): must be an object: herald { key = value }");
+        }
+        new TreeMap<>(herald).forEach((key, value) -> given.add(one(key, value)));
+      }
+      return given;
+    }
+
+    private GivenValue one(String key, ConfigValue value) {
+      boolean known =
+          SettingTable.byName(key).filter(setting -> !FILES.contains(setting)).isPresent();
+      if (!known && UnusedFlag.byName(key).isEmpty()) {
+        throw unknown(key, value);
+      }
+      List<String> texts = new ArrayList<>();
+      if (value.unwrapped() instanceof List<?> list) {
+        list.forEach(element -> texts.add(String.valueOf(element)));
+      } else {
+        texts.add(String.valueOf(value.unwrapped()));
+      }
+      if (texts.isEmpty()) {
+        texts.add("");
+      }
+      return new GivenValue(key, ROOT + "." + key, texts, origin(value));
+    }
+
+    private SettingException unknown(String key, ConfigValue value) {
+      String hint =
+          NearMiss.of(key)
+              .map(near -> "did you mean " + ROOT + "." + near + "?")
+              .orElse("herald start --help lists all settings");
+      return new SettingException(
+          "unknown key herald." + key + " (" + origin(value) + "): " + hint);
+    }
+
+    private SettingException foreign(String key, ConfigValue value) {
+      String hint =
+          SettingTable.byNsqdKey(key).isPresent()
+              ? "to load an nsqd file, use --nsqd-config"
+              : "settings belong inside herald { ... }";
+      return new SettingException("unknown key " + key + " (" + origin(value) + "): " + hint);
+    }
+
+    private SettingOrigin origin(ConfigValue value) {
+      return SettingOrigin.file(SettingOrigin.Kind.CONFIG_FILE, file, value.origin().lineNumber());
+    }
+  }
+
+  /**
+   * Reads nsqd's file: flags with underscores for dashes, {@code id} for node-id, durations as text
+   * or as whole milliseconds. Unknown keys are ignored, as nsqd does, but with a warning.
+   */
+  private record NsqdTomlSource(Program program, String file, List<String> warnings) {
+    /** Whether a file is TOML with a key of nsqd at its top level, where Herald's own has none. */
+    static boolean isNsqdFile(String file) {
+      Path path = Path.of(file);
+      if (!Files.isRegularFile(path) || !Files.isReadable(path)) {
+        return false;
+      }
+      try {
+        TomlParseResult toml = Toml.parse(path);
+        return !toml.hasErrors()
+            && toml.keySet().stream().anyMatch(key -> Program.NSQD.settingOfKey(key).isPresent());
+      } catch (IOException unreadable) {
+        return false; // the reader of Herald's own file reports it
+      }
+    }
+
+    /** Reads the file that a setting names; {@code warnings} takes a line for each unknown key. */
+    static List<GivenValue> read(Program program, GivenValue named, List<String> warnings) {
+      Path path = Path.of(named.text());
+      if (!Files.isReadable(path) || Files.isDirectory(path)) {
+        throw named.refuse("must be a readable file");
+      }
+      try {
+        TomlParseResult toml = Toml.parse(path);
+        if (toml.hasErrors()) {
+          throw named.refuse("must be a TOML file: " + toml.errors().get(0));
+        }
+        return new NsqdTomlSource(program, named.text(), warnings).read(toml);
+      } catch (IOException unreadable) {
+        throw named.refuse("must be a readable file: " + unreadable.getMessage());
+      }
+    }
+
+    private List<GivenValue> read(TomlParseResult toml) {
+      List<GivenValue> given = new ArrayList<>();
+      for (String key : toml.keySet()) {
+        SettingOrigin origin = origin(toml.inputPositionOf(List.of(key)));
+        Object value = toml.get(List.of(key));
+        Optional<Setting<?>> setting = program.settingOfKey(key);
+        if (setting.isPresent()) {
+          given.add(new GivenValue(setting.get().name(), key, texts(setting.get(), value), origin));
+        } else {
+          String original = program == Program.HERALD ? "nsqd" : program.word();
+          warnings.add(
+              "%s (%s): ignored, because %s has no such key".formatted(key, origin, original));
+        }
+      }
+      return given;
+    }
+
+    private static List<String> texts(Setting<?> setting, Object value) {
+      if (value instanceof Long number && setting.fallback().get() instanceof Duration) {
+        return List.of(number + "ms");
+      }
+      if (!(value instanceof TomlArray array)) {
+        return List.of(String.valueOf(value));
+      }
+      List<String> texts = array.toList().stream().map(String::valueOf).toList();
+      return setting.type().repeatable() && !texts.isEmpty()
+          ? texts
+          : List.of(String.join(",", texts));
+    }
+
+    private SettingOrigin origin(TomlPosition position) {
+      return SettingOrigin.file(
+          SettingOrigin.Kind.NSQD_FILE, file, position == null ? 0 : position.line());
     }
   }
 }

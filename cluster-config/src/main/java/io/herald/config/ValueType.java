@@ -4,7 +4,6 @@ import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -156,15 +155,11 @@ record ValueType<T>(
     return new ValueType<>(
         element.label(),
         element.form(),
-        texts -> {
-          List<E> values = new ArrayList<>();
-          for (String text : texts) {
-            if (!text.isBlank()) {
-              values.add(element.parser().apply(List.of(text)));
-            }
-          }
-          return List.copyOf(values);
-        },
+        texts ->
+            texts.stream()
+                .filter(text -> !text.isBlank())
+                .map(text -> element.parser().apply(List.of(text)))
+                .toList(),
         values -> String.join(",", values.stream().map(element.writer()).toList()),
         true,
         null);
@@ -181,13 +176,11 @@ record ValueType<T>(
 
   /** The words of Go's flag package. */
   private static boolean parseSwitch(String text) {
-    if (List.of("true", "1", "t").contains(text.toLowerCase(Locale.ROOT))) {
-      return true;
-    }
-    if (List.of("false", "0", "f").contains(text.toLowerCase(Locale.ROOT))) {
-      return false;
-    }
-    throw new IllegalArgumentException("not a switch: " + text);
+    return switch (text.toLowerCase(Locale.ROOT)) {
+      case "true", "1", "t" -> true;
+      case "false", "0", "f" -> false;
+      default -> throw new IllegalArgumentException("not a switch: " + text);
+    };
   }
 
   private static String nonEmpty(String text) {
