@@ -68,7 +68,7 @@ public final class AllNodes {
   CompletionStage<HttpResponse> ask(Visitor caller, byte[] body) {
     String method = caller.request().method().value();
     String path = caller.request().getUri().getPathString().substring(1);
-    Optional<String> one = QueryParameters.parse(caller.rawQuery()).find(ONE);
+    Optional<String> one = caller.query().find(ONE);
     String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);
     HttpRequest request = caller.request().withUri(Uri.create("/" + path + "?" + rest));
     Visitor visitor = new Visitor(request, caller.caller());

@@ -45,6 +45,32 @@ record ClusterFigures(
 
   private static final Counts NONE = new Counts();
 
+  /** What the row of a topic and that of a channel both show. */
+  interface Unfinished {
+    Counts ofChannels();
+
+    @JsonProperty
+    default long inFlight() {
+      return ofChannels().value(IN_FLIGHT);
+    }
+
+    @JsonProperty
+    default long deferred() {
+      return ofChannels().value(DEFERRED);
+    }
+
+    @JsonProperty
+    default long deadLettered() {
+      return ofChannels().value(DEAD_LETTERED);
+    }
+
+    /** {@link Count#OLDEST} in Unix milliseconds. */
+    @JsonProperty
+    default long oldestAt() {
+      return TimeUnit.NANOSECONDS.toMillis(ofChannels().value(OLDEST));
+    }
+  }
+
   /**
    * A topic over all nodes.
    *
@@ -64,7 +90,8 @@ record ClusterFigures(
       double publishedPerSecond,
       double finishedPerSecond,
       List<String> nodes,
-      List<ChannelRow> channels) {
+      List<ChannelRow> channels)
+      implements Unfinished {
 
     private static TopicRow of(String node, TopicFigures now, TopicFigures before, double seconds) {
       Map<String, Counts> older = new HashMap<>();
@@ -129,27 +156,6 @@ record ClusterFigures(
     long storedBytes() {
       return counts.value(STORED_BYTES);
     }
-
-    @JsonProperty
-    long inFlight() {
-      return ofChannels.value(IN_FLIGHT);
-    }
-
-    @JsonProperty
-    long deferred() {
-      return ofChannels.value(DEFERRED);
-    }
-
-    @JsonProperty
-    long deadLettered() {
-      return ofChannels.value(DEAD_LETTERED);
-    }
-
-    /** {@link Count#OLDEST} in Unix milliseconds. */
-    @JsonProperty
-    long oldestAt() {
-      return TimeUnit.NANOSECONDS.toMillis(ofChannels.value(OLDEST));
-    }
   }
 
   /** A channel over all nodes; see {@link TopicRow}. */
@@ -161,7 +167,13 @@ record ClusterFigures(
       int consumers,
       double receivedPerSecond,
       double finishedPerSecond,
-      double timedOutPerSecond) {
+      double timedOutPerSecond)
+      implements Unfinished {
+
+    @Override
+    public Counts ofChannels() {
+      return counts;
+    }
 
     private static ChannelRow of(String topic, ChannelFigures now, Counts before, double seconds) {
       return new ChannelRow(
@@ -196,27 +208,6 @@ record ClusterFigures(
     @JsonProperty
     long expiresAt() {
       return TimeUnit.NANOSECONDS.toMillis(counts.value(EXPIRES));
-    }
-
-    @JsonProperty
-    long inFlight() {
-      return counts.value(IN_FLIGHT);
-    }
-
-    @JsonProperty
-    long deferred() {
-      return counts.value(DEFERRED);
-    }
-
-    @JsonProperty
-    long deadLettered() {
-      return counts.value(DEAD_LETTERED);
-    }
-
-    /** {@link Count#OLDEST} in Unix milliseconds. */
-    @JsonProperty
-    long oldestAt() {
-      return TimeUnit.NANOSECONDS.toMillis(counts.value(OLDEST));
     }
 
     @JsonAnyGetter

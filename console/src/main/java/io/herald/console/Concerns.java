@@ -1,5 +1,8 @@
 package io.herald.console;
 
+import static io.herald.console.Paths.channel;
+import static io.herald.console.Paths.topic;
+
 import io.herald.console.ClusterFigures.ChannelRow;
 import io.herald.console.ClusterFigures.NodeRow;
 import io.herald.console.ClusterFigures.TopicRow;
@@ -122,14 +125,14 @@ final class Concerns {
         true,
         "%1$s has %2$s and no consumer.",
         "message",
-        Concerns::channel);
+        Paths::channel);
     name(
         found,
         channels.stream().filter(each -> each.waiting() > 0 && each.isPaused()).toList(),
         false,
         "%1$s is paused, with %2$s waiting.",
         "message",
-        Concerns::channel);
+        Paths::channel);
   }
 
   /** Adds channels that are about to expire, time out often, or have old messages. */
@@ -169,7 +172,7 @@ final class Concerns {
   }
 
   private static void addNode(NodeRow node, String name, List<Concern> found) {
-    String path = "nodes/" + Paths.encode(node.node());
+    String path = Paths.node(node.node());
     if (!node.health().equals("OK")) {
       found.add(urgent(path, "Node %s is unhealthy: %s.", name, node.health()));
     }
@@ -284,13 +287,5 @@ final class Concerns {
 
   private static String count(long number, String thing) {
     return String.format(Locale.ROOT, "%,d %s%s", number, thing, number == 1 ? "" : "s");
-  }
-
-  private static String topic(String name) {
-    return "topics/" + Paths.encode(name);
-  }
-
-  private static String channel(ChannelRow channel) {
-    return topic(channel.topic()) + "/" + Paths.encode(channel.channel());
   }
 }

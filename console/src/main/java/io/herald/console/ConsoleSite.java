@@ -15,7 +15,6 @@ import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
 import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
-import io.herald.http.access.Role;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HeraldJson;
@@ -384,7 +383,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<HttpResponse> make(Visitor visitor, String endpoint, byte[] body) {
     HttpRequest request = visitor.request();
     users.require(request);
-    QueryParameters query = query(request);
+    QueryParameters query = visitor.query();
     return changes
         .make(visitor, request.method().value(), endpoint, query, body)
         .thenApplyAsync(
@@ -402,15 +401,14 @@ public final class ConsoleSite implements HttpSite {
 
   private CompletionStage<HttpResponse> api(Visitor visitor, String path, byte[] body) {
     return nsqadmin
-        .answer(visitor, path, query(visitor.request()), body)
+        .answer(visitor, path, visitor.query(), body)
         .thenApplyAsync(Answer::json, runtime.executor());
   }
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
-    if (!visitor(request).caller().may(Role.READ)) {
-      throw new HttpError(403, "FORBIDDEN");
-    }
-    return graphite.render(request.getUri().rawQueryString().orElse(""));
+    Visitor visitor = visitor(request);
+    visitor.requireRead();
+    return graphite.render(visitor.rawQuery());
   }
 
   /** Starts a session for a valid token; 404 if callers need no token. */
@@ -428,7 +426,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<HttpResponse> view(HttpRequest request, String name) {
     Visitor visitor = visitor(request);
     Views.View view = views.named(name);
-    QueryParameters query = query(request);
+    QueryParameters query = visitor.query();
     boolean isStream =
         request
             .getHeader("accept")
@@ -492,10 +490,6 @@ public final class ConsoleSite implements HttpSite {
 
   private static ByteString event(String kind, String json) {
     return ByteString.fromString("event: " + kind + "\ndata: " + json + "\n\n");
-  }
-
-  private static QueryParameters query(HttpRequest request) {
-    return QueryParameters.parse(request.getUri().rawQueryString().orElse(""));
   }
 
   /**

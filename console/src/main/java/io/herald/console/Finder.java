@@ -73,19 +73,15 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
   }
 
   private static Place topic(String topic) {
-    return new Place("topic", topic, "topics/" + Paths.encode(topic));
+    return new Place("topic", topic, Paths.topic(topic));
   }
 
   private static Place channel(ChannelRow row) {
-    return new Place(
-        "channel",
-        row.topic() + "/" + row.channel(),
-        "topics/" + Paths.encode(row.topic()) + "/" + Paths.encode(row.channel()));
+    return new Place("channel", row.topic() + "/" + row.channel(), Paths.channel(row));
   }
 
   private static Place node(String address, String name) {
-    return new Place(
-        "node", name == null ? address : name + " at " + address, "nodes/" + Paths.encode(address));
+    return new Place("node", name == null ? address : name + " at " + address, Paths.node(address));
   }
 
   /** The topics that contain a message with this id; an id does not identify its topic. */
@@ -93,14 +89,12 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
     if (!id.matches("[0-9a-f]{16}")) {
       return CompletableFuture.completedFuture(List.of());
     }
-    List<CompletableFuture<List<Place>>> asked =
+    return Nodes.joined(
         figures.topics().stream()
             .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
             .limit(TOPICS_MAX)
-            .map(topic -> message(topic.topic(), id).toCompletableFuture())
-            .toList();
-    return Nodes.all(asked)
-        .thenApply(done -> asked.stream().flatMap(each -> each.join().stream()).toList());
+            .map(topic -> message(topic.topic(), id))
+            .toList());
   }
 
   private CompletionStage<List<Place>> message(String topic, String id) {

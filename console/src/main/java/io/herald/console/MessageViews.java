@@ -8,6 +8,7 @@ import io.herald.console.Nodes.Problem;
 import io.herald.http.route.QueryParameters;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -15,10 +16,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
-import java.util.stream.StreamSupport;
 
 /** The views that show messages, from all nodes that have a topic. */
 record MessageViews(Nodes nodes) {
@@ -38,7 +37,7 @@ record MessageViews(Nodes nodes) {
         .gather(nodes.heralds(topic), node -> newest(node, visitor, topic, limit))
         .thenApply(
             gathered -> {
-              List<Messages> all = gathered.orRefusal();
+              Collection<Messages> all = gathered.orRefusal().answers().values();
               return new Messages(
                   all.stream()
                       .flatMap(each -> each.messages().stream())
@@ -58,33 +57,22 @@ record MessageViews(Nodes nodes) {
         .get(node, visitor, "/topic/describe?" + named)
         .thenCompose(
             description -> {
-              List<CompletableFuture<JsonNode>> parts = new ArrayList<>();
+              List<CompletionStage<List<JsonNode>>> parts = new ArrayList<>();
               Map<String, Long> nextOffsets = new HashMap<>();
               for (JsonNode partition : description.path("partitions")) {
+                int index = partition.path("partition").asInt();
                 long next = partition.path("next_offset").asLong();
                 long from = Math.max(partition.path("first_offset").asLong(), next - limit);
-                nextOffsets.put(node.name() + "/" + partition.path("partition").asInt(), next);
+                nextOffsets.put(node.name() + "/" + index, next);
                 if (from < next) {
-                  parts.add(
-                      nodes
-                          .get(
-                              node,
-                              visitor,
-                              "/message/search?%s&partition=%d&from=offset:%d&limit=%d"
-                                  .formatted(
-                                      named, partition.path("partition").asInt(), from, limit))
-                          .toCompletableFuture());
+                  String target =
+                      "/message/search?%s&partition=%d&from=offset:%d&limit=%d"
+                          .formatted(named, index, from, limit);
+                  parts.add(nodes.get(node, visitor, target).thenApply(it -> messages(it, node)));
                 }
               }
-              return Nodes.all(parts)
-                  .thenApply(
-                      done ->
-                          new Messages(
-                              parts.stream()
-                                  .flatMap(part -> messages(part.join(), node).stream())
-                                  .toList(),
-                              nextOffsets,
-                              List.of()));
+              return Nodes.joined(parts)
+                  .thenApply(all -> new Messages(all, nextOffsets, List.of()));
             });
   }
 
@@ -97,7 +85,7 @@ record MessageViews(Nodes nodes) {
     static Matches of(Gathered<JsonNode> gathered) {
       Optional<Instant> until =
           gathered.answers().values().stream()
-              .flatMap(found -> StreamSupport.stream(found.path("looked_at").spliterator(), false))
+              .flatMap(found -> found.path("looked_at").valueStream())
               .filter(partition -> !partition.path("complete").asBoolean())
               .filter(partition -> partition.path("to_time").isTextual())
               .map(partition -> Instant.parse(partition.path("to_time").asText()))
@@ -115,23 +103,15 @@ record MessageViews(Nodes nodes) {
 
   CompletionStage<Matches> search(Visitor visitor, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String target = "/message/search?" + visitor.rawQuery();
     return nodes
         .gather(
             nodes.heralds(topic),
             node ->
                 nodes
-                    .ask(
-                        node,
-                        visitor,
-                        "GET",
-                        "/message/search?" + visitor.rawQuery(),
-                        Nodes.LONG_TIMEOUT)
+                    .ask(node, visitor, "GET", target, Nodes.LONG_TIMEOUT)
                     .thenApply(reply -> reply.orRefusal().json()))
-        .thenApply(
-            gathered -> {
-              gathered.orRefusal();
-              return Matches.of(gathered);
-            });
+        .thenApply(gathered -> Matches.of(gathered.orRefusal()));
   }
 
   /**
@@ -148,7 +128,7 @@ record MessageViews(Nodes nodes) {
   CompletionStage<Publishers> publishers(Visitor visitor, String topic) {
     String stats = "/stats?format=json&include_mem=false&topic=" + Paths.encode(topic);
     return nodes
-        .gather(nodes.all(), node -> nodes.get(node, visitor, stats))
+        .get(nodes.all(), visitor, stats)
         .thenCombine(
             newest(visitor, topic, NEWEST).handle((found, none) -> Optional.ofNullable(found)),
             (gathered, newest) -> {
@@ -185,9 +165,7 @@ record MessageViews(Nodes nodes) {
   }
 
   private static List<JsonNode> messages(JsonNode answer, Node node) {
-    return StreamSupport.stream(answer.path("messages").spliterator(), false)
-        .map(message -> node.mark(message))
-        .toList();
+    return answer.path("messages").valueStream().map(node::mark).toList();
   }
 
   /** One message and its timeline, from the node that stores it. */

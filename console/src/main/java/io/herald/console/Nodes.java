@@ -133,12 +133,12 @@ final class Nodes {
       return byName;
     }
 
-    /** The answers; if there is none, the first refusal as a failure. */
-    List<A> orRefusal() {
+    /** These answers; if there is none, the first refusal as a failure. */
+    Gathered<A> orRefusal() {
       if (answers.isEmpty() && !problems.isEmpty()) {
         throw new HttpError(502, "NODE_REFUSES", problems.get(0).problem());
       }
-      return List.copyOf(answers.values());
+      return this;
     }
   }
 
@@ -370,6 +370,16 @@ final class Nodes {
             .toArray(CompletableFuture<?>[]::new));
   }
 
+  /** The elements of all lists, in order. */
+  static <T> CompletionStage<List<T>> joined(List<CompletionStage<List<T>>> lists) {
+    return all(lists)
+        .thenApply(
+            done ->
+                lists.stream()
+                    .flatMap(each -> each.toCompletableFuture().join().stream())
+                    .toList());
+  }
+
   private static Throwable reason(CompletableFuture<?> failed) {
     return failed.handle((done, failure) -> failure).join();
   }
@@ -378,6 +388,11 @@ final class Nodes {
   CompletionStage<JsonNode> get(Node node, Visitor visitor, String target) {
     return ask(node, visitor, "GET", target, SHORT_TIMEOUT)
         .thenApply(reply -> reply.orRefusal().json());
+  }
+
+  /** The same from several nodes; the stage does not fail. */
+  CompletionStage<Gathered<JsonNode>> get(Collection<Node> nodes, Visitor visitor, String target) {
+    return gather(nodes, node -> get(node, visitor, target));
   }
 
   /** The first node's good answer; or else why there is none, above all nodes that are silent. */

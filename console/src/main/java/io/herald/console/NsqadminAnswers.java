@@ -1,6 +1,8 @@
 package io.herald.console;
 
 import static io.herald.broker.stats.Count.*;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
 
 import com.fasterxml.jackson.annotation.JsonAnyGetter;
 import com.fasterxml.jackson.annotation.JsonCreator;
@@ -15,7 +17,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Counts;
 import io.herald.http.answer.HeraldJson;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -173,14 +174,10 @@ final class NsqadminAnswers {
       boolean isPaused,
       Latency e2eProcessingLatency) {
     static TopicStats sum(String topic, List<TopicStats> parts) {
-      Map<String, List<ChannelStats>> channels = new LinkedHashMap<>();
-      parts.stream()
-          .flatMap(part -> each(part.channels))
-          .forEach(
-              channel ->
-                  channels
-                      .computeIfAbsent(channel.channelName, any -> new ArrayList<>())
-                      .add(channel));
+      Map<String, List<ChannelStats>> channels =
+          parts.stream()
+              .flatMap(part -> each(part.channels))
+              .collect(groupingBy(ChannelStats::channelName, LinkedHashMap::new, toList()));
       return new TopicStats(
           parts.isEmpty() ? "" : ALL,
           "",

@@ -28,7 +28,6 @@ import io.herald.console.NsqadminAnswers.Topic;
 import io.herald.console.NsqadminAnswers.TopicStats;
 import io.herald.console.NsqadminAnswers.Topics;
 import io.herald.console.Watch.Observation;
-import io.herald.http.access.Role;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HeraldJson;
@@ -42,7 +41,6 @@ import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor.Version;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -94,10 +92,9 @@ record NsqadminApi(
     String method = visitor.request().method().value();
     boolean isRead = method.equals("GET") || method.equals("HEAD");
     String route = (isRead ? "GET " : method + " ") + parts[0] + "/*".repeat(parts.length - 1);
-    if (isRead && !visitor.caller().may(Role.READ)) {
-      throw new HttpError(403, "FORBIDDEN");
-    }
-    if (!isRead) {
+    if (isRead) {
+      visitor.requireRead();
+    } else {
       users.require(visitor.request());
     }
     return switch (route) {
@@ -284,25 +281,20 @@ record NsqadminApi(
 
   private static Map<String, Counter> counters(Gathered<Observation> all, Visitor visitor) {
     Map<String, Counter> counters = new TreeMap<>();
-    all.answers()
-        .forEach(
-            (node, seen) ->
-                seen.now().topics().stream()
-                    .filter(topic -> visitor.maySee(topic.topicName()))
-                    .flatMap(topic -> counters(node.name(), topic))
-                    .forEach(each -> counters.put(each.key(), each)));
-    return counters;
-  }
-
-  private static Stream<Counter> counters(String node, NodeFigures.TopicFigures topic) {
-    return topic.channels().stream()
-        .map(
-            each ->
+    for (Map.Entry<Node, Observation> seen : all.answers().entrySet()) {
+      for (NodeFigures.TopicFigures topic : seen.getValue().now().topics()) {
+        if (visitor.maySee(topic.topicName())) {
+          for (NodeFigures.ChannelFigures channel : topic.channels()) {
+            long messages = channel.counts().value(Count.MESSAGES);
+            var counter =
                 new Counter(
-                    node,
-                    topic.topicName(),
-                    each.channelName(),
-                    each.counts().value(Count.MESSAGES)));
+                    seen.getKey().name(), topic.topicName(), channel.channelName(), messages);
+            counters.put(counter.key(), counter);
+          }
+        }
+      }
+    }
+    return counters;
   }
 
   private static JsonNode read(byte[] body) {
@@ -484,12 +476,10 @@ record NsqadminApi(
       return upstream.lookupds();
     }
     ClusterAnswer all = place.cluster().get();
-    List<String> addresses = new ArrayList<>();
-    all.members().stream()
+    return all.members().stream()
         .sorted(Comparator.comparing((MemberAnswer node) -> !node.address().equals(all.self())))
         .map(MemberAnswer::lookupHttpAddress)
         .filter(address -> !address.isEmpty())
-        .forEach(addresses::add);
-    return addresses;
+        .toList();
   }
 }

@@ -16,4 +16,17 @@ final class Paths {
   static String decode(String segment) {
     return URLDecoder.decode(segment.replace("+", "%2B"), UTF_8);
   }
+
+  /** The page of a topic, below the console's root; likewise the next two. */
+  static String topic(String name) {
+    return "topics/" + encode(name);
+  }
+
+  static String channel(ClusterFigures.ChannelRow row) {
+    return topic(row.topic()) + "/" + encode(row.channel());
+  }
+
+  static String node(String name) {
+    return "nodes/" + encode(name);
+  }
 }

@@ -39,7 +39,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import java.util.stream.StreamSupport;
 
 /**
  * The directory of a standalone console: what nsqlookupds, or nsqds themselves, report. Changes of
@@ -259,15 +258,11 @@ final class Upstream implements Directory, HttpSite {
   @Override
   public Optional<TopicAnswer> lookup(String topic) {
     Known known = newest;
-    return known.topics.contains(topic)
-        ? Optional.of(
-            new TopicAnswer(
-                List.of(),
-                known.nodes.values().stream()
-                    .filter(node -> isActive(node, topic))
-                    .map(NodeAnswer::producer)
-                    .toList()))
-        : Optional.empty();
+    if (!known.topics.contains(topic)) {
+      return Optional.empty();
+    }
+    Stream<NodeAnswer> active = known.nodes.values().stream().filter(node -> isActive(node, topic));
+    return Optional.of(new TopicAnswer(List.of(), active.map(NodeAnswer::producer).toList()));
   }
 
   private static boolean isActive(NodeAnswer node, String topic) {
@@ -285,13 +280,9 @@ final class Upstream implements Directory, HttpSite {
   public List<String> channels(String topic) {
     String target = "/channels?topic=" + Paths.encode(topic);
     return lookupds.stream()
-        .map(lookupd -> get(lookupd, target, Nodes.SHORT_TIMEOUT).exceptionally(none -> null))
-        .map(answer -> answer.toCompletableFuture().join())
-        .flatMap(
-            answer ->
-                answer == null
-                    ? Stream.empty()
-                    : StreamSupport.stream(answer.path("channels").spliterator(), false))
+        .map(lookupd -> get(lookupd, target, Nodes.SHORT_TIMEOUT))
+        .map(answer -> answer.exceptionally(none -> MissingNode.getInstance()))
+        .flatMap(answer -> answer.toCompletableFuture().join().path("channels").valueStream())
         .map(JsonNode::asText)
         .distinct()
         .sorted()

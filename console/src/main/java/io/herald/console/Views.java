@@ -79,7 +79,6 @@ final class Views {
   private final Supplier<ClusterAnswer> cluster;
   private final AdminUsers users;
   private final ConcernAges ages = new ConcernAges();
-  private final Map<String, View> byName = new TreeMap<>();
   private final Map<Graph, Drawn> graphs = new ConcurrentHashMap<>();
   private final AtomicReference<Summed> summed = new AtomicReference<>();
   private final AtomicReference<Books> books = new AtomicReference<>(Books.NONE);
@@ -95,24 +94,26 @@ final class Views {
     this.messageViews = new MessageViews(nodes);
     this.watch = watch;
     this.cluster = cluster;
-    byName.put("me", this::me);
-    byName.put("overview", this::overview);
-    byName.put("topics", this::topics);
-    byName.put("topic", this::topic);
-    byName.put("channel", this::channel);
-    byName.put("search", messageViews::search);
-    byName.put("message", messageViews::message);
-    byName.put("publishers", this::publishers);
-    byName.put("config", this::config);
-    byName.put("nodes", this::nodes);
-    byName.put("node", this::node);
-    byName.put("audit", this::audit);
-    byName.put("find", this::find);
   }
 
   /** The view of this name, or 404. */
   View named(String name) {
-    return Optional.ofNullable(byName.get(name)).orElseThrow(() -> new HttpError(404, "NOT_FOUND"));
+    return switch (name) {
+      case "me" -> this::me;
+      case "overview" -> this::overview;
+      case "topics" -> this::topics;
+      case "topic" -> this::topic;
+      case "channel" -> this::channel;
+      case "search" -> messageViews::search;
+      case "message" -> messageViews::message;
+      case "publishers" -> this::publishers;
+      case "config" -> this::config;
+      case "nodes" -> this::nodes;
+      case "node" -> this::node;
+      case "audit" -> this::audit;
+      case "find" -> this::find;
+      default -> throw new HttpError(404, "NOT_FOUND");
+    };
   }
 
   /**
@@ -165,9 +166,7 @@ final class Views {
   }
 
   private CompletionStage<ClusterFigures> figures(Visitor visitor) {
-    if (!visitor.caller().may(Role.READ)) {
-      throw new HttpError(403, "FORBIDDEN");
-    }
+    visitor.requireRead();
     return watch.observe(visitor).thenApply(gathered -> sum(gathered, visitor));
   }
 
@@ -247,30 +246,19 @@ final class Views {
           .gather(
               nodes.heralds(),
               node -> nodes.ask(node, visitor, "GET", "/verify", Nodes.LONG_TIMEOUT))
-          .thenAccept(
-              gathered ->
-                  books.set(
-                      new Books(
-                          now,
-                          gathered.answers().values().stream()
-                              .filter(Nodes.Reply::isOk)
-                              .flatMap(reply -> unbalanced(reply.json()).stream())
-                              .distinct()
-                              .toList())));
+          .thenAccept(gathered -> books.set(new Books(now, unbalanced(gathered))));
     }
     return last.unbalanced();
   }
 
-  private static List<String> unbalanced(JsonNode verified) {
-    List<String> topics = new ArrayList<>();
-    for (JsonNode topic : verified.path("topics")) {
-      for (JsonNode channel : topic.findValues("differences")) {
-        if (!channel.isEmpty()) {
-          topics.add(topic.path("topic").asText());
-        }
-      }
-    }
-    return topics;
+  private static List<String> unbalanced(Gathered<Nodes.Reply> verified) {
+    return verified.answers().values().stream()
+        .filter(Nodes.Reply::isOk)
+        .flatMap(reply -> reply.json().path("topics").valueStream())
+        .filter(topic -> topic.findValues("differences").stream().anyMatch(list -> !list.isEmpty()))
+        .map(topic -> topic.path("topic").asText())
+        .distinct()
+        .toList();
   }
 
   private record Overview(
@@ -385,7 +373,7 @@ final class Views {
 
   private CompletionStage<List<History>> ask(List<Node> of, Visitor visitor, String target) {
     return nodes
-        .gather(of, node -> nodes.get(node, visitor, target))
+        .get(of, visitor, target)
         .thenApply(
             gathered ->
                 gathered.answers().values().stream()
@@ -515,8 +503,7 @@ final class Views {
     CompletionStage<History> history =
         history(Optional.empty(), visitor, query, "&topic=" + Paths.encode(name));
     CompletionStage<Gathered<JsonNode>> described =
-        nodes.gather(
-            nodes.heralds(name), node -> nodes.get(node, visitor, "/topic/describe" + topic));
+        nodes.get(nodes.heralds(name), visitor, "/topic/describe" + topic);
     CompletionStage<Optional<Messages>> messages =
         query.find("messages").isPresent()
             ? messageViews
@@ -569,24 +556,18 @@ final class Views {
 
   /** Why no node shows a topic: there is none, or those that have it do not answer. */
   private HttpError missing(ClusterFigures figures, String topic) {
-    return of(topic, figures.problems()).stream()
-        .findFirst()
-        .map(
-            silent ->
-                new HttpError(
-                    502,
-                    Nodes.SILENT,
-                    "%s is on node %s, which does not answer: %s"
-                        .formatted(topic, silent.node(), silent.problem())))
-        .orElseGet(
-            () ->
-                nodes.topics().contains(topic) && !holders(topic).isEmpty()
-                    ? new HttpError(
-                        502,
-                        Nodes.SILENT,
-                        "%s may be on node %s, which does not answer"
-                            .formatted(topic, String.join(" or ", holders(topic))))
-                    : new HttpError(404, "TOPIC_NOT_FOUND"));
+    List<Problem> silent = of(topic, figures.problems());
+    if (!silent.isEmpty()) {
+      Problem first = silent.get(0);
+      String text = "%s is on node %s, which does not answer: %s";
+      return new HttpError(502, Nodes.SILENT, text.formatted(topic, first.node(), first.problem()));
+    }
+    String holders = String.join(" or ", holders(topic));
+    if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {
+      String text = "%s may be on node %s, which does not answer";
+      return new HttpError(502, Nodes.SILENT, text.formatted(topic, holders));
+    }
+    return new HttpError(404, "TOPIC_NOT_FOUND");
   }
 
   private List<String> nsqds(String topic) {
@@ -631,9 +612,7 @@ final class Views {
                         query.find("skip").orElse("")))
             .orElse(completedFuture(Optional.empty()));
     CompletionStage<Gathered<JsonNode>> stats =
-        nodes.gather(
-            nodes.all(),
-            node -> nodes.get(node, visitor, "/stats?format=json&include_mem=false&" + both));
+        nodes.get(nodes.all(), visitor, "/stats?format=json&include_mem=false&" + both);
     CompletionStage<History> history = history(Optional.empty(), visitor, query, "&" + both);
     CompletionStage<ClusterFigures> seen = figures(visitor);
     return Nodes.all(List.of(seen, history, stats, messages))
@@ -658,24 +637,17 @@ final class Views {
             });
   }
 
+  /** Each node's latencies of a channel: the exact ones, if these are measured. */
   private static List<JsonNode> latencies(Gathered<JsonNode> stats, String channel) {
     List<JsonNode> latencies = new ArrayList<>();
-    stats
-        .answers()
-        .forEach(
-            (node, answer) -> {
-              JsonNode latency = latency(answer.at(channel));
-              if (latency.path("count").asLong() > 0) {
-                latencies.add(node.mark(latency));
-              }
-            });
+    for (Map.Entry<Node, JsonNode> each : stats.answers().entrySet()) {
+      Stream.of("/e2e_processing_latency", "/finish_delay")
+          .map(field -> each.getValue().at(channel + field))
+          .filter(latency -> latency.path("count").asLong() > 0)
+          .findFirst()
+          .ifPresent(latency -> latencies.add(each.getKey().mark(latency)));
+    }
     return latencies;
-  }
-
-  /** The latencies of a channel that are exact, if these are measured. */
-  private static JsonNode latency(JsonNode channel) {
-    JsonNode exact = channel.path("e2e_processing_latency");
-    return exact.path("count").asLong() > 0 ? exact : channel.path("finish_delay");
   }
 
   private static Optional<ChannelRow> row(TopicRow topic, String channel) {
@@ -707,12 +679,8 @@ final class Views {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String path = query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
     return nodes
-        .gather(nodes.heralds(topic), node -> nodes.get(node, visitor, path + visitor.rawQuery()))
-        .thenApply(
-            gathered -> {
-              gathered.orRefusal();
-              return new Settings(gathered.byName(), gathered.problems());
-            });
+        .get(nodes.heralds(topic), visitor, path + visitor.rawQuery())
+        .thenApply(gathered -> new Settings(gathered.orRefusal().byName(), gathered.problems()));
   }
 
   private record NodeList(
@@ -757,15 +725,12 @@ final class Views {
     Node node = nodes.named(name);
     List<Node> asked = visitor.caller().isLimited() ? List.of() : List.of(node);
     CompletionStage<Gathered<JsonNode>> memory =
-        nodes.gather(
-            asked,
-            any -> nodes.get(node, visitor, "/stats?format=json&topic=_&include_clients=false"));
-    CompletionStage<Gathered<JsonNode>> level =
-        nodes.gather(asked, any -> nodes.get(node, visitor, "/config/log_level"));
+        nodes.get(asked, visitor, "/stats?format=json&topic=_&include_clients=false");
+    CompletionStage<Gathered<JsonNode>> level = nodes.get(asked, visitor, "/config/log_level");
     return figures(visitor)
         .thenCompose(
             figures -> {
-              List<TopicRow> topics = topics(figures, name);
+              List<TopicRow> topics = figures.parts().getOrDefault(name, List.of());
               CompletionStage<History> history =
                   past(Optional.of(node), largest(topics), visitor, query);
               return Nodes.all(List.of(history, memory, level))
@@ -788,11 +753,6 @@ final class Views {
             });
   }
 
-  /** A node's part of the topics; none if it does not answer. */
-  private static List<TopicRow> topics(ClusterFigures figures, String node) {
-    return figures.parts().getOrDefault(node, List.of());
-  }
-
   /**
    * What people did.
    *
@@ -808,30 +768,24 @@ final class Views {
     String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
-        .gather(nodes.heralds(), node -> nodes.get(node, visitor, "/audit"))
-        .thenApply(
-            gathered -> {
-              gathered.orRefusal();
-              List<Entry> all =
-                  Nodes.elements(gathered, "/changes").stream()
-                      .map(change -> HeraldJson.MAPPER.convertValue(change, Entry.class))
-                      .toList();
-              Map<String, String> names = nodes.names();
-              List<String> asked = gathered.answers().keySet().stream().map(Node::name).toList();
-              List<Deed> deeds =
-                  AuditTrail.of(
-                          all,
-                          !nodes.haveOwnTopics(),
-                          asked,
-                          node -> names.getOrDefault(node, node))
-                      .stream()
-                      .filter(deed -> deed.text().toLowerCase(Locale.ROOT).contains(filter))
-                      .toList();
-              return new Audit(
-                  deeds.size(),
-                  deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList(),
-                  gathered.problems());
-            });
+        .get(nodes.heralds(), visitor, "/audit")
+        .thenApply(gathered -> audit(gathered.orRefusal(), filter, offset));
+  }
+
+  private Audit audit(Gathered<JsonNode> gathered, String filter, long offset) {
+    List<Entry> all =
+        Nodes.elements(gathered, "/changes").stream()
+            .map(change -> HeraldJson.MAPPER.convertValue(change, Entry.class))
+            .toList();
+    Map<String, String> names = nodes.names();
+    List<String> asked = gathered.answers().keySet().stream().map(Node::name).toList();
+    List<Deed> deeds =
+        AuditTrail.of(all, !nodes.haveOwnTopics(), asked, node -> names.getOrDefault(node, node))
+            .stream()
+            .filter(deed -> deed.text().toLowerCase(Locale.ROOT).contains(filter))
+            .toList();
+    List<Deed> page = deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList();
+    return new Audit(deeds.size(), page, gathered.problems());
   }
 
   private CompletionStage<Finder.Found> find(Visitor visitor, QueryParameters query) {

@@ -1,5 +1,6 @@
 package io.herald.console;
 
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpHeader;
@@ -10,6 +11,7 @@ import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.HttpGate;
+import io.herald.http.route.QueryParameters;
 import java.util.Optional;
 
 /**
@@ -58,6 +60,17 @@ record Visitor(HttpRequest request, Caller caller) {
     return request.getUri().rawQueryString().orElse("");
   }
 
+  QueryParameters query() {
+    return QueryParameters.parse(rawQuery());
+  }
+
+  /** 403 unless the visitor may read. */
+  void requireRead() {
+    if (!caller.may(Role.READ)) {
+      throw new HttpError(403, "FORBIDDEN");
+    }
+  }
+
   boolean maySee(String topic) {
     return caller.may(Role.READ) && caller.mayUse(topic);
   }
@@ -68,18 +81,13 @@ record Visitor(HttpRequest request, Caller caller) {
         HttpRequest.create(target)
             .withMethod(HttpMethods.lookup(method).orElseThrow())
             .withEntity(HttpEntities.create(body));
-    HttpRequest named =
-        credentials().isEmpty()
-            ? ask
-            : ask.addHeader(RawHeader.create("Authorization", credentials()));
-    HttpRequest from =
-        request
-            .getAttribute(AttributeKeys.remoteAddress)
-            .map(address -> named.addAttribute(AttributeKeys.remoteAddress, address))
-            .orElse(named);
-    return request
-        .getAttribute(AttributeKeys.sslSession)
-        .map(session -> from.addAttribute(AttributeKeys.sslSession, session))
-        .orElse(from);
+    if (!credentials().isEmpty()) {
+      ask = ask.addHeader(RawHeader.create("Authorization", credentials()));
+    }
+    return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
+  }
+
+  private <T> HttpRequest copy(AttributeKey<T> key, HttpRequest to) {
+    return request.getAttribute(key).map(value -> to.addAttribute(key, value)).orElse(to);
   }
 }
