@@ -138,7 +138,9 @@ final class CassandraCommand implements Callable<Integer> {
       isReady = CqlProbe.answers(CassandraOptions.HOST, options.port());
     }
     if (isReady) {
-      out.println(readyLine(server, options));
+      out.println(
+          "Cassandra 5.0 is ready at %s:%d (pid %d, log %s)"
+              .formatted(CassandraOptions.HOST, options.port(), server.pid(), options.log()));
       out.flush();
       signals.await();
     }
@@ -147,11 +149,6 @@ final class CassandraCommand implements Callable<Integer> {
     }
     stop(server);
     return STOPPED;
-  }
-
-  private static String readyLine(Process server, CassandraOptions options) {
-    return "Cassandra 5.0 is ready at %s:%d (pid %d, log %s)"
-        .formatted(CassandraOptions.HOST, options.port(), server.pid(), options.log());
   }
 
   private int ended(Process server, CassandraOptions options, Path console) {

@@ -1,5 +1,7 @@
 package io.herald.apps;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -12,7 +14,6 @@ import io.herald.apps.cluster.AkkaStartupLog;
 import io.herald.apps.cluster.ClusterConfig;
 import io.herald.apps.cluster.ClusterView;
 import io.herald.apps.cluster.LocalNodeStatus;
-import io.herald.apps.cluster.Probes;
 import io.herald.apps.cluster.SettingsElsewhere;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.cluster.HistoryTeller;
@@ -34,7 +35,6 @@ import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
-import io.herald.lookup.registry.RegistryRules;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.protocol.name.ChannelName;
@@ -60,7 +60,6 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.jar.JarFile;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -122,10 +121,7 @@ final class Node {
     var unused = LoggerFactory.getILoggerFactory();
     settings = loaded.settings();
     Optional<CallerFile> callers = CallerFile.read(settings.http());
-    Optional<ClusterKeys> keys = // may fail, so they come before any lock or port
-        ClusterConfig.isAlone(settings)
-            ? Optional.empty()
-            : Optional.of(ClusterKeys.of(settings.cluster()));
+    Optional<ClusterKeys> keys = clusterKeys(); // may fail, so they come before any lock or port
     tls =
         settings.tls().isEnabled()
             ? Optional.of(ServerTls.start(settings.tls()))
@@ -144,40 +140,19 @@ final class Node {
     try {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
-      cluster = ClusterView.join(system, settings, rules(settings));
+      cluster = ClusterView.join(system, settings);
       LookupRegistry lookup = cluster.lookup();
-      lookupds =
-          new Nsqlookupds(
-              system,
-              settings.lookup().lookupdTcpAddress(),
-              Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout()));
-      broker =
-          new LocalBroker(
-              system,
-              loops,
-              settings,
-              store.open(system),
-              new TopicAnnouncer(lookup, lookupds),
-              topic -> channelsElsewhere(lookup, topic));
+      var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
+      lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
+      broker = newBroker(lookup);
       settingsElsewhere =
           SettingsElsewhere.start(system, broker, () -> cluster.others(system.address()));
       WarmUp warmUp = WarmUp.begin(broker, tls);
       backlog = new Backlog(system, broker, shutdown::request);
       cluster.announce(this::profile); // the others see how much of the store has been copied
       recover(lookup);
-      tcp =
-          bound(
-              "--tcp-address",
-              settings.broker().tcpAddress(),
-              address -> broker.listen(address.listenAddress(), HeraldVersion.NSQ_VERSION, tls));
-      http.bind(
-          broker,
-          lookup,
-          lookupds,
-          loaded,
-          this::info,
-          this::self,
-          new LocalNodeStatus(probes(), cluster, shutdown::request, this::stopWhenEmpty, store));
+      tcp = listenTcp();
+      http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
       warmUp.goOn(settings.http(), http.http());
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
@@ -191,6 +166,25 @@ final class Node {
       stop();
       throw cause.isPresent() ? new CutOffException(cause.get()) : failure;
     }
+  }
+
+  private Optional<ClusterKeys> clusterKeys() {
+    return ClusterConfig.isAlone(settings)
+        ? Optional.empty()
+        : Optional.of(ClusterKeys.of(settings.cluster()));
+  }
+
+  private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
+    var announcer = new TopicAnnouncer(lookup, lookupds);
+    return new LocalBroker(
+        system, loops, settings, store.open(system), announcer, this::channelsElsewhere);
+  }
+
+  private TcpListener listenTcp() throws Exception {
+    return bound(
+        "--tcp-address",
+        settings.broker().tcpAddress(),
+        address -> broker.listen(address.listenAddress(), HeraldVersion.NSQ_VERSION, tls));
   }
 
   /** Waits for the store, its topics and the lookup registry; the ports open after that. */
@@ -218,27 +212,27 @@ final class Node {
 
   /** Starts a node; returns when stored topics have been recovered and all ports are bound. */
   static RunningNode start(LoadedSettings settings) throws Exception {
-    Node node = new Node(settings);
+    return new Node(settings).running();
+  }
+
+  private RunningNode running() {
     return new RunningNode(
-        node.loops.api(),
-        node.settings.broker().tcpAddress().withPort(node.tcp.port()),
-        node.settings.http().httpAddress().withPort(node.http.http()),
-        node.settings
-            .http()
-            .httpsAddress()
-            .flatMap(address -> node.http.https().map(address::withPort)),
-        node.settings.lookup().lookupTcpAddress().withPort(node.lookupTcp.address().getPort()),
-        node.settings.lookup().lookupHttpAddress().withPort(node.http.lookup()),
-        node.settings
+        loops.api(),
+        settings.broker().tcpAddress().withPort(tcp.port()),
+        settings.http().httpAddress().withPort(http.http()),
+        settings.http().httpsAddress().flatMap(address -> http.https().map(address::withPort)),
+        settings.lookup().lookupTcpAddress().withPort(lookupTcp.address().getPort()),
+        settings.lookup().lookupHttpAddress().withPort(http.lookup()),
+        settings
             .console()
             .consoleAddress()
-            .flatMap(address -> node.http.console().map(address::withPort)),
-        node.clusterPort(),
-        node.warnings(),
-        node.store.repairs(),
-        node::stop,
-        node::stopLimit,
-        node.shutdown.ended());
+            .flatMap(address -> http.console().map(address::withPort)),
+        clusterPort(),
+        warnings(),
+        store.repairs(),
+        this::stop,
+        this::stopLimit,
+        shutdown.ended());
   }
 
   private Optional<Endpoint> clusterPort() {
@@ -296,31 +290,22 @@ final class Node {
     }
   }
 
-  static RegistryRules rules(Settings settings) {
-    return RegistryRules.of(
-        settings.lookup().inactiveProducerTimeout(), settings.lookup().tombstoneLifetime());
-  }
-
   /**
    * The channels that a new topic has on other nodes, Herald's and nsqd's. With a shared store,
    * Herald's other nodes have the same topic.
    */
-  private CompletionStage<Set<ChannelName>> channelsElsewhere(
-      LookupRegistry lookup, TopicName topic) {
-    Set<ChannelName> known = Set.of();
+  private CompletionStage<Set<ChannelName>> channelsElsewhere(TopicName topic) {
+    Set<ChannelName> known = new HashSet<>();
     if (!settings.store().store().isShared()) {
-      known = lookup.channelsElsewhere(topic);
-      if (lookup.lookup(topic.value()).isPresent()) {
+      known.addAll(cluster.lookup().channelsElsewhere(topic));
+      if (cluster.lookup().lookup(topic.value()).isPresent()) {
         settingsElsewhere.copy(topic);
       }
     }
-    Set<ChannelName> all = known;
     return lookupds
         .channels(topic)
         .thenApply(
-            listed ->
-                Stream.concat(all.stream(), listed.stream())
-                    .collect(Collectors.toUnmodifiableSet()));
+            listed -> Stream.concat(known.stream(), listed.stream()).collect(toUnmodifiableSet()));
   }
 
   /** Opens the port where nsqds register; {@code flag} is its setting. */
@@ -366,13 +351,14 @@ final class Node {
         : Optional.empty();
   }
 
-  private Probes probes() {
-    return new Probes(
-        NodeActors.of(system),
+  private LocalNodeStatus status() {
+    Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "cluster", cluster::notJoinedBecause,
             "store", broker::cannotStoreBecause,
-            "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause)));
+            "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
+    return new LocalNodeStatus(
+        NodeActors.of(system), readiness, cluster, shutdown::request, this::stopWhenEmpty, store);
   }
 
   private ClusterView.NodeProfile profile() {

@@ -3,7 +3,6 @@ package io.herald.apps;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValue;
-import com.typesafe.config.ConfigValueFactory;
 import io.herald.apps.cluster.ClusterConfig;
 import io.herald.broker.cluster.BrokerSerializer;
 import io.herald.broker.loop.EventLoops;
@@ -36,14 +35,9 @@ final class NodeConfig {
     fromSettings.put(
         "akka.remote.artery.advanced.maximum-frame-size",
         BrokerSerializer.messageBytesMax(settings.broker()));
-    Config overrides = ConfigFactory.empty();
-    for (Map.Entry<String, Object> each : fromSettings.entrySet()) {
-      overrides =
-          overrides.withValue(each.getKey(), ConfigValueFactory.fromAnyRef(each.getValue()));
-    }
     Config config =
         store
-            .withFallback(overrides)
+            .withFallback(ConfigFactory.parseMap(fromSettings))
             .withFallback(loops.dispatchersConfig())
             .withFallback(ConfigFactory.parseURL(NodeConfig.class.getResource("/herald-node.conf")))
             .withFallback(LibraryDefaults.read())

@@ -6,7 +6,6 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.apps.cluster.AkkaStartupLog;
 import io.herald.apps.cluster.ClusterView;
 import io.herald.apps.cluster.LocalNodeStatus;
-import io.herald.apps.cluster.Probes;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.ClientTls;
@@ -57,7 +56,7 @@ final class PartServer {
     loops = new EventLoops(1, SocketApi.NIO);
     system = Node.actorSystem(settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
     shutdown = new NodeShutdown(system);
-    cluster = ClusterView.join(system, settings, Node.rules(settings));
+    cluster = ClusterView.join(system, settings);
     screen.add(HeraldCommand.versionLine(program));
   }
 
@@ -115,9 +114,13 @@ final class PartServer {
   }
 
   private LocalNodeStatus status() {
-    Probes probes = new Probes(NodeActors.of(system), Map.of("drain", shutdown::drainingBecause));
     return new LocalNodeStatus(
-        probes, cluster, shutdown::request, shutdown::request, new LocalNodeStatus.Copies() {});
+        NodeActors.of(system),
+        Map.of("drain", shutdown::drainingBecause),
+        cluster,
+        shutdown::request,
+        shutdown::request,
+        new LocalNodeStatus.Copies() {});
   }
 
   private HttpListener listen(Endpoint address, Function<HttpRuntime, HttpSite> site)

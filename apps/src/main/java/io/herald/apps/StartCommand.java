@@ -1,5 +1,7 @@
 package io.herald.apps;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.loop.EventLoops;
 import io.herald.config.LibraryDefaults;
@@ -11,8 +13,12 @@ import io.herald.config.StoreSettings;
 import io.herald.persistence.RecordSerializer;
 import io.herald.protocol.text.Printable;
 import io.herald.tools.StopSignals;
+import io.netty.channel.epoll.Epoll;
+import io.netty.channel.unix.Socket;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
 import java.nio.channels.UnresolvedAddressException;
 import java.time.Duration;
 import java.time.ZoneId;
@@ -22,8 +28,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -169,9 +179,9 @@ final class StartCommand implements Callable<Integer> {
     if (!isCutOff) { // else the process goes on, and systemd would kill it after a while
       ServiceManager.send(ServiceManager.STOPPING);
     }
-    Thread limit = exitAfter(isCutOff ? LONG_STOP : server.stopLimit().get());
+    ExecutorService limit = exitAfter(isCutOff ? LONG_STOP : server.stopLimit().get());
     server.stop().run();
-    limit.interrupt();
+    limit.shutdownNow();
     if (isCutOff) {
       return CUT_OFF;
     }
@@ -184,12 +194,16 @@ final class StartCommand implements Callable<Integer> {
    */
   private static void beginAhead() {
     NEEDED_BY_NETTY.forEach(StartCommand::initialize);
-    ahead(() -> List.of(LibraryDefaults.read(), ZoneId.systemDefault()));
-    ahead(
+    Runnable defaults =
+        () -> {
+          var unused = List.of(LibraryDefaults.read(), ZoneId.systemDefault());
+        };
+    Runnable libraries =
         () -> {
           EventLoops.load();
-          return List.of(new RecordSerializer(), new ObjectMapper());
-        });
+          var unused = List.of(new RecordSerializer(), new ObjectMapper());
+        };
+    List.of(defaults, libraries).forEach(task -> daemon("start-ahead", task).start());
   }
 
   private static void initialize(String name) {
@@ -200,15 +214,10 @@ final class StartCommand implements Callable<Integer> {
     }
   }
 
-  private static void ahead(Supplier<List<Object>> needed) {
-    Thread ahead =
-        new Thread(
-            () -> {
-              Object unused = needed.get();
-            },
-            "start-ahead");
-    ahead.setDaemon(true);
-    ahead.start();
+  private static Thread daemon(String name, Runnable task) {
+    Thread thread = new Thread(task, name);
+    thread.setDaemon(true);
+    return thread;
   }
 
   private RunningServer start(Program program, LoadedSettings loaded) throws Exception {
@@ -226,24 +235,14 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /** Kills the process if its stop takes too long. Acknowledged messages are on disk by then. */
-  private Thread exitAfter(Duration limit) {
-    Thread watch =
-        new Thread(
-            () -> {
-              long deadline = System.nanoTime() + limit.toNanos();
-              while (System.nanoTime() < deadline) {
-                LockSupport.parkNanos(deadline - System.nanoTime());
-                if (Thread.interrupted()) {
-                  return;
-                }
-              }
-              err.println(
-                  "herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now");
-              Runtime.getRuntime().halt(FAILED);
-            },
-            "stop-limit");
-    watch.setDaemon(true);
-    watch.start();
+  private ExecutorService exitAfter(Duration limit) {
+    Runnable exit =
+        () -> {
+          err.println("herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now");
+          Runtime.getRuntime().halt(FAILED);
+        };
+    var watch = Executors.newSingleThreadScheduledExecutor(task -> daemon("stop-limit", task));
+    var unused = watch.schedule(exit, limit.toNanos(), TimeUnit.NANOSECONDS);
     return watch;
   }
 
@@ -263,5 +262,45 @@ final class StartCommand implements Callable<Integer> {
     boolean isIncluded = detail == null || words.contains(detail);
     String all = isIncluded ? words : words + ": " + detail;
     return Printable.of(all.replaceAll("\\s+", " "), CAUSE_CHARACTERS_MAX);
+  }
+
+  /**
+   * Tells systemd what a node does, if its unit has {@code Type=notify}: one datagram for each
+   * state, to the unix socket that {@code NOTIFY_SOCKET} names. Java has no such sockets, but Netty
+   * does.
+   */
+  private static final class ServiceManager {
+    private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
+
+    /** The node can be used; units that need it may start. */
+    static final String READY = "READY=1";
+
+    /** The node stops because it wants to, and may take as long as its stop limit. */
+    static final String STOPPING = "STOPPING=1";
+
+    static void send(String state) {
+      String path = System.getenv("NOTIFY_SOCKET");
+      if (path == null || !path.startsWith("/")) {
+        return;
+      }
+      byte[] words = state.getBytes(UTF_8);
+      ByteBuffer message = ByteBuffer.allocateDirect(words.length).put(words);
+      try {
+        Epoll.ensureAvailability(); // loads the library that has these sockets
+        Socket socket = Socket.newSocketDomainDgram();
+        try {
+          socket.sendToDomainSocket(message, 0, words.length, path.getBytes(UTF_8));
+        } finally {
+          socket.close();
+        }
+      } catch (IOException | LinkageError failure) {
+        LOG.warn(
+            "cannot send {} to systemd at {}: {}; systemd will stop the node after TimeoutStartSec"
+                + " unless its unit has Type=exec",
+            state,
+            path,
+            failure.toString());
+      }
+    }
   }
 }

@@ -105,7 +105,7 @@ public final class ChannelCommand extends CommandGroup {
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfChannel channel) throws NodeException {
     NodeStats stats = NodeStats.of(node, channel.subject());
     JsonNode sum = stats.sum();
-    node.print(out, sum, StatsTables.channel(sum, stats.parts()));
+    node.print(out, sum, lines(sum, stats.parts()));
     stats.requireAll();
   }
 
@@ -156,75 +156,70 @@ public final class ChannelCommand extends CommandGroup {
     node.act(out, channel.subject(), "/channel/delete", "deleted");
   }
 
-  /** Prints channels and clients from {@code /stats} as tables. */
-  private static final class StatsTables {
-    private record ChannelRow(
-        String channel,
-        String node,
-        long depth,
-        long inFlight,
-        long deferred,
-        @JsonUnwrapped Map<String, Long> counters,
-        long clients,
-        boolean isPaused) {
-      static ChannelRow of(String node, JsonNode channel) {
-        Map<String, Long> counters = new LinkedHashMap<>();
-        for (Count count : Count.CHANNEL_COUNTERS) {
-          counters.put(count.label(), channel.path(count.field()).asLong());
-        }
-        return new ChannelRow(
-            channel.path("channel_name").asText(),
-            node,
-            channel.path("depth").asLong(),
-            channel.path("in_flight_count").asLong(),
-            channel.path("deferred_count").asLong(),
-            counters,
-            channel.path("client_count").asLong(),
-            channel.path("paused").asBoolean());
+  private record ChannelRow(
+      String channel,
+      String node,
+      long depth,
+      long inFlight,
+      long deferred,
+      @JsonUnwrapped Map<String, Long> counters,
+      long clients,
+      boolean isPaused) {
+    static ChannelRow of(String node, JsonNode channel) {
+      Map<String, Long> counters = new LinkedHashMap<>();
+      for (Count count : Count.CHANNEL_COUNTERS) {
+        counters.put(count.label(), channel.path(count.field()).asLong());
       }
+      return new ChannelRow(
+          channel.path("channel_name").asText(),
+          node,
+          channel.path("depth").asLong(),
+          channel.path("in_flight_count").asLong(),
+          channel.path("deferred_count").asLong(),
+          counters,
+          channel.path("client_count").asLong(),
+          channel.path("paused").asBoolean());
     }
+  }
 
-    private record ClientRow(
-        String client,
-        String host,
-        String address,
-        String node,
-        long ready,
-        long inFlight,
-        long finished,
-        long requeued,
-        Instant since) {
-      static ClientRow of(JsonNode client) {
-        return new ClientRow(
-            client.path("client_id").asText(),
-            client.path("hostname").asText(),
-            client.path("remote_address").asText(),
-            client.path("node").asText(),
-            client.path("ready_count").asLong(),
-            client.path("in_flight_count").asLong(),
-            client.path("finish_count").asLong(),
-            client.path("requeue_count").asLong(),
-            Instant.ofEpochSecond(client.path("connect_ts").asLong()));
-      }
+  private record ClientRow(
+      String client,
+      String host,
+      String address,
+      String node,
+      long ready,
+      long inFlight,
+      long finished,
+      long requeued,
+      Instant since) {
+    static ClientRow of(JsonNode client) {
+      return new ClientRow(
+          client.path("client_id").asText(),
+          client.path("hostname").asText(),
+          client.path("remote_address").asText(),
+          client.path("node").asText(),
+          client.path("ready_count").asLong(),
+          client.path("in_flight_count").asLong(),
+          client.path("finish_count").asLong(),
+          client.path("requeue_count").asLong(),
+          Instant.ofEpochSecond(client.path("connect_ts").asLong()));
     }
+  }
 
-    private StatsTables() {}
-
-    /** A channel and its clients; {@code parts} is the channel on each node. */
-    static List<String> channel(JsonNode sum, Map<String, JsonNode> parts) {
-      List<ChannelRow> rows = new ArrayList<>();
-      rows.add(ChannelRow.of("all", sum));
-      if (parts.size() > 1) {
-        parts.forEach((node, part) -> rows.add(ChannelRow.of(node, part)));
-      }
-      List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
-      List<ClientRow> clients = new ArrayList<>();
-      sum.path("clients").forEach(client -> clients.add(ClientRow.of(client)));
-      if (!clients.isEmpty()) {
-        lines.add("");
-        lines.addAll(TextTable.of(clients).lines());
-      }
-      return lines;
+  /** A channel and its clients; {@code parts} is the channel on each node. */
+  private static List<String> lines(JsonNode sum, Map<String, JsonNode> parts) {
+    List<ChannelRow> rows = new ArrayList<>();
+    rows.add(ChannelRow.of("all", sum));
+    if (parts.size() > 1) {
+      parts.forEach((node, part) -> rows.add(ChannelRow.of(node, part)));
     }
+    List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
+    List<ClientRow> clients = new ArrayList<>();
+    sum.path("clients").forEach(client -> clients.add(ClientRow.of(client)));
+    if (!clients.isEmpty()) {
+      lines.add("");
+      lines.addAll(TextTable.of(clients).lines());
+    }
+    return lines;
   }
 }

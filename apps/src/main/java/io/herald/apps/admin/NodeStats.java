@@ -3,10 +3,12 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.broker.stats.Count;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** Topics, or a topic's channels, from the {@code /stats} of the nodes. */
 final class NodeStats {
@@ -26,7 +28,8 @@ final class NodeStats {
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
     NodeStats stats = new NodeStats(ask(node, subject.at("/stats")));
     String place = subject.channel().isEmpty() ? "/topics/0" : "/topics/0/channels/0";
-    stats.answers.byNode().forEach((name, answer) -> stats.add(name, answer.at(place)));
+    stats.answers.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
+    stats.parts.values().removeIf(JsonNode::isMissingNode);
     if (stats.parts.isEmpty()) {
       stats.requireAll();
       throw new NodeException(node.client().node() + " has no " + subject);
@@ -41,12 +44,6 @@ final class NodeStats {
             .with("format", "json")
             .with("include_mem", "false")
             .with("include_clients", Boolean.toString(isOfChannel)));
-  }
-
-  private void add(String node, JsonNode part) {
-    if (!part.isMissingNode()) {
-      parts.put(node, part);
-    }
   }
 
   Map<String, JsonNode> parts() {
@@ -71,14 +68,8 @@ final class NodeStats {
 
   /** The channel over all nodes: counters are sums, and the lists of clients are joined. */
   JsonNode sum() {
-    ObjectNode sum = null;
-    for (JsonNode part : parts.values()) {
-      if (sum == null) {
-        sum = part.deepCopy();
-      } else {
-        add(sum, part);
-      }
-    }
+    ObjectNode sum = parts.values().iterator().next().deepCopy();
+    parts.values().stream().skip(1).forEach(part -> add(sum, part));
     return sum;
   }
 
@@ -88,7 +79,7 @@ final class NodeStats {
       String name = field.getKey();
       JsonNode value = field.getValue();
       if (name.matches(".*(_count|depth|_bytes)")) {
-        sum.put(name, sum.path(name).asLong() + value.asLong());
+        sum.put(name, count(name).together(sum.path(name).asLong(), value.asLong()));
       } else if (value.isBoolean()) {
         sum.put(name, sum.path(name).asBoolean() || value.asBoolean());
       } else if (sum.path(name) instanceof ArrayNode all && value instanceof ArrayNode more) {
@@ -97,6 +88,14 @@ final class NodeStats {
         sum.remove(name);
       }
     }
+  }
+
+  /** Fields that are no counts, such as {@code client_count}, add up as the depth does. */
+  private static Count count(String field) {
+    return Stream.of(Count.values())
+        .filter(count -> count.field().equals(field))
+        .findAny()
+        .orElse(Count.DEPTH);
   }
 
   /** Ends the command with a line about the nodes that gave no answer, if there are any. */

@@ -38,7 +38,12 @@ record Subject(String topic, String channel) {
     private String channel;
 
     Subject subject() {
-      return channel(topic.spec, topic.topic, channel);
+      String ofTopic = topic.subject().topic();
+      if (!ChannelName.isValid(channel)) {
+        throw new ParameterException(
+            topic.spec.commandLine(), "CHANNEL " + channel + ": a name" + RULE);
+      }
+      return new Subject(ofTopic, channel);
     }
   }
 
@@ -54,15 +59,6 @@ record Subject(String topic, String channel) {
       throw new ParameterException(spec.commandLine(), "TOPIC " + topic + ": a name" + RULE);
     }
     return new Subject(topic, "");
-  }
-
-  /** A channel; a ParameterException if one of the names breaks the rules. */
-  static Subject channel(CommandSpec spec, String topic, String channel) {
-    String ofTopic = topic(spec, topic).topic();
-    if (!ChannelName.isValid(channel)) {
-      throw new ParameterException(spec.commandLine(), "CHANNEL " + channel + ": a name" + RULE);
-    }
-    return new Subject(ofTopic, channel);
   }
 
   /** A request with this topic and channel in its query. */

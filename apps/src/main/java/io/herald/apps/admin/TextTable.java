@@ -106,18 +106,16 @@ public final class TextTable {
    * Selects columns in this order; {@code BYTES=SIZE} shows the column SIZE under the title BYTES.
    */
   TextTable only(String... columns) {
-    return new TextTable(
-        rows.stream()
-            .map(
-                row -> {
-                  Map<String, String> chosen = new LinkedHashMap<>();
-                  for (String column : columns) {
-                    String[] names = column.split("=", 2);
-                    chosen.put(names[0], row.getOrDefault(names[names.length - 1], NOTHING));
-                  }
-                  return chosen;
-                })
-            .toList());
+    return new TextTable(rows.stream().map(row -> only(row, columns)).toList());
+  }
+
+  private static Map<String, String> only(Map<String, String> row, String... columns) {
+    Map<String, String> chosen = new LinkedHashMap<>();
+    for (String column : columns) {
+      String[] names = column.split("=", 2);
+      chosen.put(names[0], row.getOrDefault(names[names.length - 1], NOTHING));
+    }
+    return chosen;
   }
 
   /** Removes columns that are empty in every row. */

@@ -51,7 +51,6 @@ public final class VerifyCommand implements Callable<Integer> {
   private static final int CLEAN = 0;
   private static final int DIFFERENT = 1;
   private static final int NOT_ASKED = 2;
-  private static final int INCOMPLETE = 3;
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
   private final PrintStream out;
@@ -170,7 +169,7 @@ public final class VerifyCommand implements Callable<Integer> {
     if (!found.differences().isEmpty()) {
       return DIFFERENT;
     }
-    return found.silent().isEmpty() ? CLEAN : INCOMPLETE;
+    return found.silent().isEmpty() ? CLEAN : NodeException.INCOMPLETE;
   }
 
   private static List<String> lines(CopyReport found) {

@@ -81,8 +81,7 @@ final class ClusterMembership {
     membership.awaitUp();
     AkkaStartupLog.restoreErrors();
     ClusterAgreement.joined(config);
-    MemberLog.start(system);
-    KnownMembers.start(system, directory);
+    MemberLog.start(system, directory);
   }
 
   /** The message for nodes that do not answer, with possible reasons. */

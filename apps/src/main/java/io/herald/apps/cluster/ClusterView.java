@@ -6,6 +6,7 @@ import akka.actor.typed.ActorSystem;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.Endpoint;
+import io.herald.config.LookupSettings;
 import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
@@ -24,8 +25,9 @@ public interface ClusterView {
    * Joins the other nodes, which must agree on their members if they share a store. An
    * IllegalStateException has one line for the operator.
    */
-  static ClusterView join(ActorSystem<?> system, Settings settings, RegistryRules rules)
-      throws InterruptedException {
+  static ClusterView join(ActorSystem<?> system, Settings settings) throws InterruptedException {
+    LookupSettings lookup = settings.lookup();
+    var rules = RegistryRules.of(lookup.inactiveProducerTimeout(), lookup.tombstoneLifetime());
     return settings.store().store().isShared()
         ? new SharedStoreCluster(system, settings, rules)
         : new OwnDisksCluster(system, settings, rules);
@@ -65,6 +67,12 @@ public interface ClusterView {
   /** {@code host:port}; empty for a node that others cannot reach. */
   static String endpoint(Address address) {
     return address.hasGlobalScope() ? address.getHost().get() + ":" + address.getPort().get() : "";
+  }
+
+  /** The same for an address as text. */
+  static String endpoint(String address) {
+    int at = address.indexOf('@');
+    return at < 0 ? "" : address.substring(at + 1);
   }
 
   /** The address of another node, as that node has it; Akka writes IPv6 addresses in brackets. */

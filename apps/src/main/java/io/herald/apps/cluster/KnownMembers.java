@@ -1,20 +1,10 @@
 package io.herald.apps.cluster;
 
 import akka.actor.Address;
-import akka.actor.typed.ActorSystem;
-import akka.actor.typed.Behavior;
-import akka.actor.typed.Props;
-import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
-import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.Cluster;
-import akka.cluster.ClusterEvent.MemberEvent;
 import akka.cluster.Member;
-import akka.cluster.typed.Subscribe;
 import io.herald.apps.cluster.ClusterView.NodeProfile;
 import io.herald.config.Endpoint;
-import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.LookupRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,21 +26,12 @@ import org.slf4j.LoggerFactory;
  * <p>Nodes with their own disks also write each node's profile, as JSON behind its address, so that
  * they can name missing nodes.
  */
-final class KnownMembers extends AbstractOnMessageBehavior<MemberEvent> {
+final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
   private static final String FILE = "cluster-members";
   private static final String OWN_FILE = "cluster-address";
 
-  private final Cluster cluster;
-  private final Path file;
-
-  static void start(ActorSystem<?> system, Path directory) {
-    system.systemActorOf(
-        NodeActors.lasting(
-            Behaviors.<MemberEvent>setup(context -> new KnownMembers(context, directory))),
-        "herald-member-memory",
-        Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
-  }
+  private KnownMembers() {}
 
   /** The other members when this node last ran; empty if the file is missing or unreadable. */
   static Map<Endpoint, NodeProfile> read(Path directory) {
@@ -67,26 +48,15 @@ final class KnownMembers extends AbstractOnMessageBehavior<MemberEvent> {
     }
   }
 
-  private KnownMembers(ActorContext<MemberEvent> context, Path directory) {
-    super(context);
-    this.cluster = Cluster.get(context.getSystem());
-    this.file = directory.resolve(FILE);
-    akka.cluster.typed.Cluster.get(context.getSystem())
-        .subscriptions()
-        .tell(Subscribe.create(context.getSelf(), MemberEvent.class));
-  }
-
-  @Override
-  public Behavior<MemberEvent> onMessage(MemberEvent event) {
+  static void write(Path directory, Cluster cluster) {
     List<Address> members = new ArrayList<>();
     for (Member member : cluster.state().getMembers()) {
       members.add(member.address());
     }
     // A node that was removed sees no members, but must find them after its restart.
     if (members.remove(cluster.selfAddress())) {
-      write(file, members.stream().map(ClusterView::endpoint).sorted().toList());
+      write(directory.resolve(FILE), members.stream().map(ClusterView::endpoint).sorted().toList());
     }
-    return this;
   }
 
   static void write(Path directory, Map<Endpoint, NodeProfile> others) {

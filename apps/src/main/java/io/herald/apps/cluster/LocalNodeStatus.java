@@ -2,23 +2,34 @@ package io.herald.apps.cluster;
 
 import io.herald.config.Endpoint;
 import io.herald.http.NodeStatus;
+import io.herald.http.NodeStatus.HealthAnswer;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.lookup.actor.NodeActors;
 import java.io.InputStream;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * Answers the HTTP API's questions about this node and its cluster.
  *
+ * @param readiness checks by name; while one finds a problem, clients should go to other nodes
  * @param end stops this node, as SIGTERM does
  * @param endWhenEmpty the same, when consumers have finished all messages
  */
 public record LocalNodeStatus(
-    Probes probes, ClusterView view, Runnable end, Runnable endWhenEmpty, Copies copies)
+    NodeActors actors,
+    Map<String, Supplier<Optional<String>>> readiness,
+    ClusterView view,
+    Runnable end,
+    Runnable endWhenEmpty,
+    Copies copies)
     implements NodeStatus {
   /** Backups and replicas of the store; by default, there are neither. */
   public interface Copies {
@@ -49,12 +60,24 @@ public record LocalNodeStatus(
 
   @Override
   public CompletionStage<HealthAnswer> ready() {
-    return probes.ready();
+    return health(readiness);
   }
 
   @Override
   public CompletionStage<HealthAnswer> alive() {
-    return probes.alive();
+    return health(Map.of());
+  }
+
+  private CompletionStage<HealthAnswer> health(Map<String, Supplier<Optional<String>>> checks) {
+    Map<String, String> problems = new TreeMap<>();
+    checks.forEach((name, check) -> check.get().ifPresent(found -> problems.put(name, found)));
+    return actors
+        .trouble()
+        .thenApply(
+            trouble -> {
+              trouble.ifPresent(found -> problems.put("actors", found));
+              return new HealthAnswer(problems.isEmpty(), problems);
+            });
   }
 
   @Override

@@ -5,6 +5,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ClusterEvent.ClusterDomainEvent;
+import akka.cluster.ClusterEvent.MemberEvent;
 import akka.cluster.ClusterEvent.MemberRemoved;
 import akka.cluster.ClusterEvent.MemberUp;
 import akka.cluster.ClusterEvent.ReachableMember;
@@ -15,26 +16,27 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Subscribe;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
+import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Logs nodes that join and leave a cluster with a shared store, with the same messages as {@link
- * Peers}. Akka's own lines about it are turned off.
+ * Peers}. Akka's own lines about it are turned off. Also keeps {@link KnownMembers} up to date.
  */
 final class MemberLog {
   private static final Logger LOG = LoggerFactory.getLogger(MemberLog.class);
 
   private MemberLog() {}
 
-  static void start(ActorSystem<?> system) {
+  static void start(ActorSystem<?> system, Path directory) {
     system.systemActorOf(
-        NodeActors.lasting(create()),
+        NodeActors.lasting(create(directory)),
         "herald-member-log",
         Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
-  private static Behavior<ClusterDomainEvent> create() {
+  private static Behavior<ClusterDomainEvent> create(Path directory) {
     return Behaviors.setup(
         context -> {
           Cluster cluster = Cluster.get(context.getSystem());
@@ -45,6 +47,9 @@ final class MemberLog {
               event -> {
                 if (!cluster.isTerminated()) { // then Akka reports all other members as removed
                   log(event, cluster.selfMember());
+                }
+                if (event instanceof MemberEvent) {
+                  KnownMembers.write(directory, akka.cluster.Cluster.get(context.getSystem()));
                 }
                 return Behaviors.same();
               });

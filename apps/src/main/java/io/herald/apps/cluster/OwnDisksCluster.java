@@ -128,7 +128,7 @@ final class OwnDisksCluster implements ClusterView {
   @Override
   public ClusterAnswer answer() {
     List<MemberAnswer> members = new ArrayList<>();
-    String own = endpoint(self);
+    String own = ClusterView.endpoint(self.address());
     members.add(member(own, HeraldVersion.HERALD_VERSION, profile.get(), true));
     for (Peers.Listed node : others) {
       members.add(
@@ -143,11 +143,6 @@ final class OwnDisksCluster implements ClusterView {
   private static MemberAnswer member(
       String endpoint, String version, NodeProfile profile, boolean isReachable) {
     return profile.answer(endpoint, UP, List.of(ClusterConfig.BROKER_ROLE), isReachable, version);
-  }
-
-  private static String endpoint(NodeId node) {
-    int at = node.address().indexOf('@');
-    return at < 0 ? "" : node.address().substring(at + 1);
   }
 
   @Override

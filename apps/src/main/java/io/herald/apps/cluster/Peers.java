@@ -323,7 +323,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     List<Endpoint> silent =
         peers.entrySet().stream()
             .filter(each -> each.getValue().isSeed() && !each.getValue().isKnown())
-            .map(each -> Endpoint.parse(each.getKey().substring(each.getKey().indexOf('@') + 1)))
+            .map(each -> Endpoint.parse(ClusterView.endpoint(each.getKey())))
             .toList();
     if (!silent.isEmpty()) {
       LOG.warn(
@@ -350,11 +350,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     meant.values().removeIf(peer -> isReachable(peer, now));
     meant.keySet().forEach(this::forget);
-    for (Peer other : peers.values()) {
-      if (isReachable(other, now)) {
-        meant.keySet().forEach(address -> other.actor().tell(new Forget(address)));
-      }
-    }
+    meant.keySet().forEach(address -> tellReachable(new Forget(address), now));
     return meant.isEmpty() ? Forgotten.REACHABLE : Forgotten.DONE;
   }
 
@@ -368,7 +364,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (peer != null && !isBareSeed && !isReachable(peer, System.nanoTime())) {
       LOG.info(
           "Forgot the node at {}: it was removed by herald cluster forget, or has a new address",
-          address.substring(address.indexOf('@') + 1));
+          ClusterView.endpoint(address));
       remove(address);
     }
   }
@@ -418,13 +414,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    */
   private void leaveFormerAddress(long now) {
     if (formerAddress.isPresent() && now - startedAt < MOVING.toNanos()) {
-      for (Peer peer : peers.values()) {
-        if (isReachable(peer, now)) {
-          peer.actor().tell(new Forget(formerAddress.get()));
-        }
-      }
+      tellReachable(new Forget(formerAddress.get()), now);
       forget(formerAddress.get());
     }
+  }
+
+  private void tellReachable(Command message, long now) {
+    peers.values().stream()
+        .filter(peer -> isReachable(peer, now))
+        .forEach(peer -> peer.actor().tell(message));
   }
 
   private void greetAll() {
@@ -434,13 +432,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   private void greet(Peer peer) {
     long now = System.nanoTime();
-    List<String> hears = new ArrayList<>();
-    peers.forEach(
-        (address, other) -> {
-          if (isReachable(other, now)) {
-            hears.add(address);
-          }
-        });
+    List<String> hears = new ArrayList<>(peers.keySet());
+    hears.removeIf(address -> !isReachable(peers.get(address), now));
     peer.actor()
         .tell(
             new Greeting(
@@ -488,8 +481,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private static String describe(Greeting greeting) {
-    String address = greeting.from().address();
-    String endpoint = address.substring(address.indexOf('@') + 1);
+    String endpoint = ClusterView.endpoint(greeting.from().address());
     String name = greeting.profile().name();
     return "Node " + (name.isEmpty() ? endpoint : name + " (" + endpoint + ")");
   }
@@ -506,7 +498,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             current.put(peer.greeting().from(), isReachable);
           }
           if (peer.isMember()) {
-            String endpoint = address.substring(address.indexOf('@') + 1);
+            String endpoint = ClusterView.endpoint(address);
             String version = peer.isKnown() ? peer.greeting().version() : "";
             nodes.add(new Listed(endpoint, version, peer.profile(), isReachable, !peer.isListed()));
             toRemember.put(Endpoint.parse(endpoint), peer.profile().withoutLoad());
@@ -527,13 +519,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private void updateRegistryMembers(Map<NodeId, Boolean> current) {
     Set<NodeId> present = new HashSet<>(current.keySet());
     present.add(setup.self());
-    Set<NodeId> serving = new HashSet<>(Set.of(setup.self()));
-    current.forEach(
-        (node, isReachable) -> {
-          if (isReachable) {
-            serving.add(node);
-          }
-        });
+    Set<NodeId> serving = new HashSet<>(present);
+    serving.removeIf(node -> !current.getOrDefault(node, true));
     setup.lookup().members(present, serving);
   }
 

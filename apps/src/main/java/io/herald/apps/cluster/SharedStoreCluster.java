@@ -135,7 +135,7 @@ final class SharedStoreCluster implements ClusterView {
     lost()
         .forEach(
             (address, profile) ->
-                members.add(NodeProfile.fromJson(profile).lost(endpoint(address))));
+                members.add(NodeProfile.fromJson(profile).lost(ClusterView.endpoint(address))));
     members.sort(Comparator.comparing(MemberAnswer::address));
     Address leader = state.getLeader();
     return new ClusterAnswer(
@@ -166,7 +166,7 @@ final class SharedStoreCluster implements ClusterView {
       }
     }
     for (Map.Entry<String, String> lost : lost().entrySet()) {
-      if (endpoint(lost.getKey()).equals(node)
+      if (ClusterView.endpoint(lost.getKey()).equals(node)
           || NodeProfile.fromJson(lost.getValue()).name().equals(node)) {
         forgetLost(lost.getKey());
         result = result.thenApply(any -> Forgotten.DONE);
@@ -184,10 +184,6 @@ final class SharedStoreCluster implements ClusterView {
               }
               return isRemoved ? Forgotten.DONE : Forgotten.REACHABLE;
             });
-  }
-
-  private static String endpoint(String address) {
-    return address.substring(address.indexOf('@') + 1);
   }
 
   private MemberAnswer answer(Member member, boolean reachable) {
