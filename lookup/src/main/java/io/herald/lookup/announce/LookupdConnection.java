@@ -143,10 +143,12 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     } else if (command instanceof Unregister unregister) {
       registrations.remove(unregister.registration());
       sendChanges();
-    } else if (command instanceof LinkEvent event) {
-      if (event.link() == link && commands != null) {
-        onLinkEvent(event);
-      }
+    } else if (command instanceof LinkEvent event && (event.link() != link || commands == null)) {
+      return this; // of a connection that has ended
+    } else if (command instanceof Replied replied) {
+      onReply(replied.reply());
+    } else if (command instanceof Ended ended) {
+      onLost(ended.reason());
     } else if (command == Tick.CONNECT) {
       connect();
     } else if (command == Tick.PING) {
@@ -162,14 +164,6 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
       throw new AssertionError("unhandled " + command);
     }
     return this;
-  }
-
-  private void onLinkEvent(LinkEvent event) {
-    if (event instanceof Replied replied) {
-      onReply(replied.reply());
-    } else if (event instanceof Ended ended) {
-      onLost(ended.reason());
-    }
   }
 
   private void connect() {

@@ -13,7 +13,6 @@ import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -50,28 +49,31 @@ public final class LookupRegistry implements Directory {
 
   private final ActorSystem<?> system;
   private final ActorRef<Registry.Command> registry;
-  private final AtomicReference<RegistryView> newest;
-  private final AtomicLong version;
-  private final AtomicReference<PartRevisions> revisions;
-  private final Clock clock = Clock.systemUTC();
+  private final Registry.Setup shared;
+
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
 
-  private LookupRegistry(
-      ActorSystem<?> system,
-      ActorRef<Registry.Command> registry,
-      AtomicReference<RegistryView> newest,
-      AtomicLong version,
-      AtomicReference<PartRevisions> revisions) {
+  private LookupRegistry(ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
+    NodeId self = NodeId.of(system);
+    RegistryView empty =
+        new RegistryView(
+            RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), Map.of(), rules);
     this.system = system;
-    this.registry = registry;
-    this.newest = newest;
-    this.version = version;
-    this.revisions = revisions;
+    this.shared =
+        new Registry.Setup(
+            self,
+            rules,
+            new AtomicReference<>(empty),
+            new AtomicLong(),
+            new AtomicReference<>(PartRevisions.NONE),
+            isGossiped);
+    Props props = Props.empty().withDispatcherFromConfig(DISPATCHER);
+    this.registry = NodeActors.start(system, Registry.create(shared), "herald-registry", props);
   }
 
   /** Starts this node's registry. Call once per actor system, which must be part of a cluster. */
   public static LookupRegistry start(ActorSystem<?> system, RegistryRules rules) {
-    return start(system, rules, true);
+    return new LookupRegistry(system, rules, true);
   }
 
   /**
@@ -79,26 +81,7 @@ public final class LookupRegistry implements Directory {
    * #merge} and {@link #members}, not by the cluster's gossip.
    */
   public static LookupRegistry startApart(ActorSystem<?> system, RegistryRules rules) {
-    return start(system, rules, false);
-  }
-
-  private static LookupRegistry start(
-      ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
-    NodeId self = NodeId.of(system);
-    AtomicReference<RegistryView> newest =
-        new AtomicReference<>(
-            new RegistryView(
-                RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), Map.of(), rules));
-    AtomicLong version = new AtomicLong();
-    AtomicReference<PartRevisions> revisions = new AtomicReference<>(PartRevisions.NONE);
-    ActorRef<Registry.Command> registry =
-        NodeActors.start(
-            system,
-            Registry.create(
-                new Registry.Setup(self, rules, newest, version, revisions, isGossiped)),
-            "herald-registry",
-            Props.empty().withDispatcherFromConfig(DISPATCHER));
-    return new LookupRegistry(system, registry, newest, version, revisions);
+    return new LookupRegistry(system, rules, false);
   }
 
   /**
@@ -158,12 +141,12 @@ public final class LookupRegistry implements Directory {
 
   /** The revision of this node's registry; rises with every change. */
   public long revision() {
-    return revisions.get().latest();
+    return shared.revisions().get().latest();
   }
 
   /** The oldest changes after a revision of this node, until they exceed {@code bytesMax}. */
   public Changes changesSince(long revision, int bytesMax) {
-    return revisions.get().since(revision, bytesMax);
+    return shared.revisions().get().since(revision, bytesMax);
   }
 
   /** Merges parts of another node's registry; completes when this node can read them. */
@@ -189,7 +172,7 @@ public final class LookupRegistry implements Directory {
 
   /** Rises after each change of the registry, before the change is answered. */
   public LongSupplier version() {
-    return version::get;
+    return shared.version()::get;
   }
 
   /**
@@ -197,7 +180,7 @@ public final class LookupRegistry implements Directory {
    * Cheap for a topic that is listed.
    */
   public void registerPublished(TopicName topic, Supplier<Set<ChannelName>> channels) {
-    if (!newest.get().isOwn(topic)) {
+    if (!view().isOwn(topic)) {
       registerOwn(Registration.of(topic));
       channels.get().forEach(channel -> registerOwn(Registration.of(topic, channel)));
     }
@@ -210,7 +193,7 @@ public final class LookupRegistry implements Directory {
 
   @Override
   public Optional<TopicAnswer> lookup(String topic) {
-    return newest.get().lookup(topic, clock.instant());
+    return view().lookup(topic, Instant.now());
   }
 
   /**
@@ -218,7 +201,7 @@ public final class LookupRegistry implements Directory {
    * names at least two of them, so that consumers need not ask again when one ends.
    */
   public Optional<TopicAnswer> whereToConsume(String topic) {
-    return newest.get().whereToConsume(topic, clock.instant());
+    return view().whereToConsume(topic, Instant.now());
   }
 
   /**
@@ -226,19 +209,19 @@ public final class LookupRegistry implements Directory {
    * down, unreachable or stopping.
    */
   public Optional<TopicAnswer> whereToPublish(String topic) {
-    return newest.get().whereToPublish(topic, clock.instant());
+    return view().whereToPublish(topic, Instant.now());
   }
 
   /** {@code GET /topics}, sorted. */
   @Override
   public List<String> topics() {
-    return newest.get().topics();
+    return view().topics();
   }
 
   /** {@code GET /channels?topic=}, sorted; empty for an unknown topic. */
   @Override
   public List<String> channels(String topic) {
-    return newest.get().channels(topic);
+    return view().channels(topic);
   }
 
   /**
@@ -246,29 +229,29 @@ public final class LookupRegistry implements Directory {
    * out ephemeral channels and those that this node has deleted itself.
    */
   public Set<ChannelName> channelsElsewhere(TopicName topic) {
-    return newest.get().channelsElsewhere(topic);
+    return view().channelsElsewhere(topic);
   }
 
   /** {@code GET /nodes}. */
   @Override
   public List<NodeAnswer> nodes() {
-    return newest.get().nodes(clock.instant());
+    return view().nodes(Instant.now());
   }
 
   /** {@code GET /nodes?access=w}: those that accept publishes now. */
   public List<NodeAnswer> nodesToPublish() {
-    return newest.get().nodesToPublish(clock.instant());
+    return view().nodesToPublish(Instant.now());
   }
 
   /** The producers of {@link #nodes}, without their topics, which take long if there are many. */
   @Override
   public List<ProducerInfo> producers() {
-    return newest.get().producers(clock.instant());
+    return view().producers(Instant.now());
   }
 
   /** {@code GET /debug}: producers by {@code category:key:subkey}. */
   public NavigableMap<String, List<DebugAnswer>> debug() {
-    return newest.get().debug(clock.instant());
+    return view().debug(Instant.now());
   }
 
   /** {@code POST /topic/create}; false if the registry is full. */
@@ -327,6 +310,10 @@ public final class LookupRegistry implements Directory {
   /** Records a PING of a producer that is connected to this node. */
   public void heard(long serial) {
     registry.tell(new Registry.Heard(serial));
+  }
+
+  private RegistryView view() {
+    return shared.newest().get();
   }
 
   private CompletionStage<Boolean> apply(RegistryChange change) {

@@ -1,6 +1,5 @@
 package io.herald.lookup.registry;
 
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -40,12 +39,5 @@ record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
       upTo = changedAt[index];
     }
     return new LookupRegistry.Changes(latest, changed);
-  }
-
-  /** All parts as changed at one revision, which must be higher than every earlier one. */
-  static long[] allAt(long revision) {
-    long[] changedAt = new long[RegistryParts.COUNT];
-    Arrays.fill(changedAt, revision);
-    return changedAt;
   }
 }

@@ -16,7 +16,6 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Subscribe;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import java.io.IOException;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -72,12 +71,9 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private record MembershipChanged(ClusterEvent.ClusterDomainEvent event) implements Command {}
 
-  private enum Flush implements Command {
-    INSTANCE
-  }
-
-  private enum Tick implements Command {
-    INSTANCE
+  private enum Due implements Command {
+    FLUSH,
+    TICK
   }
 
   /** For each change of {@link Apply}, whether its target existed and the registry had room. */
@@ -100,7 +96,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private final Setup setup;
   private final RegistryRules rules;
-  private final Clock clock = Clock.systemUTC();
+
   private final Optional<PartWriter> writer; // empty if the cluster does not gossip the registry
   private final Replica replica;
   private final RegistryMembers membership;
@@ -144,16 +140,17 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
             : new Replica(setup.self(), rules.rowsMax(), earlier, earlier.latest() + 1);
     this.ticksPerTidying =
         Math.max(1, rules.settleAfter().dividedBy(TICK.multipliedBy(TIDYINGS_PER_SETTLING)));
-    this.membership = new RegistryMembers(setup.self(), clock.instant());
+    this.membership = new RegistryMembers(setup.self(), Instant.now());
     if (setup.isGossiped()) {
       ActorRef<Replicator.Command> replicator =
           DistributedData.get(context.getSystem()).replicator();
-      this.writer = Optional.of(new PartWriter(replicator, updateAdapter(context)));
+      this.writer =
+          Optional.of(new PartWriter(replicator, updateAdapter(context), new DeltaBudget()));
       subscribeToCluster(context);
     } else {
       this.writer = Optional.empty();
     }
-    timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
+    timers.startTimerWithFixedDelay(Due.TICK, TICK);
   }
 
   private static void subscribeToCluster(ActorContext<Command> context) {
@@ -192,9 +189,9 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       onPartUpdated(updated.response());
     } else if (command instanceof MembershipChanged changed) {
       onMembershipChanged(changed.event());
-    } else if (command == Flush.INSTANCE) {
+    } else if (command == Due.FLUSH) {
       onFlush();
-    } else if (command == Tick.INSTANCE) {
+    } else if (command == Due.TICK) {
       onTick();
     } else {
       throw new AssertionError("unhandled " + command);
@@ -203,7 +200,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onApply(Apply apply) {
-    Instant now = clock.instant();
+    Instant now = Instant.now();
     List<Boolean> found = new ArrayList<>(apply.changes().size());
     for (RegistryChange change : apply.changes()) {
       found.add(replica.apply(change, now));
@@ -219,7 +216,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private void onHeard(long serial) {
     if (replica.parts().producer(new ProducerId(setup.self(), serial)) != null) {
-      heard.put(serial, clock.instant());
+      heard.put(serial, Instant.now());
       heardIsNew = true;
     }
   }
@@ -244,7 +241,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onMembersAre(MembersAre members) {
-    if (membership.replace(members.present(), members.serving(), clock.instant())) {
+    if (membership.replace(members.present(), members.serving(), Instant.now())) {
       replica.members(membership.nodes().members());
       flushSoon();
     }
@@ -273,7 +270,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onMembershipChanged(ClusterEvent.ClusterDomainEvent event) {
-    if (membership.apply(event, clock.instant())) {
+    if (membership.apply(event, Instant.now())) {
       replica.members(membership.nodes().members());
       flushSoon();
     }
@@ -283,14 +280,14 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private void flushSoon() {
     if (!flushIsDue) {
       flushIsDue = true;
-      getContext().getSelf().tell(Flush.INSTANCE);
+      getContext().getSelf().tell(Due.FLUSH);
     }
   }
 
   private void onFlush() {
     flushIsDue = false;
     publish();
-    Instant now = clock.instant();
+    Instant now = Instant.now();
     replica
         .takeWritten()
         .forEach((index, part) -> writer.ifPresent(to -> to.replicate(index, part, now)));
@@ -316,7 +313,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onTick() {
-    Instant now = clock.instant();
+    Instant now = Instant.now();
     heard.forEach((serial, last) -> replicateLiveness(serial, last, now));
     if (++ticks % ticksPerTidying == 0) {
       tidy(now);
@@ -359,18 +356,10 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   /** Passes this node's changes to the replicator, which sends them to the other nodes. */
-  static final class PartWriter {
-    private final ActorRef<Replicator.Command> replicator;
-    private final ActorRef<Replicator.UpdateResponse<ReplicatedPart>> replyTo;
-    private final DeltaBudget deltas = new DeltaBudget();
-
-    /** {@code replyTo} receives the replicator's response to each change. */
-    PartWriter(
-        ActorRef<Replicator.Command> replicator,
-        ActorRef<Replicator.UpdateResponse<ReplicatedPart>> replyTo) {
-      this.replicator = replicator;
-      this.replyTo = replyTo;
-    }
+  private record PartWriter(
+      ActorRef<Replicator.Command> replicator,
+      ActorRef<Replicator.UpdateResponse<ReplicatedPart>> replyTo,
+      DeltaBudget deltas) {
 
     void replicate(int index, RegistryPart change, Instant now) {
       if (deltas.take(PartSerializer.bytes(change).length, now)) {

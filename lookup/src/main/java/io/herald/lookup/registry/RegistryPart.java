@@ -66,7 +66,7 @@ record RegistryPart(
     return new RegistryPart(
         Math.max(horizon, other.horizon),
         Map.copyOf(joined),
-        MapMerge.join(
+        TopicRows.union(
             producers,
             horizon,
             other.producers,

@@ -1,6 +1,7 @@
 package io.herald.lookup.registry;
 
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 
 /** The whole registry, cut into {@link #COUNT} parts by hash. Immutable. */
@@ -8,18 +9,14 @@ final class RegistryParts {
   /** The number of parts. It must never change, because all nodes derive the keys from it. */
   static final int COUNT = 1024;
 
-  static final RegistryParts EMPTY = new RegistryParts(emptyParts());
+  static final RegistryParts EMPTY =
+      new RegistryParts(
+          Collections.nCopies(COUNT, RegistryPart.EMPTY).toArray(RegistryPart[]::new));
 
   private final RegistryPart[] parts;
 
   private RegistryParts(RegistryPart[] parts) {
     this.parts = parts;
-  }
-
-  private static RegistryPart[] emptyParts() {
-    RegistryPart[] empty = new RegistryPart[COUNT];
-    Arrays.fill(empty, RegistryPart.EMPTY);
-    return empty;
   }
 
   static int index(String topic) {

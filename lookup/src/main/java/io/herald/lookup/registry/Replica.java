@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import io.herald.lookup.registry.TopicRows.TopicChange;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,11 +22,11 @@ import java.util.function.UnaryOperator;
 final class Replica {
   private final NodeId self;
   private final Map<Integer, RegistryPart> written = new HashMap<>();
-  private final OwnDeletions ownDeletions = new OwnDeletions();
+  private final Map<Registration, Long> ownDeletions = new HashMap<>();
   private RegistryParts parts;
   private Set<NodeId> members = Set.of();
   private final int rowsMax;
-  private final long[] changedAt;
+  private final long[] changedAt = new long[RegistryParts.COUNT];
   private long revision;
   private int rowCount;
 
@@ -38,7 +39,7 @@ final class Replica {
     this.self = self;
     this.rowsMax = rowsMax;
     this.parts = earlier.parts();
-    this.changedAt = PartRevisions.allAt(revision);
+    Arrays.fill(changedAt, revision);
     this.revision = revision;
     this.rowCount = parts.all().stream().mapToInt(RegistryPart::rowCount).sum();
   }
@@ -51,18 +52,18 @@ final class Replica {
     return parts;
   }
 
-  Set<NodeId> members() {
-    return members;
-  }
-
   /** Sets the members of the cluster; entries of other nodes are hidden. */
   void members(Set<NodeId> nodes) {
     this.members = Set.copyOf(nodes);
   }
 
-  /** What this node's broker has deleted but is still listed; see {@link OwnDeletions}. */
+  /**
+   * Topics and channels that this node's broker has deleted but that are still listed, because a
+   * row outlives its producers. Without these stamps, the broker would take its own deleted channel
+   * for one that exists on another node. Not replicated.
+   */
   Map<Registration, Long> ownDeletions() {
-    return ownDeletions.stamps();
+    return Map.copyOf(ownDeletions);
   }
 
   /** Takes the changes since the last call, by part, for the other replicas to merge. */
@@ -93,7 +94,15 @@ final class Replica {
     for (RegistryPart part : parts.all()) {
       part.topics().forEach((topic, rows) -> tidy(topic, rows, upTo, now));
     }
-    ownDeletions.tidy(parts);
+    ownDeletions
+        .entrySet()
+        .removeIf(deletion -> isOutdated(deletion.getKey(), deletion.getValue()));
+  }
+
+  /** Whether a row that was deleted at this stamp is no longer listed, or has been listed again. */
+  private boolean isOutdated(Registration row, long deleted) {
+    TopicRows.RowLife life = parts.topic(row.topic()).life(row.channel());
+    return !life.isLive() || life.added() > deleted;
   }
 
   private void tidy(String topic, TopicRows rows, long upTo, Instant now) {
@@ -220,7 +229,7 @@ final class Replica {
     rows.forEach(row -> change.unregister(id(serial), row));
     write(topic, change);
     if (serial == ProducerId.OWN_BROKER) {
-      ownDeletions.add(topic, rows, change.stamp());
+      rows.forEach(row -> ownDeletions.put(new Registration(topic, row), change.stamp()));
     }
     rows.stream()
         .filter(row -> before.isRegistered(id(serial), row))
@@ -229,9 +238,7 @@ final class Replica {
 
   private void dropIfEmptyEphemeral(String topic, String row, Instant now) {
     if (TopicRows.isEphemeral(topic, row) && producersOf(topic, row).isEmpty()) {
-      TopicChange change = change(topic, now);
-      change.removeRow(row);
-      write(topic, change);
+      deleteRow(topic, row, now);
     }
   }
 
@@ -326,34 +333,5 @@ final class Replica {
     }
     rowCount += part.rowCount() - parts.part(index).rowCount();
     parts = parts.with(index, part);
-  }
-
-  /**
-   * Topics and channels that this node's broker has deleted but that are still listed, because a
-   * row outlives its producers. Without this, the broker would take its own deleted channel for one
-   * that exists on another node. Not replicated, and not thread-safe.
-   */
-  static final class OwnDeletions {
-    private final Map<Registration, Long> stamps = new HashMap<>();
-
-    void add(String topic, Set<String> rows, long stamp) {
-      rows.forEach(row -> stamps.put(new Registration(topic, row), stamp));
-    }
-
-    /** Drops rows that are no longer listed or have been listed again. */
-    void tidy(RegistryParts parts) {
-      stamps
-          .entrySet()
-          .removeIf(
-              deletion -> {
-                Registration row = deletion.getKey();
-                TopicRows.RowLife life = parts.topic(row.topic()).life(row.channel());
-                return !life.isLive() || life.added() > deletion.getValue();
-              });
-    }
-
-    Map<Registration, Long> stamps() {
-      return Map.copyOf(stamps);
-    }
   }
 }

@@ -5,7 +5,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 
 /**
  * All registry data of one topic. Immutable; a change is another {@code TopicRows} that contains
@@ -92,16 +94,45 @@ record TopicRows(
 
   TopicRows join(long horizon, TopicRows other, long otherHorizon) {
     return new TopicRows(
-        MapMerge.join(rows, horizon, other.rows, otherHorizon, RowLife::join, RowLife::latest),
-        MapMerge.join(
-            slots, horizon, other.slots, otherHorizon, OwnerSlot::join, OwnerSlot::version),
-        MapMerge.join(
+        union(rows, horizon, other.rows, otherHorizon, RowLife::join, RowLife::latest),
+        union(slots, horizon, other.slots, otherHorizon, OwnerSlot::join, OwnerSlot::version),
+        union(
             tombstones,
             horizon,
             other.tombstones,
             otherHorizon,
             Tombstone::join,
             Tombstone::stamp));
+  }
+
+  /**
+   * The union of two replicas' maps. An entry that only one side has is dropped if it is not newer
+   * than the other side's horizon, because the other side knew it and has removed it for good.
+   */
+  static <K, V> Map<K, V> union(
+      Map<K, V> left,
+      long leftHorizon,
+      Map<K, V> right,
+      long rightHorizon,
+      BinaryOperator<V> both,
+      ToLongFunction<V> stamp) {
+    Map<K, V> joined = new HashMap<>();
+    left.forEach(
+        (key, mine) -> {
+          V theirs = right.get(key);
+          if (theirs != null) {
+            joined.put(key, both.apply(mine, theirs));
+          } else if (stamp.applyAsLong(mine) > rightHorizon) {
+            joined.put(key, mine);
+          }
+        });
+    right.forEach(
+        (key, theirs) -> {
+          if (!left.containsKey(key) && stamp.applyAsLong(theirs) > leftHorizon) {
+            joined.put(key, theirs);
+          }
+        });
+    return Map.copyOf(joined);
   }
 
   /**

@@ -1,14 +1,11 @@
 package io.herald.lookup.tcp;
 
-import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
@@ -20,6 +17,13 @@ final class IdentifyBody {
   /** What nsqd sends in place of a port if it listens on a path. */
   private static final int UNIX_SOCKET = -1;
 
+  static final String UNDECODED = "E_BAD_BODY IDENTIFY failed to decode JSON body";
+  private static final String INCOMPLETE = "E_BAD_BODY IDENTIFY missing fields";
+
+  /** Herald only; nsqlookupd hands out any address. */
+  private static final String BAD_ADDRESS =
+      "E_BAD_BODY IDENTIFY broadcast_address, tcp_port or http_port is not valid";
+
   private IdentifyBody() {}
 
   /** An {@code Identify}, or the {@code Refused} that nsqlookupd would answer. */
@@ -27,11 +31,9 @@ final class IdentifyBody {
     try {
       // Decoded as text first: Go replaces invalid UTF-8, which Jackson would refuse.
       JsonNode json = JSON.readTree(new String(body, StandardCharsets.UTF_8));
-      if (json.isNull()) {
-        return new LookupCommand.Refused(LookupError.BODY_INCOMPLETE);
-      }
-      if (!json.isObject()) {
-        return new LookupCommand.Refused(LookupError.BODY_UNDECODED);
+
+      if (!json.isObject() && !json.isNull()) {
+        return new LookupCommand.Refused(UNDECODED);
       }
       ProducerInfo producer = producer(json);
       boolean complete =
@@ -40,7 +42,7 @@ final class IdentifyBody {
               && producer.httpPort() != 0
               && !producer.version().isEmpty();
       if (!complete) {
-        return new LookupCommand.Refused(LookupError.BODY_INCOMPLETE);
+        return new LookupCommand.Refused(INCOMPLETE);
       }
       boolean isAddress =
           ServerAddress.isHost(producer.broadcastAddress())
@@ -48,9 +50,9 @@ final class IdentifyBody {
               && isPort(producer.httpPort());
       return isAddress
           ? new LookupCommand.Identify(producer)
-          : new LookupCommand.Refused(LookupError.BAD_ADDRESS);
+          : new LookupCommand.Refused(BAD_ADDRESS);
     } catch (IOException | IllegalArgumentException e) {
-      return new LookupCommand.Refused(LookupError.BODY_UNDECODED);
+      return new LookupCommand.Refused(UNDECODED);
     }
   }
 
@@ -60,17 +62,14 @@ final class IdentifyBody {
 
   /** The answer to IDENTIFY, with sorted keys as Go writes them. */
   static byte[] answer(LookupListener.Identity identity, int tcpPort) {
-    ObjectNode answer = JSON.createObjectNode();
-    answer.put("broadcast_address", identity.broadcastAddress());
-    answer.put("hostname", identity.hostname());
-    answer.put("http_port", identity.httpPort());
-    answer.put("tcp_port", tcpPort);
-    answer.put("version", identity.version());
-    try {
-      return JSON.writeValueAsBytes(answer);
-    } catch (JacksonException e) {
-      throw new UncheckedIOException("writing to memory failed", e);
-    }
+    return JSON.createObjectNode()
+        .put("broadcast_address", identity.broadcastAddress())
+        .put("hostname", identity.hostname())
+        .put("http_port", identity.httpPort())
+        .put("tcp_port", tcpPort)
+        .put("version", identity.version())
+        .toString()
+        .getBytes(StandardCharsets.UTF_8);
   }
 
   private static ProducerInfo producer(JsonNode json) {
@@ -87,21 +86,15 @@ final class IdentifyBody {
 
   private static String text(JsonNode json, String name) {
     JsonNode value = field(json, name);
-    if (value == null || value.isNull()) {
-      return "";
-    }
-    if (!value.isTextual()) {
+    if (!value.isNull() && !value.isTextual()) {
       throw new IllegalArgumentException(name + " is not a string");
     }
-    return value.textValue();
+    return value.asText("");
   }
 
   private static int number(JsonNode json, String name) {
     JsonNode value = field(json, name);
-    if (value == null || value.isNull()) {
-      return 0;
-    }
-    if (!value.isInt()) {
+    if (!value.isNull() && !value.isInt()) {
       throw new IllegalArgumentException(name + " is not an integer");
     }
     return value.intValue();
@@ -109,7 +102,7 @@ final class IdentifyBody {
 
   /** Finds a field as Go does: regardless of case, and the last one wins. */
   private static JsonNode field(JsonNode json, String name) {
-    JsonNode found = null;
+    JsonNode found = JSON.nullNode();
     for (Map.Entry<String, JsonNode> field : json.properties()) {
       if (field.getKey().equalsIgnoreCase(name)) {
         found = field.getValue();

@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * Decodes the commands of one connection and validates them in nsqlookupd's order, with its errors.
@@ -30,6 +31,10 @@ public final class LookupCommandDecoder {
 
   private static final int MAGIC = 0x20205631; // "  V1"
   private static final int SIZE_BYTES = 4;
+  private static final String BODY_UNREAD = "E_BAD_BODY IDENTIFY failed to read body";
+
+  /** ASCII white space, as Go trims it; Java's trim would also remove control characters. */
+  private static final Pattern SURROUNDING_SPACE = Pattern.compile("\\A\\s+|(?<!\\s)\\s+\\z");
 
   private enum Expecting {
     MAGIC,
@@ -58,9 +63,9 @@ public final class LookupCommandDecoder {
     Expecting missing = expecting;
     expecting = Expecting.NOTHING;
     if (missing == Expecting.BODY_SIZE) {
-      return List.of(new LookupCommand.Refused(LookupError.BODY_SIZE_UNREAD));
+      return List.of(new LookupCommand.Refused("E_BAD_BODY IDENTIFY failed to read body size"));
     } else if (missing == Expecting.BODY) {
-      return List.of(new LookupCommand.Refused(LookupError.BODY_UNREAD));
+      return List.of(new LookupCommand.Refused(BODY_UNREAD));
     }
     return List.of();
   }
@@ -105,7 +110,7 @@ public final class LookupCommandDecoder {
     if (magic.getInt() == MAGIC) {
       expecting = Expecting.LINE;
     } else {
-      refuse(LookupError.BAD_PROTOCOL, commands);
+      refuse("E_BAD_PROTOCOL", commands);
     }
   }
 
@@ -117,7 +122,7 @@ public final class LookupCommandDecoder {
         return;
       }
       if (held.size() == LINE_BYTES_MAX) {
-        refuse(LookupError.LINE_TOO_LONG, commands);
+        refuse("E_INVALID line too long", commands);
         return;
       }
       held.write(next);
@@ -125,18 +130,18 @@ public final class LookupCommandDecoder {
   }
 
   private void onLine(String line, List<LookupCommand> commands) {
-    String[] words = LookupError.trimmed(line).split(" ", -1);
+    String[] words = SURROUNDING_SPACE.matcher(line).replaceAll("").split(" ", -1);
     switch (words[0]) {
       case "PING" -> commands.add(new LookupCommand.Ping());
       case "IDENTIFY" -> {
         if (identified) {
-          refuse(LookupError.IDENTIFIED_TWICE, commands);
+          refuse("E_INVALID cannot IDENTIFY again", commands);
         } else {
           expecting = Expecting.BODY_SIZE;
         }
       }
       case "REGISTER", "UNREGISTER" -> onRegistration(words, commands);
-      default -> refuse(LookupError.invalidCommand(words[0]), commands);
+      default -> refuse("E_INVALID invalid command " + words[0], commands);
     }
   }
 
@@ -144,13 +149,14 @@ public final class LookupCommandDecoder {
     String topic = words.length > 1 ? words[1] : "";
     String channel = words.length > 2 ? words[2] : "";
     if (!identified) {
-      refuse(LookupError.NOT_IDENTIFIED, commands);
+      refuse("E_INVALID client must IDENTIFY", commands);
     } else if (words.length == 1) {
-      refuse(LookupError.tooFewParams(words[0]), commands);
+      refuse("E_INVALID " + words[0] + " insufficient number of params", commands);
     } else if (!TopicName.isValid(topic)) {
-      refuse(LookupError.badTopic(words[0], topic), commands);
+      refuse("E_BAD_TOPIC %s topic name '%s' is not valid".formatted(words[0], topic), commands);
     } else if (!channel.isEmpty() && !ChannelName.isValid(channel)) {
-      refuse(LookupError.badChannel(words[0], channel), commands);
+      refuse(
+          "E_BAD_CHANNEL %s channel name '%s' is not valid".formatted(words[0], channel), commands);
     } else {
       Registration registration = new Registration(topic, channel);
       commands.add(
@@ -162,9 +168,9 @@ public final class LookupCommandDecoder {
 
   private void onBodySize(int bytes, List<LookupCommand> commands) {
     if (bytes < 0 || bytes > BODY_BYTES_MAX) {
-      refuse(LookupError.BODY_UNREAD, commands);
+      refuse(BODY_UNREAD, commands);
     } else if (bytes == 0) {
-      refuse(LookupError.BODY_UNDECODED, commands); // no JSON has no bytes
+      refuse(IdentifyBody.UNDECODED, commands); // no JSON has no bytes
     } else {
       bodyBytes = bytes;
       expecting = Expecting.BODY;

@@ -40,7 +40,7 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
       } else if (command instanceof LookupCommand.Ping) {
         reply("OK", replies);
       } else if (!made.next()) {
-        reply(LookupError.REGISTRY_FULL, replies);
+        reply("E_INVALID too many topics and channels", replies); // nsqlookupd has no limit
         return new Answer(replies.toByteArray(), true);
       } else if (command instanceof LookupCommand.Identify) {
         reply(identifyAnswer, replies);

@@ -44,7 +44,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
   private final Inlet<ByteString> in = Inlet.create("commands");
   private final Outlet<ByteString> out = Outlet.create("replies");
-  private final FlowShape<ByteString, ByteString> shape = FlowShape.of(in, out);
+
   private final LookupRegistry lookup;
   private final LookupExchange exchange;
   private final Duration idleMax;
@@ -67,7 +67,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
   @Override
   public FlowShape<ByteString, ByteString> shape() {
-    return shape;
+    return FlowShape.of(in, out);
   }
 
   @Override
@@ -84,7 +84,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
     private boolean heard;
 
     Logic() {
-      super(shape);
+      super(shape());
       AsyncCallback<Done> close = createAsyncCallback(any -> completeStage());
       this.closer = () -> close.invoke(Done.getInstance());
       setHandler(in, this);
