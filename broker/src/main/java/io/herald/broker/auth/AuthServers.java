@@ -1,32 +1,42 @@
 package io.herald.broker.auth;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.stats.LogLimit;
 import io.herald.broker.tls.ClientTls;
 import io.herald.config.AuthSettings;
+import io.herald.persistence.journal.DaemonThread;
+import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.text.Printable;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodySubscriber;
 import java.net.http.HttpResponse.ResponseInfo;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Flow;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLException;
@@ -50,23 +60,16 @@ public final class AuthServers implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(AuthServers.class);
   private static final Duration QUIET = Duration.ofSeconds(1);
-  private static final Duration THREAD_IDLE_MAX = Duration.ofSeconds(30);
+
   private static final int SHOWN_CHARACTERS_MAX = 200;
 
   private final AuthSettings settings;
   private final List<AuthServer> servers;
-  private final List<LogLimit> failureLimits;
+
   private final LogLimit busyLimit = new LogLimit(QUIET);
   private final Duration patience;
   private final HttpClient http;
-  private final ThreadPoolExecutor threads =
-      new ThreadPoolExecutor(
-          QUESTIONS_MAX,
-          QUESTIONS_MAX,
-          THREAD_IDLE_MAX.toSeconds(),
-          TimeUnit.SECONDS,
-          new LinkedBlockingQueue<>(),
-          AuthServers::thread);
+  private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUESTIONS_MAX);
 
   /** The queries that are not answered yet. */
   private final Set<CompletableFuture<AuthGrant>> questions = ConcurrentHashMap.newKeySet();
@@ -80,7 +83,7 @@ public final class AuthServers implements AutoCloseable {
   public AuthServers(AuthSettings settings, ClientTls tls) {
     this.settings = settings;
     this.servers = settings.authHttpAddress().stream().map(AuthServer::at).toList();
-    this.failureLimits = servers.stream().map(server -> new LogLimit(QUIET)).toList();
+
     this.patience = settings.httpClientRequestTimeout().multipliedBy(servers.size());
     this.http =
         HttpClient.newBuilder()
@@ -91,13 +94,6 @@ public final class AuthServers implements AutoCloseable {
             .sslContext(tls.context())
             .sslParameters(tls.parameters())
             .build();
-    threads.allowCoreThreadTimeOut(true);
-  }
-
-  private static Thread thread(Runnable task) {
-    Thread thread = new Thread(task, "herald-auth");
-    thread.setDaemon(true);
-    return thread;
   }
 
   /**
@@ -138,15 +134,15 @@ public final class AuthServers implements AutoCloseable {
     }
     int first = ThreadLocalRandom.current().nextInt(servers.size());
     for (int left = servers.size() - 1; !answer.isDone(); left--) {
-      int index = (first + left) % servers.size();
+      AuthServer server = servers.get((first + left) % servers.size());
       try {
-        answer.complete(ask(servers.get(index), query, answer));
+        answer.complete(ask(server, query, answer));
       } catch (AuthFailure failure) {
-        String ending = answer.isDone() ? null : failureLimits.get(index).ending(System.nanoTime());
+        String ending = answer.isDone() ? null : server.failures.ending(System.nanoTime());
         if (ending != null) {
           LOG.warn(
               "auth server {} failed for client {}: {}; {}{}",
-              servers.get(index).name(),
+              server.name,
               query.remoteIp(),
               failure.getMessage(),
               left > 0 ? "asking the next server" : "refusing the client",
@@ -315,6 +311,75 @@ public final class AuthServers implements AutoCloseable {
      */
     public AuthFailure(String reason) {
       super(reason, null, false, false);
+    }
+  }
+
+  /**
+   * The address of one auth server, and the requests that it gets (nsqd's auth server protocol):
+   * {@code GET …?common_name=&remote_ip=&secret=&tls=}, or {@code POST} with a JSON object of the
+   * same keys, each with an array of one text.
+   */
+  private static final class AuthServer {
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private final LogLimit failures = new LogLimit(QUIET);
+    private final String endpoint;
+    private final String name; // host and port, for log lines: the rest of the URL may be secret
+
+    private AuthServer(String url) {
+      this.name = HttpUrl.of(url).server();
+      this.endpoint = url.replaceFirst("#.*", "");
+    }
+
+    /**
+     * A server at {@code host:port}, which is asked at {@code /auth}, or at a URL, which may
+     * contain a user name and password.
+     *
+     * @throws IllegalStateException if the address is neither. The message does not repeat it,
+     *     because it may contain a password
+     */
+    static AuthServer at(String address) {
+      try {
+        return new AuthServer(address.contains("://") ? address : "http://" + address + "/auth");
+      } catch (IllegalArgumentException broken) {
+        throw new IllegalStateException(
+            "--auth-http-address: an address is neither host:port nor an http or https URL"
+                + " (with https, a host name cannot contain _)");
+      }
+    }
+
+    HttpRequest request(AuthSettings.RequestMethod method, AuthQuery query) {
+      HttpRequest.Builder request =
+          method == AuthSettings.RequestMethod.POST
+              ? HttpUrl.request(endpoint)
+                  .header("Content-Type", "application/json")
+                  .POST(BodyPublishers.ofByteArray(json(query)))
+              : HttpUrl.request(withQuery(query)).GET();
+      return request.header("Accept", "application/vnd.nsq; version=1.0").build();
+    }
+
+    private String withQuery(AuthQuery query) {
+      String secret = new String(query.secret(), ISO_8859_1); // need not be text
+      return endpoint
+          + (endpoint.indexOf('?') < 0 ? "?" : "&")
+          + ("common_name=" + URLEncoder.encode(query.commonName(), UTF_8))
+          + ("&remote_ip=" + URLEncoder.encode(query.remoteIp(), UTF_8))
+          + ("&secret=" + URLEncoder.encode(secret, ISO_8859_1))
+          + ("&tls=" + query.tls());
+    }
+
+    private static byte[] json(AuthQuery query) {
+      Map<String, List<String>> form =
+          Map.of(
+              "common_name", List.of(query.commonName()),
+              "remote_ip", List.of(query.remoteIp()),
+              "secret", List.of(new String(query.secret(), UTF_8)),
+              "tls", List.of(Boolean.toString(query.tls())));
+      try {
+        return JSON.writeValueAsBytes(form);
+      } catch (JsonProcessingException impossible) {
+        throw new IllegalStateException("cannot write the query as JSON"); // the cause may quote it
+      }
     }
   }
 }

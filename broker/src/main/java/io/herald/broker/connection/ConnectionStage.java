@@ -7,10 +7,10 @@ import akka.stream.Attributes;
 import akka.stream.FlowShape;
 import akka.stream.Inlet;
 import akka.stream.Outlet;
-import akka.stream.stage.AbstractInHandler;
-import akka.stream.stage.AbstractOutHandler;
 import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
+import akka.stream.stage.InHandler;
+import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
@@ -90,7 +90,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     return new Logic();
   }
 
-  private final class Logic extends TimerGraphStageLogic {
+  private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
     private final ClientMemory memory = context.connections().memory();
     private ConnectionSession session;
     private ClientStats stats;
@@ -103,8 +103,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     Logic() {
       super(shape());
-      setHandler(in, new FromSocket());
-      setHandler(out, new ToSocket());
+      setHandler(in, this);
+      setHandler(out, this);
     }
 
     @Override
@@ -245,40 +245,36 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
     }
 
-    private final class FromSocket extends AbstractInHandler {
-      @Override
-      public void onPush() {
-        lastReadNanos = System.nanoTime();
-        ByteBuf chunk = grab(in);
-        try {
-          byte[] input = INPUT.get();
-          while (chunk.isReadable()) {
-            int bytes = Math.min(input.length, chunk.readableBytes());
-            chunk.readBytes(input, 0, bytes);
-            session.received(input, 0, bytes);
-          }
-        } finally {
-          chunk.release();
+    @Override
+    public void onPush() {
+      lastReadNanos = System.nanoTime();
+      ByteBuf chunk = grab(in);
+      try {
+        byte[] input = INPUT.get();
+        while (chunk.isReadable()) {
+          int bytes = Math.min(input.length, chunk.readableBytes());
+          chunk.readBytes(input, 0, bytes);
+          session.received(input, 0, bytes);
         }
-        if (awaitsFirstCommand && session.hasReceivedCommand()) {
-          onFirstCommand();
-        }
-        proceed();
+      } finally {
+        chunk.release();
       }
-
-      @Override
-      public void onUpstreamFinish() {
-        session.inputEnded();
-        proceed();
+      if (awaitsFirstCommand && session.hasReceivedCommand()) {
+        onFirstCommand();
       }
+      proceed();
     }
 
-    private final class ToSocket extends AbstractOutHandler {
-      @Override
-      public void onPull() {
-        lastWriteNanos = System.nanoTime();
-        proceed();
-      }
+    @Override
+    public void onUpstreamFinish() {
+      session.inputEnded();
+      proceed();
+    }
+
+    @Override
+    public void onPull() {
+      lastWriteNanos = System.nanoTime();
+      proceed();
     }
   }
 }

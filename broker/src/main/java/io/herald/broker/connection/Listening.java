@@ -11,6 +11,8 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import java.io.IOException;
 import java.net.BindException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -26,6 +28,9 @@ import org.slf4j.LoggerFactory;
 
 /** Listens for clients, both of NSQ's protocol and of HTTP. */
 public final class Listening {
+  private static final int FILE_TYPE = 0170000; // stat.h: S_IFMT
+  private static final int SOCKET = 0140000; // S_IFSOCK
+
   private Listening() {}
 
   /**
@@ -51,7 +56,7 @@ public final class Listening {
             });
     if (address instanceof UnixDomainSocketAddress unix) {
       try {
-        UnixSocketFile.removeIfAbandoned(unix);
+        removeIfAbandoned(unix);
       } catch (IOException taken) {
         return CompletableFuture.failedFuture(taken);
       }
@@ -73,6 +78,18 @@ public final class Listening {
           }
         });
     return bound;
+  }
+
+  /** The port of a listening channel, even if port 0 was requested; -1 for a unix socket. */
+  public static int port(Channel listening) {
+    return listening.localAddress() instanceof InetSocketAddress bound ? bound.getPort() : -1;
+  }
+
+  /** A client's address. That of a unix socket has none, but is on this machine. */
+  public static InetSocketAddress peer(Channel socket) {
+    return socket.remoteAddress() instanceof InetSocketAddress remote
+        ? remote
+        : new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
   }
 
   /**
@@ -97,43 +114,35 @@ public final class Listening {
     }
   }
 
-  /** The file of a unix socket. It remains if its process is killed, and then blocks the path. */
-  static final class UnixSocketFile {
-    private static final int FILE_TYPE = 0170000; // stat.h: S_IFMT
-    private static final int SOCKET = 0140000; // S_IFSOCK
-
-    private UnixSocketFile() {}
-
-    /**
-     * Deletes a socket file without a listener. Any other file stays and is refused here, because
-     * Netty's own transports would replace it.
-     *
-     * @throws BindException if the path is in use
-     */
-    static void removeIfAbandoned(UnixDomainSocketAddress address) throws IOException {
-      Path path = address.getPath();
-      if (isSocket(path) && !answers(address)) {
-        Files.delete(path);
-      }
-      if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
-        throw new BindException("Address already in use");
-      }
+  /**
+   * Deletes a socket file without a listener, which a killed process leaves behind. Any other file
+   * stays and is refused here, because Netty's own transports would replace it.
+   *
+   * @throws BindException if the path is in use
+   */
+  private static void removeIfAbandoned(UnixDomainSocketAddress address) throws IOException {
+    Path path = address.getPath();
+    if (isSocket(path) && !answers(address)) {
+      Files.delete(path);
     }
-
-    private static boolean isSocket(Path path) throws IOException {
-      if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
-        return false;
-      }
-      int mode = (Integer) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS);
-      return (mode & FILE_TYPE) == SOCKET;
+    if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      throw new BindException("Address already in use");
     }
+  }
 
-    private static boolean answers(UnixDomainSocketAddress address) {
-      try (SocketChannel probe = SocketChannel.open(address)) {
-        return probe.isConnected();
-      } catch (IOException refused) {
-        return false;
-      }
+  private static boolean isSocket(Path path) throws IOException {
+    if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      return false;
+    }
+    int mode = (Integer) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS);
+    return (mode & FILE_TYPE) == SOCKET;
+  }
+
+  private static boolean answers(UnixDomainSocketAddress address) {
+    try (SocketChannel probe = SocketChannel.open(address)) {
+      return probe.isConnected();
+    } catch (IOException refused) {
+      return false;
     }
   }
 }

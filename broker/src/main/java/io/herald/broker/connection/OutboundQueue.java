@@ -41,7 +41,7 @@ public final class OutboundQueue {
   private static final int ARRAY_SHARE = 4;
 
   private static final byte[] OK = FrameEncoder.response("OK");
-  private static final byte[] OKS = repeated(OK, OKS_AT_ONCE);
+  private static final byte[] OKS = new String(OK, US_ASCII).repeat(OKS_AT_ONCE).getBytes(US_ASCII);
 
   private final Deque<FrameSlice> frames = new ArrayDeque<>();
   private final Deque<Reply> owed = new ArrayDeque<>();
@@ -229,7 +229,7 @@ public final class OutboundQueue {
 
   /** Takes the next write: whole slices up to 256 KiB together, or a single larger one. */
   ByteBuf nextWrite(ByteBufAllocator allocator) {
-    FrameSlice first = frames.peekFirst();
+
     int size = 0;
     for (FrameSlice slice : frames) {
       if (size > 0 && size + slice.sizeBytes() > WRITE_BYTES_MAX) {
@@ -237,7 +237,7 @@ public final class OutboundQueue {
       }
       size += slice.sizeBytes();
     }
-    ByteBuf write = allocator.directBuffer(Math.max(size, first.sizeBytes()));
+    ByteBuf write = allocator.directBuffer(size);
     while (write.readableBytes() < size) {
       FrameSlice slice = frames.pollFirst();
       write.writeBytes(slice.array(), slice.from(), slice.sizeBytes());
@@ -256,13 +256,5 @@ public final class OutboundQueue {
     long written = messageBytesWritten;
     messageBytesWritten = 0;
     return written;
-  }
-
-  private static byte[] repeated(byte[] frame, int times) {
-    byte[] all = new byte[frame.length * times];
-    for (int at = 0; at < all.length; at += frame.length) {
-      System.arraycopy(frame, 0, all, at, frame.length);
-    }
-    return all;
   }
 }

@@ -6,11 +6,11 @@ import akka.stream.Attributes;
 import akka.stream.FlowShape;
 import akka.stream.Inlet;
 import akka.stream.Outlet;
-import akka.stream.stage.AbstractInHandler;
-import akka.stream.stage.AbstractOutHandler;
 import akka.stream.stage.AsyncCallback;
 import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
+import akka.stream.stage.InHandler;
+import akka.stream.stage.OutHandler;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.frame.FrameEncoder;
@@ -154,7 +154,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
-  private final class Logic extends GraphStageLogic {
+  private final class Logic extends GraphStageLogic implements InHandler, OutHandler {
     private AsyncCallback<Boolean> onArrival;
     private AsyncCallback<Boolean> onWritable;
     private boolean flushPlanned;
@@ -169,8 +169,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
 
     Logic() {
       super(shape());
-      setHandler(toSocket, new FromStream());
-      setHandler(fromSocket, new ToStream());
+      setHandler(toSocket, this);
+      setHandler(fromSocket, this);
     }
 
     @Override
@@ -259,51 +259,47 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
     }
 
-    private final class FromStream extends AbstractInHandler {
-      @Override
-      public void onPush() {
-        Output write = grab(toSocket);
-        if (write instanceof Bytes output) {
-          greet();
-          channel.write(output.bytes(), channel.voidPromise());
-        } else {
-          upgrade((Upgrade) write);
-        }
-        planFlush();
-        pullIfWritable();
-      }
-
-      @Override
-      public void onUpstreamFinish() {
-        closing = true;
+    @Override
+    public void onPush() {
+      Output write = grab(toSocket);
+      if (write instanceof Bytes output) {
         greet();
-        channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> bridge.hangUp());
-        Future<?> linger =
-            channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, MILLISECONDS);
-        channel
-            .closeFuture()
-            .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
-        completeStage();
+        channel.write(output.bytes(), channel.voidPromise());
+      } else {
+        upgrade((Upgrade) write);
+      }
+      planFlush();
+      pullIfWritable();
+    }
+
+    @Override
+    public void onUpstreamFinish() {
+      closing = true;
+      greet();
+      channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> bridge.hangUp());
+      Future<?> linger =
+          channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, MILLISECONDS);
+      channel
+          .closeFuture()
+          .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
+      completeStage();
+    }
+
+    @Override
+    public void onPull() {
+      if (bridge.arrived.isEmpty() && !bridge.inputEnded && channel.isActive()) {
+        channel.read();
+      } else {
+        pushInput();
       }
     }
 
-    private final class ToStream extends AbstractOutHandler {
-      @Override
-      public void onPull() {
-        if (bridge.arrived.isEmpty() && !bridge.inputEnded && channel.isActive()) {
-          channel.read();
-        } else {
-          pushInput();
-        }
-      }
-
-      /**
-       * Ignored: a connection that ends cancels its input first, while its last frames are still on
-       * their way here. The completion of {@code toSocket} closes the socket.
-       */
-      @Override
-      public void onDownstreamFinish(Throwable cause) {}
-    }
+    /**
+     * Ignored: a connection that ends cancels its input first, while its last frames are still on
+     * their way here. The completion of {@code toSocket} closes the socket.
+     */
+    @Override
+    public void onDownstreamFinish(Throwable cause) {}
   }
 
   /**

@@ -53,7 +53,7 @@ public final class Subscription {
   private final ConnectionContext context;
   private final Sub sub;
   private final Subscriber consumer;
-  private final long consumerId;
+
   private final OutboundQueue outbound;
   private final Consumer<ActorRef<?>> watch;
   private final ReadyShares shares = new ReadyShares(this::ready);
@@ -104,7 +104,7 @@ public final class Subscription {
     this.context = context;
     this.sub = sub;
     this.consumer = consumer;
-    this.consumerId = consumer.id();
+
     this.outbound = outbound;
     this.watch = watch;
   }
@@ -330,7 +330,7 @@ public final class Subscription {
   private void sendSettlement(Link link) {
     accountWritten();
     if (link.channel != null) {
-      link.channel.tell(new Channel.Settle(consumerId, link.settlement, link.writtenBytes));
+      link.channel.tell(new Channel.Settle(consumer.id(), link.settlement, link.writtenBytes));
     }
     link.settlement = new Settlement();
     link.isSettling = false;
@@ -340,7 +340,7 @@ public final class Subscription {
   void ended() {
     for (Link link : links) {
       if (link != null && link.channel != null) {
-        link.channel.tell(new Channel.Unsubscribe(consumerId));
+        link.channel.tell(new Channel.Unsubscribe(consumer.id()));
       }
     }
   }

@@ -21,7 +21,6 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -44,7 +43,7 @@ public final class TcpListener {
 
   /** The port that is in use, even if port 0 was requested; -1 for a unix socket. */
   public int port() {
-    return channel.localAddress() instanceof InetSocketAddress bound ? bound.getPort() : -1;
+    return Listening.port(channel);
   }
 
   /** Accepts no more connections; open ones stay. */
@@ -112,7 +111,7 @@ public final class TcpListener {
 
   /** Whether the connection is admitted. If not, it gets an error and is closed. */
   private static boolean admits(ConnectionLimits limits, Channel socket) {
-    InetAddress address = remote(socket).getAddress();
+    InetAddress address = Listening.peer(socket).getAddress();
     Optional<Reason> refused = limits.enter(address);
     if (refused.isPresent()) {
       turnAway(socket, refused.get());
@@ -126,7 +125,7 @@ public final class TcpListener {
   private static void displace(Channel socket, ConnectionContext context) {
     context.stats().connectionCounters().refuse(Reason.TOTAL);
     ClientTrouble.log(
-        NetUtil.toSocketAddressString(remote(socket)),
+        NetUtil.toSocketAddressString(Listening.peer(socket)),
         "sent no command yet, and all connections are in use (--max-connections)");
     turnAway(socket, Reason.TOTAL);
   }
@@ -135,13 +134,6 @@ public final class TcpListener {
   private static void turnAway(Channel socket, Reason reason) {
     byte[] frame = FrameEncoder.error(ErrorCode.E_TOO_MANY_CONNECTIONS + " " + words(reason));
     socket.writeAndFlush(Unpooled.wrappedBuffer(frame)).addListener(ChannelFutureListener.CLOSE);
-  }
-
-  /** A client of a unix socket has no address, but is on this machine. */
-  private static InetSocketAddress remote(Channel socket) {
-    return socket.remoteAddress() instanceof InetSocketAddress remote
-        ? remote
-        : new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
   }
 
   private static String words(Reason reason) {
@@ -155,7 +147,7 @@ public final class TcpListener {
     EventLoop loop = socket.eventLoop();
     ConnectionStage stage =
         new ConnectionStage(
-            context, context.connections().nextId(), remote(socket), socket, commanded);
+            context, context.connections().nextId(), Listening.peer(socket), socket, commanded);
     return Flow.fromGraph(new SocketFlow(socket, context.connections().memory()))
         .join(Flow.fromGraph(stage))
         .withAttributes(ActorAttributes.dispatcher(EventLoops.dispatcher(loops.indexOf(loop))));

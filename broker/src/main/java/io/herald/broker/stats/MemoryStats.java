@@ -1,5 +1,7 @@
 package io.herald.broker.stats;
 
+import static com.sun.management.GarbageCollectionNotificationInfo.GARBAGE_COLLECTION_NOTIFICATION;
+
 import com.sun.management.GarbageCollectionNotificationInfo;
 import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
@@ -13,6 +15,19 @@ import javax.management.openmbean.CompositeData;
 
 /** The JVM's heap, in the terms in which nsqd shows Go's (nsqd, stats.go, memStats). */
 public final class MemoryStats {
+  /** The last garbage collection pauses in microseconds, as many as Go's runtime keeps. */
+  private static final long[] PAUSES = new long[256];
+
+  private static long pauseCount;
+
+  static {
+    for (GarbageCollectorMXBean bean : ManagementFactory.getGarbageCollectorMXBeans()) {
+      if (bean instanceof NotificationEmitter emitter) {
+        emitter.addNotificationListener((event, unused) -> onCollection(event), null, null);
+      }
+    }
+  }
+
   private MemoryStats() {}
 
   /**
@@ -21,7 +36,7 @@ public final class MemoryStats {
    */
   public static Map<String, Long> read() {
     MemoryUsage heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
-    long[] pauses = GcPauses.instance().sorted();
+    long[] pauses = sortedPauses();
     Map<String, Long> values = new LinkedHashMap<>();
     values.put("heap_objects", 0L); // a JVM does not count them
     values.put("heap_idle_bytes", heap.getCommitted() - heap.getUsed());
@@ -51,56 +66,22 @@ public final class MemoryStats {
         .sum();
   }
 
-  /** The last garbage collection pauses of this JVM, recorded from the first use of this class. */
-  static final class GcPauses {
-    /** The number of pauses that Go's runtime keeps. */
-    private static final int KEPT = 256;
-
-    private static final GcPauses INSTANCE = listening();
-
-    private final long[] micros = new long[KEPT];
-    private long count;
-
-    static GcPauses instance() {
-      return INSTANCE;
-    }
-
-    /** The pauses kept, shortest first, in microseconds. */
-    synchronized long[] sorted() {
-      long[] sorted = Arrays.copyOf(micros, (int) Math.min(count, KEPT));
-      Arrays.sort(sorted);
-      return sorted;
-    }
-
-    synchronized void add(long pauseMicros) {
-      micros[(int) (count++ % KEPT)] = pauseMicros;
-    }
-
-    private static GcPauses listening() {
-      GcPauses pauses = new GcPauses();
-      for (GarbageCollectorMXBean bean : ManagementFactory.getGarbageCollectorMXBeans()) {
-        if (bean instanceof NotificationEmitter emitter) {
-          emitter.addNotificationListener((event, unused) -> pauses.onEvent(event), null, null);
-        }
-      }
-      return pauses;
-    }
-
-    private void onEvent(Notification event) {
-      if (!event
-          .getType()
-          .equals(GarbageCollectionNotificationInfo.GARBAGE_COLLECTION_NOTIFICATION)) {
-        return;
-      }
-      GarbageCollectionNotificationInfo info =
-          GarbageCollectionNotificationInfo.from((CompositeData) event.getUserData());
-      if (!isConcurrent(info.getGcName())) {
-        add(info.getGcInfo().getDuration() * 1000);
+  private static void onCollection(Notification event) {
+    if (event.getType().equals(GARBAGE_COLLECTION_NOTIFICATION)) {
+      var info = GarbageCollectionNotificationInfo.from((CompositeData) event.getUserData());
+      boolean isConcurrent =
+          info.getGcName().contains("Concurrent") || info.getGcName().contains("Cycles");
+      if (!isConcurrent) {
+        addPause(info.getGcInfo().getDuration() * 1000);
       }
     }
+  }
 
-    private static boolean isConcurrent(String collector) {
-      return collector.contains("Concurrent") || collector.contains("Cycles");
-    }
+  private static synchronized void addPause(long micros) {
+    PAUSES[(int) (pauseCount++ % PAUSES.length)] = micros;
+  }
+
+  private static synchronized long[] sortedPauses() {
+    return Arrays.stream(PAUSES).limit(pauseCount).sorted().toArray();
   }
 }

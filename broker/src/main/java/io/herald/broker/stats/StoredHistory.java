@@ -132,23 +132,22 @@ public final class StoredHistory {
   /** Opens the history in a directory, which need not exist. */
   public static StoredHistory open(Path directory) {
     Path file = directory.resolve("id");
+    String id = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
     try {
       PrivateDirectory.create(directory);
       String known = Files.exists(file) ? Files.readString(file).strip() : "";
       if (ID.matcher(known).matches()) {
         return new StoredHistory(directory, known);
       }
-      String id = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
+
       Files.writeString(file, id + "\n");
-      return new StoredHistory(directory, id);
     } catch (IOException failure) {
       LOG.warn(
           "cannot use the stored statistics in {}; the console's graphs begin with this start: {}",
           directory,
           failure.toString());
-      return new StoredHistory(
-          directory, HexFormat.of().toHexDigits(new SecureRandom().nextLong()));
     }
+    return new StoredHistory(directory, id);
   }
 
   public void sendTo(Consumer<HistoryStep> others) {

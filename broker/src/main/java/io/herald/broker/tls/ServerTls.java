@@ -1,15 +1,14 @@
 package io.herald.broker.tls;
 
 import io.herald.config.TlsSettings;
+import io.herald.persistence.journal.DaemonThread;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
@@ -19,12 +18,12 @@ import javax.net.ssl.TrustManager;
 
 /** TLS as the server of clients. New connections use the newest {@link CertificateFiles}. */
 public final class ServerTls implements AutoCloseable {
-  private static final long THREAD_LINGER_SECONDS = 30;
 
   private final TlsSettings settings;
-  private final ThreadPoolExecutor handshakes = handshakeThreads();
+  private final ExecutorService handshakes =
+      new DaemonThread("herald-tls").pool(Runtime.getRuntime().availableProcessors());
   private final ScheduledExecutorService watch =
-      Executors.newSingleThreadScheduledExecutor(daemons("herald-tls-reload"));
+      Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-tls-reload"));
   private final CertificateFiles<Loaded> files;
 
   /** The TLS contexts from the newest files; {@link #client} is created on demand. */
@@ -110,27 +109,5 @@ public final class ServerTls implements AutoCloseable {
             : KeyMaterial.anybody(); // like nsqd, "require" verifies none
     return new Loaded(
         KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), trust));
-  }
-
-  private static ThreadPoolExecutor handshakeThreads() {
-    int threads = Runtime.getRuntime().availableProcessors();
-    ThreadPoolExecutor executor =
-        new ThreadPoolExecutor(
-            threads,
-            threads,
-            THREAD_LINGER_SECONDS,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            daemons("herald-tls"));
-    executor.allowCoreThreadTimeOut(true);
-    return executor;
-  }
-
-  private static ThreadFactory daemons(String name) {
-    return task -> {
-      Thread thread = new Thread(task, name);
-      thread.setDaemon(true);
-      return thread;
-    };
   }
 }

@@ -36,8 +36,6 @@ public record DeflateLayer(int level) implements TransportLayer {
     /** The buffer that the inflater reads from; null if it needs the next one. */
     private ByteBuf current;
 
-    private ByteBuffer view;
-
     /** Whether the inflater has read all of {@link #current} and has no more output for it. */
     private boolean exhausted;
 
@@ -80,7 +78,7 @@ public record DeflateLayer(int level) implements TransportLayer {
       }
       while (current == null && !input.isEmpty()) {
         current = input.pollFirst();
-        view = current.nioBuffer();
+        ByteBuffer view = current.nioBuffer();
         inflater.setInput(view);
         exhausted = false;
         if (inflater.finished() || !view.hasRemaining()) {
@@ -93,7 +91,6 @@ public record DeflateLayer(int level) implements TransportLayer {
     private void releaseCurrent() {
       current.release();
       current = null;
-      view = null;
     }
 
     @Override

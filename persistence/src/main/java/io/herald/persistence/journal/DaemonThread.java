@@ -1,6 +1,11 @@
 package io.herald.persistence.journal;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
 
 /** Creates threads that do not keep the process alive. */
 public record DaemonThread(String name) implements ThreadFactory {
@@ -9,5 +14,13 @@ public record DaemonThread(String name) implements ThreadFactory {
     var thread = new Thread(task, name);
     thread.setDaemon(true);
     return thread;
+  }
+
+  /** A pool of up to so many threads, each of which ends after half a minute without a task. */
+  public ExecutorService pool(int threads) {
+    var pool =
+        new ThreadPoolExecutor(threads, threads, 30, SECONDS, new LinkedBlockingQueue<>(), this);
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
   }
 }
