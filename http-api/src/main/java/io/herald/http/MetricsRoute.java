@@ -10,9 +10,7 @@ import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.Broker;
 import io.herald.broker.stats.TopicStats;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
 import io.herald.http.metrics.MetricsPage;
 import io.herald.http.metrics.MetricsPage.Detail;
 import io.herald.http.metrics.NodeMetrics;
@@ -23,9 +21,7 @@ import io.herald.protocol.text.RegexSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Collectors;
 
 /**
  * {@code GET /metrics}, see {@link io.herald.http.metrics}. Parameters:
@@ -38,32 +34,7 @@ import java.util.stream.Collectors;
  *   <li>{@code format=nsq_exporter}: with the names of nsq_exporter
  * </ul>
  */
-final class MetricsRoute {
-  private final HttpRuntime runtime;
-  private final Broker broker;
-  private final boolean isPerTopic;
-  private final NodeMetrics node;
-
-  MetricsRoute(HttpRuntime runtime, Broker broker, NodeStatus status, boolean isPerTopic) {
-    this.runtime = runtime;
-    this.broker = broker;
-    this.isPerTopic = isPerTopic;
-    this.node =
-        new NodeMetrics(
-            broker.stats(),
-            () -> broker.unhealthyBecause().isEmpty(),
-            () -> members(status.cluster()));
-  }
-
-  private static NodeMetrics.Members members(ClusterAnswer cluster) {
-    List<MemberAnswer> all = cluster.members();
-    return new NodeMetrics.Members(
-        all.stream()
-            .collect(
-                Collectors.groupingBy(MemberAnswer::status, TreeMap::new, Collectors.counting())),
-        all.stream().filter(member -> !member.reachable()).count(),
-        cluster.completeCopies());
-  }
+record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolean isPerTopic) {
 
   /** As for /stats: a topic that is missing after a start would seem to be deleted. */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
@@ -75,12 +46,12 @@ final class MetricsRoute {
     StatsView view = StatsView.of(broker.stats(), query, Caller.ANYBODY);
     String accept = exchange.request().getHeader("accept").map(each -> each.value()).orElse("");
     MetricsPage page =
-        MetricsPage.of(accept, detail(query), topics(view, query), view.channel(), node);
+        new MetricsPage(accept, detail(query), topics(view, query), view.channel(), node);
     return HttpResponse.create()
         .withEntity(
             HttpEntities.create(
                 ContentTypes.parse(page.contentType()),
-                Source.fromIterator(page::pieces).map(ByteString::fromArrayUnsafe)));
+                Source.fromIterator(() -> page).map(ByteString::fromArrayUnsafe)));
   }
 
   private Detail detail(QueryParameters query) {

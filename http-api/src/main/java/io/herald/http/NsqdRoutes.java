@@ -12,7 +12,6 @@ import static io.herald.http.route.Access.READ_TOPICS;
 import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change;
@@ -29,6 +28,7 @@ import io.herald.http.access.Caller;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
+import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
@@ -41,7 +41,6 @@ import io.herald.http.server.Lazy;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -90,7 +89,8 @@ public final class NsqdRoutes implements HttpSite {
       HttpGate gate, LoadedSettings settings, Nsqlookupds lookupds, NodeStatus status) {
     PublishRoutes publish = new PublishRoutes(runtime, broker, this.settings);
     boolean isPerTopic = settings.settings().http().metricsPerTopic();
-    MetricsRoute metrics = new MetricsRoute(runtime, broker, status, isPerTopic);
+    MetricsRoute metrics =
+        new MetricsRoute(runtime, broker, new NodeMetrics(broker, status::cluster), isPerTopic);
     ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
         new RouteTable(runtime, gate)
@@ -171,24 +171,21 @@ public final class NsqdRoutes implements HttpSite {
 
   private HttpResponse info() {
     NodeInfo now = node.get();
-    return Answer.json(HeraldJson.write(json -> writeInfo(json, now)));
-  }
-
-  private void writeInfo(JsonGenerator json, NodeInfo now) throws IOException {
-    json.writeStartObject();
-    json.writeStringField("version", HeraldVersion.NSQ_VERSION);
-    json.writeStringField("broadcast_address", settings.broadcastAddress());
-    json.writeStringField("hostname", now.hostname());
-    json.writeNumberField("http_port", now.httpPort());
-    json.writeNumberField("tcp_port", now.tcpPort());
-    json.writeNumberField("start_time", now.startedAt().getEpochSecond());
-    json.writeNumberField("max_heartbeat_interval", settings.maxHeartbeatInterval().toNanos());
-    json.writeNumberField("max_output_buffer_size", settings.maxOutputBufferSize());
-    json.writeNumberField("max_output_buffer_timeout", settings.maxOutputBufferTimeout().toNanos());
-    json.writeNumberField("max_deflate_level", settings.maxDeflateLevel());
-    json.writeStringField("topology_zone", settings.topologyZone());
-    json.writeStringField("topology_region", settings.topologyRegion());
-    json.writeEndObject();
+    return Answer.json(
+        HeraldJson.MAPPER
+            .createObjectNode()
+            .put("version", HeraldVersion.NSQ_VERSION)
+            .put("broadcast_address", settings.broadcastAddress())
+            .put("hostname", now.hostname())
+            .put("http_port", now.httpPort())
+            .put("tcp_port", now.tcpPort())
+            .put("start_time", now.startedAt().getEpochSecond())
+            .put("max_heartbeat_interval", settings.maxHeartbeatInterval().toNanos())
+            .put("max_output_buffer_size", settings.maxOutputBufferSize())
+            .put("max_output_buffer_timeout", settings.maxOutputBufferTimeout().toNanos())
+            .put("max_deflate_level", settings.maxDeflateLevel())
+            .put("topology_zone", settings.topologyZone())
+            .put("topology_region", settings.topologyRegion()));
   }
 
   /** After a start, stats wait for the last topic: one that is missing would seem to be deleted. */

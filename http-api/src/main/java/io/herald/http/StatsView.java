@@ -59,8 +59,8 @@ record StatsView(
         stats,
         query.find("topic").orElse(""),
         query.find("channel").orElse(""),
-        includes(query, "include_clients"),
-        includes(query, "include_mem"),
+        query.flag("include_clients", true),
+        query.flag("include_mem", true),
         caller);
   }
 
@@ -125,37 +125,29 @@ record StatsView(
     return all.stream().filter(one -> one.channels().containsKey(name)).toList();
   }
 
-  /** nsqd's switch that is on unless it is {@code false} or {@code 0}. */
-  private static boolean includes(QueryParameters query, String key) {
-    return query.flag(key, true);
-  }
-
   /** /stats?format=json: nsqd's fields, names and order (nsqd, stats.go and client_v2.go). */
-  record StatsJson(StatsView view, String health) {
+  record StatsJson(StatsView view, JsonGenerator json) {
     static byte[] write(StatsView view, String health) {
-      return HeraldJson.write(new StatsJson(view, health)::write);
+      return HeraldJson.write(json -> new StatsJson(view, json).write(health));
     }
 
-    private void write(JsonGenerator json) throws IOException {
+    private void write(String health) throws IOException {
       json.writeStartObject();
       json.writeStringField("version", HeraldVersion.NSQ_VERSION);
       json.writeStringField("health", health);
       json.writeNumberField("start_time", view.stats().startedAt().getEpochSecond());
-      json.writeFieldName("topics");
-      writeTopics(json);
+      writeArray("topics", view.topics(), this::writeTopic);
       if (view.includeMemory()) {
         json.writeObjectField("memory", MemoryStats.read());
       }
-      json.writeFieldName("producers");
-      writeProducers(json);
-      writeConnections(json, view.stats().connectionCounters());
-      writeDisk(json, view.stats().disk());
+      writeArray("producers", unlessEmpty(view.producers()), this::writeClient);
+      writeConnections(view.stats().connectionCounters());
+      writeDisk(view.stats().disk());
       json.writeEndObject();
     }
 
     /** Adds the connection counters, which nsqd does not have, after all of nsqd's fields. */
-    private static void writeConnections(JsonGenerator json, ConnectionCounters counters)
-        throws IOException {
+    private void writeConnections(ConnectionCounters counters) throws IOException {
       json.writeObjectFieldStart("connections");
       json.writeNumberField("open", counters.open());
       json.writeNumberField("refused_total", counters.refused(Reason.TOTAL));
@@ -166,7 +158,7 @@ record StatsView(
     }
 
     /** Adds the disk of the data directory, if the node stores its messages there. */
-    private static void writeDisk(JsonGenerator json, DiskStats disk) throws IOException {
+    private void writeDisk(DiskStats disk) throws IOException {
       if (disk.minFreeBytes() > 0) {
         json.writeObjectFieldStart("disk");
         json.writeNumberField("free_bytes", disk.freeBytes());
@@ -176,114 +168,97 @@ record StatsView(
       }
     }
 
-    private void writeTopics(JsonGenerator json) throws IOException {
-      Optional<Collection<TopicStats>> topics = view.topics();
-      if (topics.isEmpty()) {
-        json.writeNull();
-        return;
-      }
-      json.writeStartArray();
-      for (TopicStats topic : topics.get()) {
-        writeTopic(json, topic);
-      }
-      json.writeEndArray();
-    }
-
-    private void writeTopic(JsonGenerator json, TopicStats topic) throws IOException {
-      json.writeStartObject();
+    private void writeTopic(TopicStats topic) throws IOException {
       json.writeStringField("topic_name", topic.name().value());
-      json.writeArrayFieldStart("channels");
-      for (ChannelStats channel : view.channels(topic)) {
-        writeChannel(json, topic, channel);
-      }
-      json.writeEndArray();
-      write(json, topic, DEPTH);
+      writeArray("channels", Optional.of(view.channels(topic)), each -> writeChannel(topic, each));
+      write(topic, DEPTH);
       json.writeNumberField("backend_depth", topic.backendDepth());
-      write(json, topic, MESSAGES, MESSAGE_BYTES);
+      write(topic, MESSAGES, MESSAGE_BYTES);
       json.writeBooleanField("paused", topic.paused());
-      writeLatency(json, "e2e_processing_latency", topic.latency());
+      writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // nsqd has none
-      write(json, topic, STORED_BYTES);
-      json.writeEndObject();
+      write(topic, STORED_BYTES);
     }
 
-    private void writeChannel(JsonGenerator json, TopicStats topic, ChannelStats channel)
-        throws IOException {
+    private void writeChannel(TopicStats topic, ChannelStats channel) throws IOException {
       List<ClientStats> clients = List.copyOf(channel.clients());
-      json.writeStartObject();
       json.writeStringField("channel_name", channel.name().value());
-      write(json, channel, DEPTH);
+      write(channel, DEPTH);
       json.writeNumberField("backend_depth", channel.backendDepth());
-      write(json, channel, IN_FLIGHT, DEFERRED, MESSAGES);
-      writeDeliveries(json, channel);
+      write(channel, IN_FLIGHT, DEFERRED, MESSAGES);
+      writeDeliveries(channel);
       for (Count count : CHANNEL_COUNTERS) {
-        write(json, channel, count);
+        write(channel, count);
       }
       json.writeNumberField("client_count", clients.size());
-      json.writeFieldName("clients");
-      if (view.includeClients()) {
-        writeClients(json, clients);
-      } else {
-        json.writeNull();
-      }
+      writeArray(
+          "clients",
+          view.includeClients() ? Optional.of(clients) : Optional.empty(),
+          this::writeClient);
       json.writeBooleanField("paused", channel.paused());
-      writeLatency(json, "e2e_processing_latency", channel.latency());
+      writeLatency("e2e_processing_latency", channel.latency());
       // nsqd has none of these.
-      write(json, channel, DROPPED, DEAD_LETTERED, EXPIRED, FINISHED, OLDEST);
+      write(channel, DROPPED, DEAD_LETTERED, EXPIRED, FINISHED, OLDEST);
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
       if (channel.value(EXPIRES) > 0) {
-        write(json, channel, EXPIRES);
+        write(channel, EXPIRES);
       }
       LatencyWindow.Summary delays = channel.finishDelays.read(System.nanoTime());
       if (delays.count() > 0) {
-        writeLatency(json, "finish_delay", delays);
-      }
-      json.writeEndObject();
-    }
-
-    private void writeProducers(JsonGenerator json) throws IOException {
-      List<ClientStats> producers = view.producers();
-      if (producers.isEmpty()) {
-        json.writeNull();
-      } else {
-        writeClients(json, producers);
+        writeLatency("finish_delay", delays);
       }
     }
 
-    private void writeClients(JsonGenerator json, Collection<ClientStats> clients)
-        throws IOException {
-      json.writeStartArray();
-      for (ClientStats client : clients) {
-        writeClient(json, client);
+    /** Writes an array, or null if there is none. */
+    private <T> void writeArray(
+        String name, Optional<? extends Collection<T>> all, Element<T> element) throws IOException {
+      if (all.isEmpty()) {
+        json.writeNullField(name);
+        return;
+      }
+      json.writeArrayFieldStart(name);
+      for (T each : all.get()) {
+        json.writeStartObject();
+        element.writeFields(each);
+        json.writeEndObject();
       }
       json.writeEndArray();
     }
 
-    private void writeClient(JsonGenerator json, ClientStats client) throws IOException {
+    private interface Element<T> {
+      void writeFields(T element) throws IOException;
+    }
+
+    private static <T> Optional<List<T>> unlessEmpty(List<T> list) {
+      return list.isEmpty() ? Optional.empty() : Optional.of(list);
+    }
+
+    private void writeClient(ClientStats client) throws IOException {
       ClientIdentity identity = client.identity();
       Transport transport = client.transport();
-      json.writeStartObject();
       json.writeStringField("client_id", identity.clientId());
       json.writeStringField("hostname", identity.hostname());
       json.writeStringField("version", "V2");
       json.writeStringField("remote_address", client.remoteAddress());
       json.writeNumberField("state", client.phase().statsCode());
-      write(json, client, READY, IN_FLIGHT, MESSAGES, FINISHED, REQUEUED);
+      write(client, READY, IN_FLIGHT, MESSAGES, FINISHED, REQUEUED);
       json.writeNumberField("connect_ts", client.connectedAt().getEpochSecond());
       json.writeNumberField("sample_rate", identity.sampleRate());
       json.writeBooleanField("deflate", transport.deflate());
       json.writeBooleanField("snappy", transport.snappy());
       json.writeStringField("user_agent", identity.userAgent());
-      writeAuth(json, client.auth());
+      writeAuth(client.auth());
       json.writeStringField("topology_zone", identity.topologyZone());
       json.writeStringField("topology_region", identity.topologyRegion());
-      writePublished(json, view.published(client));
-      writeTls(json, transport);
-      json.writeEndObject();
+      var published = view.published(client);
+      if (!published.isEmpty()) {
+        writeArray("pub_counts", Optional.of(published), this::writePublished);
+      }
+      writeTls(transport);
     }
 
     /** Omits empty fields, as nsqd does. */
-    private static void writeAuth(JsonGenerator json, ClientAuth auth) throws IOException {
+    private void writeAuth(ClientAuth auth) throws IOException {
       if (auth.authed()) {
         json.writeBooleanField("authed", true);
       }
@@ -295,64 +270,47 @@ record StatsView(
       }
     }
 
-    /** Lists all topics of a producer; nsqd shows only one, at random. */
-    private static void writePublished(
-        JsonGenerator json, List<Map.Entry<TopicName, AtomicLong>> published) throws IOException {
-      if (published.isEmpty()) {
-        return;
-      }
-      json.writeArrayFieldStart("pub_counts");
-      for (Map.Entry<TopicName, AtomicLong> entry : published) {
-        json.writeStartObject();
-        json.writeStringField("topic", entry.getKey().value());
-        json.writeNumberField("count", entry.getValue().get());
-        json.writeEndObject();
-      }
-      json.writeEndArray();
+    /** One of all topics of a producer; nsqd shows only one, at random. */
+    private void writePublished(Map.Entry<TopicName, AtomicLong> entry) throws IOException {
+      json.writeStringField("topic", entry.getKey().value());
+      json.writeNumberField("count", entry.getValue().get());
     }
 
-    private static void writeTls(JsonGenerator json, Transport transport) throws IOException {
+    private void writeTls(Transport transport) throws IOException {
       json.writeBooleanField("tls", transport.tls());
       json.writeStringField("tls_cipher_suite", transport.cipherSuite());
       json.writeStringField("tls_version", transport.tlsVersion());
       json.writeStringField("tls_negotiated_protocol", transport.negotiatedProtocol());
-      json.writeBooleanField("tls_negotiated_protocol_is_mutual", transport.mutual());
+      json.writeBooleanField(
+          "tls_negotiated_protocol_is_mutual", !transport.negotiatedProtocol().isEmpty());
     }
 
     /** As in nsqd's next release, without those that are 0. */
-    private static void writeDeliveries(JsonGenerator json, ChannelStats channel)
-        throws IOException {
+    private void writeDeliveries(ChannelStats channel) throws IOException {
       for (Count deliveries : List.of(ZONE_LOCAL, REGION_LOCAL, GLOBAL)) {
         if (channel.value(deliveries) > 0) {
-          write(json, channel, deliveries);
+          write(channel, deliveries);
         }
       }
     }
 
-    private static void write(JsonGenerator json, PartitionedCounts of, Count... counts)
-        throws IOException {
+    private void write(PartitionedCounts of, Count... counts) throws IOException {
       for (Count count : counts) {
         json.writeNumberField(count.field(), of.value(count));
       }
     }
 
     /** Always written, because nsqadmin crashes without it. */
-    private static void writeLatency(JsonGenerator json, String name, LatencyWindow.Summary latency)
-        throws IOException {
+    private void writeLatency(String name, LatencyWindow.Summary latency) throws IOException {
       json.writeObjectFieldStart(name);
       json.writeNumberField("count", latency.count());
-      if (latency.percentiles().isEmpty()) {
-        json.writeNullField("percentiles");
-      } else {
-        json.writeArrayFieldStart("percentiles");
-        for (LatencyWindow.Percentile percentile : latency.percentiles()) {
-          json.writeStartObject();
-          json.writeNumberField("quantile", percentile.quantile());
-          json.writeNumberField("value", percentile.nanos());
-          json.writeEndObject();
-        }
-        json.writeEndArray();
-      }
+      writeArray(
+          "percentiles",
+          unlessEmpty(latency.percentiles()),
+          percentile -> {
+            json.writeNumberField("quantile", percentile.quantile());
+            json.writeNumberField("value", percentile.nanos());
+          });
       json.writeEndObject();
     }
   }

@@ -19,7 +19,6 @@ public final class BearerToken {
   private static final String PREFIX = "herald_";
 
   private static final int RANDOM_BYTES = 32;
-  private static final int HASH_HEX_DIGITS = 64;
 
   private BearerToken() {}
 
@@ -49,13 +48,9 @@ public final class BearerToken {
    */
   static byte[] parseHash(String text) {
     String digits = text.substring(HASH_PREFIX.length());
-    try {
-      if (digits.length() == HASH_HEX_DIGITS) {
-        return HexFormat.of().parseHex(digits);
-      }
-    } catch (IllegalArgumentException notHex) {
-      // reported below, without the text
+    if (!digits.matches("[0-9a-fA-F]{64}")) {
+      throw new IllegalArgumentException("sha256: must be followed by 64 hex digits");
     }
-    throw new IllegalArgumentException("sha256: must be followed by 64 hex digits");
+    return HexFormat.of().parseHex(digits);
   }
 }

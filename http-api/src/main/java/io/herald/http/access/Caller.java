@@ -20,7 +20,7 @@ public record Caller(String name, Set<Role> roles, List<Pattern> topics) {
   }
 
   public boolean may(Role role) {
-    return role.isGrantedBy(roles);
+    return roles.contains(role) || roles.contains(Role.ADMIN);
   }
 
   /** Whether the caller is limited to some topics, and has no access to node-wide endpoints. */

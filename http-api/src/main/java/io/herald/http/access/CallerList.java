@@ -1,5 +1,7 @@
 package io.herald.http.access;
 
+import static java.util.stream.Collectors.toSet;
+
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.tls.CertificateSubject;
@@ -7,13 +9,14 @@ import io.herald.protocol.text.RegexSet;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
+import java.util.stream.Stream;
 import javax.security.auth.x500.X500Principal;
 
 /** The callers of a file, by credential. Immutable. */
@@ -136,7 +139,7 @@ public final class CallerList {
         throw new IllegalArgumentException("needs a name, a credential and roles");
       }
       String name = fields.get(0);
-      if (!isName(name)) {
+      if (!NAME.matcher(name).matches()) {
         throw new IllegalArgumentException(
             "the name may only contain letters, digits and . _ @ : / -");
       }
@@ -148,10 +151,6 @@ public final class CallerList {
       List<Pattern> topics =
           fields.subList(FIELDS_MIN, fields.size()).stream().map(CallerLine::topics).toList();
       return new CallerLine(new Caller(name, roles(fields.get(2)), topics), credential);
-    }
-
-    static boolean isName(String name) {
-      return NAME.matcher(name).matches();
     }
 
     private static List<String> fields(String line) {
@@ -169,17 +168,14 @@ public final class CallerList {
     }
 
     static Set<Role> roles(String words) {
-      Set<Role> roles = EnumSet.noneOf(Role.class);
-      for (String word : words.split(",", -1)) {
-        roles.add(
-            Role.parse(word)
-                .orElseThrow(
-                    () ->
-                        new IllegalArgumentException(
-                            "roles must be publish, consume, read or admin, or several separated by"
-                                + " commas")));
+      try {
+        return Stream.of(words.toUpperCase(Locale.ROOT).split(",", -1))
+            .map(Role::valueOf)
+            .collect(toSet());
+      } catch (IllegalArgumentException unknown) {
+        throw new IllegalArgumentException(
+            "roles must be publish, consume, read or admin, or several separated by commas");
       }
-      return roles;
     }
 
     static Pattern topics(String regex) {

@@ -82,10 +82,7 @@ public final class Answer {
   /** 403 to plain HTTP, byte for byte as nsqd: nsqadmin then continues at the port it names. */
   public static HttpResponse tlsRequired(int httpsPort) {
     String body = "{\"message\": \"TLS_REQUIRED\", \"https_port\": " + httpsPort + "}";
-    return HttpResponse.create()
-        .withStatus(status(403))
-        .withEntity(HttpEntities.create(JSON, body.getBytes(StandardCharsets.UTF_8)))
-        .addHeader(NSQ);
+    return json(body.getBytes(StandardCharsets.UTF_8)).withStatus(status(403));
   }
 
   /** A text without the NSQ header: /ping and /debug. */

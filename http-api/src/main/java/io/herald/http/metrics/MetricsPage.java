@@ -24,12 +24,10 @@ import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 
 /**
- * The answer to one scrape.
- *
- * @param contentType of the format that the caller prefers: Prometheus's text or OpenMetrics
- * @param pieces the text, each written when it is requested; can be read once
+ * The answer to one scrape, in pieces, each written when it is requested: first the metrics that
+ * each topic and each channel has, of which the tables below are all, then {@link NodeMetrics}.
  */
-public record MetricsPage(String contentType, Iterator<byte[]> pieces) {
+public final class MetricsPage implements Iterator<byte[]> {
   private static final ExpositionFormats FORMATS = ExpositionFormats.init();
 
   /** Selects the metrics of topics and channels. */
@@ -42,412 +40,386 @@ public record MetricsPage(String contentType, Iterator<byte[]> pieces) {
     NSQ_EXPORTER
   }
 
+  private static final Metric[] OF_TOPICS = {
+    counter("herald_topic_published_messages", "Messages published.", MESSAGES),
+    counter(
+        "herald_topic_published_bytes", "Size of the bodies of published messages.", MESSAGE_BYTES),
+    counter(
+        "herald_topic_refused_messages",
+        "Messages refused because there is no room or the store failed.",
+        REFUSED),
+    gauge(
+        "herald_topic_depth",
+        "Messages that wait in the topic, because it is paused or has no channel.",
+        DEPTH),
+    gauge(
+        "herald_topic_stored_messages", "Messages in the store, including finished ones.", STORED),
+    gauge(
+        "herald_topic_stored_bytes",
+        "Size of the messages in the store, including finished ones.",
+        STORED_BYTES),
+    gauge(
+        "herald_topic_partitions",
+        "Partitions of the topic on this node.",
+        line -> line.topic.partitionCount()),
+    gauge("herald_topic_paused", "1 if the topic is paused.", line -> line.topic.paused() ? 1 : 0),
+  };
+
+  private static final Metric[] OF_CHANNELS_FIRST = {
+    gauge(
+        "herald_channel_depth",
+        "Messages that wait for a consumer; neither in flight nor deferred.",
+        DEPTH),
+    gauge(
+        "herald_channel_backend_depth",
+        "Those of herald_channel_depth beyond --mem-queue-size, as nsqd counts them.",
+        line -> line.channel.backendDepth()),
+    gauge("herald_channel_in_flight_messages", "Messages delivered and not finished.", IN_FLIGHT),
+    gauge("herald_channel_deferred_messages", "Messages that wait for their time.", DEFERRED),
+    gauge(
+        "herald_channel_lag_messages",
+        "Messages not finished, in any state.",
+        line -> line.channel.unfinished()),
+    gauge(
+        "herald_channel_lag_bytes",
+        "Estimated size of these messages in the store.",
+        line -> line.topic.backlogBytes(line.channel)),
+    highest(
+        "herald_channel_lag_seconds",
+        "Age of the oldest message that waits for a consumer or is in flight; 0 if none.",
+        Line::lagSeconds),
+    counter(
+        "herald_channel_received_messages",
+        "Messages that the channel has received from its topic.",
+        MESSAGES),
+    counter("herald_channel_finished_messages", "Messages finished by consumers (FIN).", FINISHED),
+  };
+
+  private static final Metric[] OF_CHANNEL_COUNTERS =
+      CHANNEL_COUNTERS.stream()
+          .map(
+              each ->
+                  counter("herald_channel_" + each.label() + "_messages", each.description(), each))
+          .toArray(Metric[]::new);
+
+  private static final Metric[] OF_CHANNELS_LAST = {
+    counter(
+        "herald_channel_dead_lettered_messages",
+        "Messages moved to the dead-letter topic.",
+        DEAD_LETTERED),
+    counter(
+        "herald_channel_expired_messages",
+        "Messages not delivered because they were older than the topic's ttl.",
+        EXPIRED),
+    counter(
+        "herald_channel_dropped_messages",
+        "Messages dropped unfinished because the topic was full.",
+        DROPPED),
+    gauge(
+        "herald_channel_consumers",
+        "Consumers of the channel.",
+        line -> line.channel.clientCount()),
+    gauge(
+        "herald_channel_paused",
+        "1 if the channel is paused.",
+        line -> line.channel.paused() ? 1 : 0),
+  };
+
+  private static final Metric[] OF_CHANNELS =
+      Stream.of(OF_CHANNELS_FIRST, OF_CHANNEL_COUNTERS, OF_CHANNELS_LAST)
+          .flatMap(Arrays::stream)
+          .toArray(Metric[]::new);
+
+  /** Only if the node's zone or region is set. */
+  private static final Metric[] OF_CHANNELS_BY_PROXIMITY = {
+    counter(
+        "herald_channel_zone_local_messages",
+        "Deliveries to consumers in the node's zone.",
+        ZONE_LOCAL),
+    counter(
+        "herald_channel_region_local_messages",
+        "Deliveries to consumers in the node's region, but in another zone.",
+        REGION_LOCAL),
+    counter("herald_channel_global_messages", "Deliveries to consumers in other regions.", GLOBAL),
+  };
+
+  /** Names and order of github.com/lovoo/nsq_exporter, which has gauges only. */
+  private static final Metric[] EXPORTED_OF_TOPICS = {
+    gauge("nsq_topic_channel_count", "Number of channels", line -> line.topic.channels().size()),
+    gauge("nsq_topic_depth", "Queue depth", DEPTH),
+    gauge("nsq_topic_backend_depth", "Queue backend depth", line -> line.topic.backendDepth()),
+    gauge(
+        "nsq_topic_e2e_latency_99_percentile",
+        "Queue e2e latency 99th percentile",
+        line -> nanos(line.topic.latency(), 0.99)),
+    gauge(
+        "nsq_topic_e2e_latency_95_percentile",
+        "Queue e2e latency 95th percentile",
+        line -> nanos(line.topic.latency(), 0.95)),
+    gauge("nsq_topic_message_count", "Queue message count", MESSAGES),
+  };
+
+  private static final Metric[] EXPORTED_OF_CHANNELS = {
+    gauge("nsq_channel_client_count", "Number of clients", line -> line.channel.clientCount()),
+    gauge("nsq_channel_depth", "Queue depth", DEPTH),
+    gauge("nsq_channel_backend_depth", "Queue backend depth", line -> line.channel.backendDepth()),
+    gauge("nsq_channel_message_count", "Queue message count", MESSAGES),
+    gauge("nsq_channel_in_flight_count", "In flight count", IN_FLIGHT),
+    gauge(
+        "nsq_channel_e2e_latency_99p",
+        "e2e latency 99th percentile",
+        line -> nanos(line.channel.latency(), 0.99)),
+    gauge(
+        "nsq_channel_e2e_latency_95p",
+        "e2e latency 95th percentile",
+        line -> nanos(line.channel.latency(), 0.95)),
+    gauge("nsq_channel_deferred_count", "Deferred count", DEFERRED),
+    gauge("nsq_channel_requeue_count", "Requeue Count", REQUEUED),
+    gauge("nsq_channel_timeout_count", "Timeout count", TIMED_OUT),
+  };
+
+  private static final double MILLIS_PER_SECOND = 1000;
+  private static final long NANOS_PER_MILLI = 1_000_000;
+  private static final int PIECE_BYTES = 1 << 16;
+  private static final int LINES_PER_ROUND = 500;
+  private static final int NUMBER_BYTES_MAX = 32;
+
+  private final Detail detail;
+  private final boolean isOpenMetrics;
+  private final NodeMetrics node;
+  private boolean isOver;
+  private final Queue<Section> sections = new ArrayDeque<>(); // not yet written
+  private int written; // lines of the first of them
+
+  private byte[] text = new byte[2 * PIECE_BYTES];
+  private int size;
+
+  private enum Kind {
+    COUNTER,
+    GAUGE,
+    /** A gauge whose total is the highest value instead of the sum. */
+    HIGHEST
+  }
+
+  private record Metric(String name, Kind kind, String help, ToDoubleFunction<Line> value) {
+    /** The name in front of its values. */
+    String sample() {
+      return kind == Kind.COUNTER ? name + "_total" : name;
+    }
+  }
+
+  /** A metric with all its lines, which must be together. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Section(Metric metric, List<byte[]> labels, double[] values) {}
+
+  private static Metric counter(String name, String help, Count count) {
+    return new Metric(name, Kind.COUNTER, help, line -> line.counts().value(count));
+  }
+
+  private static Metric gauge(String name, String help, Count count) {
+    return gauge(name, help, line -> line.counts().value(count));
+  }
+
+  private static Metric gauge(String name, String help, ToDoubleFunction<Line> value) {
+    return new Metric(name, Kind.GAUGE, help, value);
+  }
+
+  private static Metric highest(String name, String help, ToDoubleFunction<Line> value) {
+    return new Metric(name, Kind.HIGHEST, help, value);
+  }
+
+  /** The topic or channel that a line describes. */
+  private record Line(TopicStats topic, ChannelStats channel, long nowMillis) {
+    PartitionedCounts counts() {
+      return channel == null ? topic : channel;
+    }
+
+    boolean isCountedByProximity() {
+      return channel.value(ZONE_LOCAL) + channel.value(REGION_LOCAL) + channel.value(GLOBAL) > 0;
+    }
+
+    double lagSeconds() {
+      long oldest = channel.value(OLDEST);
+      return oldest == 0
+          ? 0
+          : Math.max(0, nowMillis - oldest / NANOS_PER_MILLI) / MILLIS_PER_SECOND;
+    }
+  }
+
   /**
-   * Begins an answer.
+   * Reads the counters.
    *
-   * @param channel only the one of this name; empty = all
+   * @param accept the header by which the caller prefers Prometheus's text or OpenMetrics
+   * @param onlyChannel the name of a channel; empty = all
    */
-  public static MetricsPage of(
+  public MetricsPage(
       String accept,
       Detail detail,
       Collection<TopicStats> topics,
-      String channel,
+      String onlyChannel,
       NodeMetrics node) {
-    boolean isOpenMetrics = FORMATS.findWriter(accept) == FORMATS.getOpenMetricsTextFormatWriter();
-    ExpositionFormatWriter format =
-        isOpenMetrics
-            ? FORMATS.getOpenMetricsTextFormatWriter()
-            : FORMATS.getPrometheusTextFormatWriter();
-    TopicMetrics first = new TopicMetrics(detail, topics, channel, isOpenMetrics);
-    return new MetricsPage(
-        format.getContentType(),
-        new Iterator<>() {
-          private boolean isOver;
-
-          @Override
-          public boolean hasNext() {
-            return !isOver;
-          }
-
-          /** The node comes last, because that ends with OpenMetrics' end mark. */
-          @Override
-          public byte[] next() {
-            isOver = !first.hasNext();
-            return isOver ? node.write(format, detail != Detail.NSQ_EXPORTER) : first.next();
-          }
-        });
+    this.detail = detail;
+    this.isOpenMetrics = FORMATS.findWriter(accept) == FORMATS.getOpenMetricsTextFormatWriter();
+    this.node = node;
+    long now = NodeClock.millis();
+    List<Line> ofTopics = new ArrayList<>(topics.size());
+    List<Line> ofChannels = new ArrayList<>(topics.size());
+    for (TopicStats topic : topics) {
+      ofTopics.add(new Line(topic, null, now));
+      for (ChannelStats channel : topic.channels().values()) {
+        if (onlyChannel.isEmpty() || onlyChannel.equals(channel.name().value())) {
+          ofChannels.add(new Line(topic, channel, now));
+        }
+      }
+    }
+    if (detail == Detail.NSQ_EXPORTER) {
+      read(EXPORTED_OF_TOPICS, ofTopics);
+      read(EXPORTED_OF_CHANNELS, ofChannels);
+      return;
+    }
+    read(OF_TOPICS, ofTopics);
+    read(OF_CHANNELS, ofChannels);
+    if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
+      read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
+    }
   }
 
-  /** Writes the metrics that each topic and each channel has. The tables below are all of them. */
-  private static final class TopicMetrics implements Iterator<byte[]> {
-    private static final Metric[] OF_TOPICS = {
-      counter("herald_topic_published_messages", "Messages published.", MESSAGES),
-      counter(
-          "herald_topic_published_bytes",
-          "Size of the bodies of published messages.",
-          MESSAGE_BYTES),
-      counter(
-          "herald_topic_refused_messages",
-          "Messages refused because there is no room or the store failed.",
-          REFUSED),
-      gauge(
-          "herald_topic_depth",
-          "Messages that wait in the topic, because it is paused or has no channel.",
-          DEPTH),
-      gauge(
-          "herald_topic_stored_messages",
-          "Messages in the store, including finished ones.",
-          STORED),
-      gauge(
-          "herald_topic_stored_bytes",
-          "Size of the messages in the store, including finished ones.",
-          STORED_BYTES),
-      gauge(
-          "herald_topic_partitions",
-          "Partitions of the topic on this node.",
-          line -> line.topic.partitionCount()),
-      gauge(
-          "herald_topic_paused", "1 if the topic is paused.", line -> line.topic.paused() ? 1 : 0),
-    };
-
-    private static final Metric[] OF_CHANNELS_FIRST = {
-      gauge(
-          "herald_channel_depth",
-          "Messages that wait for a consumer; neither in flight nor deferred.",
-          DEPTH),
-      gauge(
-          "herald_channel_backend_depth",
-          "Those of herald_channel_depth beyond --mem-queue-size, as nsqd counts them.",
-          line -> line.channel.backendDepth()),
-      gauge("herald_channel_in_flight_messages", "Messages delivered and not finished.", IN_FLIGHT),
-      gauge("herald_channel_deferred_messages", "Messages that wait for their time.", DEFERRED),
-      gauge(
-          "herald_channel_lag_messages",
-          "Messages not finished, in any state.",
-          line -> line.channel.unfinished()),
-      gauge(
-          "herald_channel_lag_bytes",
-          "Estimated size of these messages in the store.",
-          line -> line.topic.backlogBytes(line.channel)),
-      highest(
-          "herald_channel_lag_seconds",
-          "Age of the oldest message that waits for a consumer or is in flight; 0 if none.",
-          Line::lagSeconds),
-      counter(
-          "herald_channel_received_messages",
-          "Messages that the channel has received from its topic.",
-          MESSAGES),
-      counter(
-          "herald_channel_finished_messages", "Messages finished by consumers (FIN).", FINISHED),
-    };
-
-    private static final Metric[] OF_CHANNEL_COUNTERS =
-        CHANNEL_COUNTERS.stream()
-            .map(
-                each ->
-                    counter(
-                        "herald_channel_" + each.label() + "_messages", each.description(), each))
-            .toArray(Metric[]::new);
-
-    private static final Metric[] OF_CHANNELS_LAST = {
-      counter(
-          "herald_channel_dead_lettered_messages",
-          "Messages moved to the dead-letter topic.",
-          DEAD_LETTERED),
-      counter(
-          "herald_channel_expired_messages",
-          "Messages not delivered because they were older than the topic's ttl.",
-          EXPIRED),
-      counter(
-          "herald_channel_dropped_messages",
-          "Messages dropped unfinished because the topic was full.",
-          DROPPED),
-      gauge(
-          "herald_channel_consumers",
-          "Consumers of the channel.",
-          line -> line.channel.clientCount()),
-      gauge(
-          "herald_channel_paused",
-          "1 if the channel is paused.",
-          line -> line.channel.paused() ? 1 : 0),
-    };
-
-    private static final Metric[] OF_CHANNELS =
-        Stream.of(OF_CHANNELS_FIRST, OF_CHANNEL_COUNTERS, OF_CHANNELS_LAST)
-            .flatMap(Arrays::stream)
-            .toArray(Metric[]::new);
-
-    /** Only if the node's zone or region is set. */
-    private static final Metric[] OF_CHANNELS_BY_PROXIMITY = {
-      counter(
-          "herald_channel_zone_local_messages",
-          "Deliveries to consumers in the node's zone.",
-          ZONE_LOCAL),
-      counter(
-          "herald_channel_region_local_messages",
-          "Deliveries to consumers in the node's region, but in another zone.",
-          REGION_LOCAL),
-      counter(
-          "herald_channel_global_messages", "Deliveries to consumers in other regions.", GLOBAL),
-    };
-
-    /** Names and order of github.com/lovoo/nsq_exporter, which has gauges only. */
-    private static final Metric[] EXPORTED_OF_TOPICS = {
-      gauge("nsq_topic_channel_count", "Number of channels", line -> line.topic.channels().size()),
-      gauge("nsq_topic_depth", "Queue depth", DEPTH),
-      gauge("nsq_topic_backend_depth", "Queue backend depth", line -> line.topic.backendDepth()),
-      gauge(
-          "nsq_topic_e2e_latency_99_percentile",
-          "Queue e2e latency 99th percentile",
-          line -> nanos(line.topic.latency(), 0.99)),
-      gauge(
-          "nsq_topic_e2e_latency_95_percentile",
-          "Queue e2e latency 95th percentile",
-          line -> nanos(line.topic.latency(), 0.95)),
-      gauge("nsq_topic_message_count", "Queue message count", MESSAGES),
-    };
-
-    private static final Metric[] EXPORTED_OF_CHANNELS = {
-      gauge("nsq_channel_client_count", "Number of clients", line -> line.channel.clientCount()),
-      gauge("nsq_channel_depth", "Queue depth", DEPTH),
-      gauge(
-          "nsq_channel_backend_depth", "Queue backend depth", line -> line.channel.backendDepth()),
-      gauge("nsq_channel_message_count", "Queue message count", MESSAGES),
-      gauge("nsq_channel_in_flight_count", "In flight count", IN_FLIGHT),
-      gauge(
-          "nsq_channel_e2e_latency_99p",
-          "e2e latency 99th percentile",
-          line -> nanos(line.channel.latency(), 0.99)),
-      gauge(
-          "nsq_channel_e2e_latency_95p",
-          "e2e latency 95th percentile",
-          line -> nanos(line.channel.latency(), 0.95)),
-      gauge("nsq_channel_deferred_count", "Deferred count", DEFERRED),
-      gauge("nsq_channel_requeue_count", "Requeue Count", REQUEUED),
-      gauge("nsq_channel_timeout_count", "Timeout count", TIMED_OUT),
-    };
-
-    private static final double MILLIS_PER_SECOND = 1000;
-    private static final long NANOS_PER_MILLI = 1_000_000;
-    private static final int PIECE_BYTES = 1 << 16;
-    private static final int LINES_PER_ROUND = 500;
-    private static final int NUMBER_BYTES_MAX = 32;
-
-    private final Detail detail;
-    private final boolean isOpenMetrics;
-    private final Queue<Section> sections = new ArrayDeque<>(); // not yet written
-    private int written; // lines of the first of them
-
-    private byte[] text = new byte[2 * PIECE_BYTES];
-    private int size;
-
-    private enum Kind {
-      COUNTER,
-      GAUGE,
-      /** A gauge whose total is the highest value instead of the sum. */
-      HIGHEST
-    }
-
-    private record Metric(String name, Kind kind, String help, ToDoubleFunction<Line> value) {
-      /** The name in front of its values. */
-      String sample() {
-        return kind == Kind.COUNTER ? name + "_total" : name;
-      }
-    }
-
-    /** A metric with all its lines, which must be together. */
-    @SuppressWarnings("ArrayRecordComponent") // never compared
-    private record Section(Metric metric, List<byte[]> labels, double[] values) {}
-
-    private static Metric counter(String name, String help, Count count) {
-      return new Metric(name, Kind.COUNTER, help, line -> line.counts().value(count));
-    }
-
-    private static Metric gauge(String name, String help, Count count) {
-      return gauge(name, help, line -> line.counts().value(count));
-    }
-
-    private static Metric gauge(String name, String help, ToDoubleFunction<Line> value) {
-      return new Metric(name, Kind.GAUGE, help, value);
-    }
-
-    private static Metric highest(String name, String help, ToDoubleFunction<Line> value) {
-      return new Metric(name, Kind.HIGHEST, help, value);
-    }
-
-    /** The topic or channel that a line describes. */
-    private record Line(TopicStats topic, ChannelStats channel, long nowMillis) {
-      PartitionedCounts counts() {
-        return channel == null ? topic : channel;
-      }
-
-      boolean isCountedByProximity() {
-        return channel.value(ZONE_LOCAL) + channel.value(REGION_LOCAL) + channel.value(GLOBAL) > 0;
-      }
-
-      double lagSeconds() {
-        long oldest = channel.value(OLDEST);
-        return oldest == 0
-            ? 0
-            : Math.max(0, nowMillis - oldest / NANOS_PER_MILLI) / MILLIS_PER_SECOND;
-      }
-    }
-
-    /**
-     * Reads the counters.
-     *
-     * @param onlyChannel the name of a channel; empty = all
-     */
-    TopicMetrics(
-        Detail detail, Collection<TopicStats> topics, String onlyChannel, boolean isOpenMetrics) {
-      this.detail = detail;
-      this.isOpenMetrics = isOpenMetrics;
-      long now = NodeClock.millis();
-      List<Line> ofTopics = new ArrayList<>(topics.size());
-      List<Line> ofChannels = new ArrayList<>(topics.size());
-      for (TopicStats topic : topics) {
-        ofTopics.add(new Line(topic, null, now));
-        for (ChannelStats channel : topic.channels().values()) {
-          if (onlyChannel.isEmpty() || onlyChannel.equals(channel.name().value())) {
-            ofChannels.add(new Line(topic, channel, now));
-          }
-        }
-      }
-      if (detail == Detail.NSQ_EXPORTER) {
-        read(EXPORTED_OF_TOPICS, ofTopics);
-        read(EXPORTED_OF_CHANNELS, ofChannels);
-        return;
-      }
-      read(OF_TOPICS, ofTopics);
-      read(OF_CHANNELS, ofChannels);
-      if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
-        read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
-      }
-    }
-
-    /**
-     * Reads all counters of a topic or channel before those of the next one, because they are close
-     * together in memory. Reading one metric after the other, as they are written, took three times
-     * as long with 10,000 topics.
-     */
-    private void read(Metric[] metrics, List<Line> lines) {
-      List<byte[]> labels =
-          detail == Detail.TOTALS ? List.of() : lines.stream().map(this::labels).toList();
-      double[][] values = new double[metrics.length][lines.size()];
-      for (int at = 0; at < lines.size(); at++) {
-        Line line = lines.get(at);
-        for (int metric = 0; metric < values.length; metric++) {
-          values[metric][at] = metrics[metric].value.applyAsDouble(line);
-        }
-      }
+  /**
+   * Reads all counters of a topic or channel before those of the next one, because they are close
+   * together in memory. Reading one metric after the other, as they are written, took three times
+   * as long with 10,000 topics.
+   */
+  private void read(Metric[] metrics, List<Line> lines) {
+    List<byte[]> labels =
+        detail == Detail.TOTALS ? List.of() : lines.stream().map(this::labels).toList();
+    double[][] values = new double[metrics.length][lines.size()];
+    for (int at = 0; at < lines.size(); at++) {
+      Line line = lines.get(at);
       for (int metric = 0; metric < values.length; metric++) {
-        sections.add(new Section(metrics[metric], labels, values[metric]));
+        values[metric][at] = metrics[metric].value.applyAsDouble(line);
       }
     }
-
-    /** Names need no escapes: they are letters, digits and a few signs. */
-    private byte[] labels(Line line) {
-      String topic = line.topic.name().value();
-      boolean isPaused = line.channel == null ? line.topic.paused() : line.channel.paused();
-      String end = detail == Detail.NSQ_EXPORTER ? "\",paused=\"" + isPaused + "\"} " : "\"} ";
-      String all =
-          line.channel == null
-              ? "{topic=\"" + topic + end
-              : "{topic=\"" + topic + "\",channel=\"" + line.channel.name().value() + end;
-      return all.getBytes(ISO_8859_1);
+    for (int metric = 0; metric < values.length; metric++) {
+      sections.add(new Section(metrics[metric], labels, values[metric]));
     }
+  }
 
-    @Override
-    public boolean hasNext() {
-      return !sections.isEmpty();
+  /** Names need no escapes: they are letters, digits and a few signs. */
+  private byte[] labels(Line line) {
+    String topic = line.topic.name().value();
+    boolean isPaused = line.channel == null ? line.topic.paused() : line.channel.paused();
+    String end = detail == Detail.NSQ_EXPORTER ? "\",paused=\"" + isPaused + "\"} " : "\"} ";
+    String all =
+        line.channel == null
+            ? "{topic=\"" + topic + end
+            : "{topic=\"" + topic + "\",channel=\"" + line.channel.name().value() + end;
+    return all.getBytes(ISO_8859_1);
+  }
+
+  public String contentType() {
+    return format().getContentType();
+  }
+
+  private ExpositionFormatWriter format() {
+    return isOpenMetrics
+        ? FORMATS.getOpenMetricsTextFormatWriter()
+        : FORMATS.getPrometheusTextFormatWriter();
+  }
+
+  @Override
+  public boolean hasNext() {
+    return !isOver;
+  }
+
+  /** The next piece of the text, of about 100 KB unless it is the last one. */
+  @Override
+  public byte[] next() {
+    if (sections.isEmpty()) { // the node comes last, because that ends with OpenMetrics' end mark
+      isOver = true;
+      return node.write(format(), detail != Detail.NSQ_EXPORTER);
     }
-
-    /** The next piece of the text, of about 100 KB unless it is the last one. */
-    @Override
-    public byte[] next() {
-      size = 0;
-      while (size < PIECE_BYTES && !sections.isEmpty()) {
-        Section section = sections.element();
-        if (written == 0) {
-          appendHead(section.metric);
-        }
-        if (detail == Detail.TOTALS) {
-          appendTotal(section);
-        } else {
-          appendLines(section);
-        }
-        if (written == section.values.length) {
-          sections.remove();
-          written = 0;
-        }
+    size = 0;
+    while (size < PIECE_BYTES && !sections.isEmpty()) {
+      Section section = sections.element();
+      if (written == 0) {
+        appendHead(section.metric);
       }
-      return Arrays.copyOf(text, size);
-    }
-
-    private void appendHead(Metric metric) {
-      boolean isCounter = metric.kind == Kind.COUNTER;
-      String family = isOpenMetrics ? metric.name : metric.sample();
-      String type = isCounter ? "counter" : "gauge";
-      append(
-          "# TYPE %s %s\n# HELP %s %s\n"
-              .formatted(family, type, family, metric.help)
-              .getBytes(ISO_8859_1));
-    }
-
-    private void appendLines(Section section) {
-      byte[] name = section.metric.sample().getBytes(ISO_8859_1);
-      int end = Math.min(written + LINES_PER_ROUND, section.values.length);
-      for (; written < end; written++) {
-        append(name);
-        append(section.labels.get(written));
-        append(section.values[written]);
-      }
-    }
-
-    private void appendTotal(Section section) {
-      DoubleStream values = Arrays.stream(section.values);
-      append((section.metric.sample() + ' ').getBytes(ISO_8859_1));
-      append(section.metric.kind == Kind.HIGHEST ? values.max().orElse(0) : values.sum());
-      written = section.values.length;
-    }
-
-    private void append(byte[] bytes) {
-      if (size + bytes.length + NUMBER_BYTES_MAX > text.length) {
-        text = Arrays.copyOf(text, 2 * (text.length + bytes.length));
-      }
-      System.arraycopy(bytes, 0, text, size, bytes.length);
-      size += bytes.length;
-    }
-
-    /** Ends a line; there is room for the number. */
-    private void append(double value) {
-      long whole = (long) value;
-      if (whole == value && whole >= 0) {
-        appendDigits(whole);
+      if (detail == Detail.TOTALS) {
+        appendTotal(section);
       } else {
-        append(Double.toString(value).getBytes(ISO_8859_1));
+        appendLines(section);
       }
-      text[size++] = '\n';
+      if (written == section.values.length) {
+        sections.remove();
+        written = 0;
+      }
     }
+    return Arrays.copyOf(text, size);
+  }
 
-    private void appendDigits(long number) {
-      int from = size++;
-      for (long rest = number; rest >= 10; rest /= 10) {
-        size++;
-      }
-      long rest = number;
-      for (int at = size - 1; at >= from; at--) {
-        text[at] = (byte) ('0' + rest % 10);
-        rest /= 10;
-      }
-    }
+  private void appendHead(Metric metric) {
+    boolean isCounter = metric.kind == Kind.COUNTER;
+    String family = isOpenMetrics ? metric.name : metric.sample();
+    String type = isCounter ? "counter" : "gauge";
+    append(
+        "# TYPE %s %s\n# HELP %s %s\n"
+            .formatted(family, type, family, metric.help)
+            .getBytes(ISO_8859_1));
+  }
 
-    private static double nanos(LatencyWindow.Summary latency, double quantile) {
-      return latency.percentiles().stream()
-          .filter(each -> each.quantile() == quantile)
-          .mapToDouble(LatencyWindow.Percentile::nanos)
-          .findFirst()
-          .orElse(0);
+  private void appendLines(Section section) {
+    byte[] name = section.metric.sample().getBytes(ISO_8859_1);
+    int end = Math.min(written + LINES_PER_ROUND, section.values.length);
+    for (; written < end; written++) {
+      append(name);
+      append(section.labels.get(written));
+      append(section.values[written]);
     }
+  }
+
+  private void appendTotal(Section section) {
+    DoubleStream values = Arrays.stream(section.values);
+    append((section.metric.sample() + ' ').getBytes(ISO_8859_1));
+    append(section.metric.kind == Kind.HIGHEST ? values.max().orElse(0) : values.sum());
+    written = section.values.length;
+  }
+
+  private void append(byte[] bytes) {
+    if (size + bytes.length + NUMBER_BYTES_MAX > text.length) {
+      text = Arrays.copyOf(text, 2 * (text.length + bytes.length));
+    }
+    System.arraycopy(bytes, 0, text, size, bytes.length);
+    size += bytes.length;
+  }
+
+  /** Ends a line; there is room for the number. */
+  private void append(double value) {
+    long whole = (long) value;
+    if (whole == value && whole >= 0) {
+      appendDigits(whole);
+    } else {
+      append(Double.toString(value).getBytes(ISO_8859_1));
+    }
+    text[size++] = '\n';
+  }
+
+  private void appendDigits(long number) {
+    int from = size++;
+    for (long rest = number; rest >= 10; rest /= 10) {
+      size++;
+    }
+    long rest = number;
+    for (int at = size - 1; at >= from; at--) {
+      text[at] = (byte) ('0' + rest % 10);
+      rest /= 10;
+    }
+  }
+
+  private static double nanos(LatencyWindow.Summary latency, double quantile) {
+    return latency.percentiles().stream()
+        .filter(each -> each.quantile() == quantile)
+        .mapToDouble(LatencyWindow.Percentile::nanos)
+        .findFirst()
+        .orElse(0);
   }
 }

@@ -1,5 +1,9 @@
 package io.herald.http.metrics;
 
+import static java.util.stream.Collectors.counting;
+import static java.util.stream.Collectors.groupingBy;
+
+import io.herald.broker.Broker;
 import io.herald.broker.keeper.StoreTrouble;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -8,6 +12,9 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeraldVersion;
+import io.herald.http.answer.ClusterAnswer;
+import io.herald.http.answer.MemberAnswer;
+import io.herald.http.server.Lazy;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.instrumentation.jvm.JvmMetrics;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
@@ -29,30 +36,20 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.OptionalInt;
-import java.util.function.BooleanSupplier;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /** The metrics of the node itself, its cluster and its JVM. */
 public final class NodeMetrics {
   private final BrokerStats stats;
-  private final BooleanSupplier isHealthy;
-  private final Supplier<Members> members;
-  private PrometheusRegistry jvm; // null until the first request, because few tests need it
+  private final Broker broker;
+  private final Supplier<ClusterAnswer> cluster;
+  private final Lazy<PrometheusRegistry> jvm = new Lazy<>(NodeMetrics::jvmRegistry);
 
-  /**
-   * The nodes of the cluster, as this one sees them.
-   *
-   * @param completeCopies number of nodes that have all messages; empty if the store keeps no
-   *     copies
-   */
-  public record Members(Map<String, Long> byStatus, long unreachable, OptionalInt completeCopies) {}
-
-  public NodeMetrics(BrokerStats stats, BooleanSupplier isHealthy, Supplier<Members> members) {
-    this.stats = stats;
-    this.isHealthy = isHealthy;
-    this.members = members;
+  public NodeMetrics(Broker broker, Supplier<ClusterAnswer> cluster) {
+    this.stats = broker.stats();
+    this.broker = broker;
+    this.cluster = cluster;
   }
 
   /**
@@ -75,18 +72,16 @@ public final class NodeMetrics {
     scrape.addNode();
     scrape.addDisk(stats.disk());
     stats.leases().ifPresent(scrape::addLeases);
-    scrape.addMembers(members.get());
+    scrape.addMembers(cluster.get());
     scrape.addTimes(stats.times());
-    jvm().scrape().forEach(scrape.all::add);
+    jvm.get().scrape().forEach(scrape.all::add);
     return new MetricSnapshots(scrape.all);
   }
 
-  private synchronized PrometheusRegistry jvm() {
-    if (jvm == null) {
-      jvm = new PrometheusRegistry();
-      JvmMetrics.builder().register(jvm);
-    }
-    return jvm;
+  private static PrometheusRegistry jvmRegistry() {
+    PrometheusRegistry registry = new PrometheusRegistry();
+    JvmMetrics.builder().register(registry);
+    return registry;
   }
 
   private final class Scrape {
@@ -108,7 +103,7 @@ public final class NodeMetrics {
       gauge(
           "herald_healthy",
           "1 unless the last write to the store failed.",
-          isHealthy.getAsBoolean() ? 1 : 0);
+          broker.unhealthyBecause().isEmpty() ? 1 : 0);
       counter(
           "herald_store_errors",
           "Failed reads and writes of the store, including repeated ones.",
@@ -177,13 +172,13 @@ public final class NodeMetrics {
           leases.secondsLeft());
     }
 
-    void addMembers(Members members) {
+    void addMembers(ClusterAnswer view) {
       GaugeSnapshot.Builder byStatus =
           GaugeSnapshot.builder()
               .name("herald_cluster_members")
               .help("Nodes of the cluster, as this one sees them.");
-      members
-          .byStatus()
+      view.members().stream()
+          .collect(groupingBy(MemberAnswer::status, TreeMap::new, counting()))
           .forEach(
               (status, count) ->
                   byStatus.dataPoint(
@@ -196,9 +191,8 @@ public final class NodeMetrics {
           "herald_cluster_unreachable_members",
           "Those of herald_cluster_members that do not answer, until they return or are"
               + " forgotten.",
-          members.unreachable());
-      members
-          .completeCopies()
+          view.members().stream().filter(member -> !member.reachable()).count());
+      view.completeCopies()
           .ifPresent(
               copies ->
                   gauge(

@@ -2,8 +2,8 @@
  * {@code GET /metrics}: the node's numbers for Prometheus.
  *
  * <pre>
- * MetricsRoute ─► MetricsPage ─► TopicMetrics   one line for each topic or channel, from /stats' counters
- *                           └──► NodeMetrics    everything else, through Prometheus's Java client
+ * MetricsRoute ─► MetricsPage        one line for each topic or channel, from /stats' counters
+ *                  └─► NodeMetrics   everything else, through Prometheus's Java client
  * </pre>
  *
  * <p>Nothing is registered or kept between two requests, so a deleted topic is gone from the next

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 
 /**
@@ -22,13 +21,9 @@ import java.util.regex.Pattern;
 public final class QueryParameters {
   private static final Pattern ESCAPE = Pattern.compile("%[0-9A-Fa-f]{2}");
 
-  private final String query;
-  private final Map<String, String> values;
+  private final Map<String, List<String>> values = new HashMap<>();
 
-  private QueryParameters(String query, Map<String, String> values) {
-    this.query = query;
-    this.values = values;
-  }
+  private QueryParameters() {}
 
   /**
    * Parses a raw query.
@@ -36,40 +31,29 @@ public final class QueryParameters {
    * @throws HttpError 400 INVALID_REQUEST
    */
   public static QueryParameters parse(String query) {
-    Map<String, String> values = new HashMap<>();
-    forEach(query, values::putIfAbsent);
-    return new QueryParameters(query, values);
-  }
-
-  private static void forEach(String query, BiConsumer<String, String> parameter) {
+    QueryParameters parsed = new QueryParameters();
     for (String pair : query.split("&", -1)) {
       if (pair.indexOf(';') >= 0) {
         throw invalid();
       }
       if (!pair.isEmpty()) {
         int equals = pair.indexOf('=');
-        String key = equals < 0 ? pair : pair.substring(0, equals);
-        parameter.accept(decode(key), equals < 0 ? "" : decode(pair.substring(equals + 1)));
+        String key = decode(equals < 0 ? pair : pair.substring(0, equals));
+        String value = equals < 0 ? "" : decode(pair.substring(equals + 1));
+        parsed.values.computeIfAbsent(key, any -> new ArrayList<>()).add(value);
       }
     }
+    return parsed;
   }
 
   /** The first value of a parameter. */
   public Optional<String> find(String key) {
-    return Optional.ofNullable(values.get(key));
+    return Optional.ofNullable(values.get(key)).map(all -> all.get(0));
   }
 
   /** All values of a key that may be repeated, in their order. */
   public List<String> all(String key) {
-    List<String> found = new ArrayList<>();
-    forEach(
-        query,
-        (name, value) -> {
-          if (name.equals(key)) {
-            found.add(value);
-          }
-        });
-    return found;
+    return List.copyOf(values.getOrDefault(key, List.of()));
   }
 
   public Set<String> names() {

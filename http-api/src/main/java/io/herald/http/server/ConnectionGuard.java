@@ -18,11 +18,11 @@ import akka.stream.FlowShape;
 import akka.stream.Inlet;
 import akka.stream.Outlet;
 import akka.stream.javadsl.Source;
-import akka.stream.stage.AbstractInHandler;
 import akka.stream.stage.AbstractInOutHandler;
-import akka.stream.stage.AbstractOutHandler;
 import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
+import akka.stream.stage.InHandler;
+import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -247,7 +247,7 @@ final class ConnectionGuard
       return new Timing();
     }
 
-    private final class Timing extends TimerGraphStageLogic {
+    private final class Timing extends TimerGraphStageLogic implements InHandler, OutHandler {
       private long bytes;
       private long newBytes =
           connection.bodyRateMin(); // since the last pull; the first get a second
@@ -257,8 +257,8 @@ final class ConnectionGuard
 
       Timing() {
         super(BodyPace.this.shape());
-        setHandler(in, new In());
-        setHandler(out, new Out());
+        setHandler(in, this);
+        setHandler(out, this);
       }
 
       @Override
@@ -280,50 +280,46 @@ final class ConnectionGuard
         return waitedNanos + (asked ? System.nanoTime() - askedAt : 0);
       }
 
-      private final class In extends AbstractInHandler {
-        @Override
-        public void onPush() {
-          waitedNanos = waitedNanos();
-          asked = false;
-          ChunkStreamPart part = grab(in);
-          bytes += part.data().size();
-          newBytes += part.data().size();
-          connection.hasBody();
-          if (isClosed(out)) {
-            return;
-          }
-          if (!part.isLastChunk()) {
-            push(out, part.data());
-          } else if (part.extension().isEmpty()) {
-            pull(
-                in); // Akka's HTTP ends the body a little later, and an answer must not come before
-          } else {
-            fail(out, new EntityStreamException(new ErrorInfo("malformed chunk", "")));
-          }
+      @Override
+      public void onPush() {
+        waitedNanos = waitedNanos();
+        asked = false;
+        ChunkStreamPart part = grab(in);
+        bytes += part.data().size();
+        newBytes += part.data().size();
+        connection.hasBody();
+        if (isClosed(out)) {
+          return;
         }
-
-        @Override
-        public void onUpstreamFinish() {
-          connection.hasBody();
-          complete(out);
+        if (!part.isLastChunk()) {
+          push(out, part.data());
+        } else if (part.extension().isEmpty()) {
+          // Akka's HTTP ends the body a little later, and an answer must not come before.
+          pull(in);
+        } else {
+          fail(out, new EntityStreamException(new ErrorInfo("malformed chunk", "")));
         }
       }
 
-      private final class Out extends AbstractOutHandler {
-        @Override
-        public void onPull() {
-          asked = true;
-          askedAt = System.nanoTime();
-          connection.awaitBody(newBytes);
-          newBytes = 0;
-          pull(in);
-        }
+      @Override
+      public void onUpstreamFinish() {
+        connection.hasBody();
+        complete(out);
+      }
 
-        @Override
-        public void onDownstreamFinish(Throwable cause) {
-          asked = false;
-          connection.hasBody();
-        }
+      @Override
+      public void onPull() {
+        asked = true;
+        askedAt = System.nanoTime();
+        connection.awaitBody(newBytes);
+        newBytes = 0;
+        pull(in);
+      }
+
+      @Override
+      public void onDownstreamFinish(Throwable cause) {
+        asked = false;
+        connection.hasBody();
       }
     }
   }

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
 import io.herald.broker.connection.ClientTrouble;
+import io.herald.broker.connection.Listening;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.HandshakeFailure;
@@ -15,7 +16,6 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.util.NetUtil;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -81,10 +81,7 @@ public final class HttpConnection {
     this.socket = socket;
     this.counters = counters;
     this.memory = memory;
-    this.peer =
-        socket.remoteAddress() instanceof InetSocketAddress remote
-            ? remote
-            : new InetSocketAddress(InetAddress.getLoopbackAddress(), 0); // a unix socket's client
+    this.peer = Listening.peer(socket);
     socket
         .closeFuture()
         .addListener(
@@ -143,7 +140,6 @@ public final class HttpConnection {
     return socket;
   }
 
-  /** A client of a unix socket has no address, but is on this machine. */
   InetSocketAddress peer() {
     return peer;
   }

@@ -3,10 +3,10 @@ package io.herald.http.server;
 import akka.Done;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.connection.ConnectionLimits;
+import io.herald.broker.connection.Listening;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.netty.channel.Channel;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -15,7 +15,6 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** An address that is bound by {@link HttpServer}, and its open connections. */
 public final class HttpListener {
-  private static final int NO_PORT = -1;
 
   private final ActorSystem<?> system;
   private final ConnectionLimits limits;
@@ -38,7 +37,7 @@ public final class HttpListener {
 
   /** The actual port; -1 for a unix socket. */
   public int port() {
-    return listening.localAddress() instanceof InetSocketAddress bound ? bound.getPort() : NO_PORT;
+    return Listening.port(listening);
   }
 
   /** Adds a connection until it ends; if it is refused, closes it and returns false. */

@@ -7,11 +7,11 @@ import akka.stream.Attributes;
 import akka.stream.FlowShape;
 import akka.stream.Inlet;
 import akka.stream.Outlet;
-import akka.stream.stage.AbstractInHandler;
-import akka.stream.stage.AbstractOutHandler;
 import akka.stream.stage.AsyncCallback;
 import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
+import akka.stream.stage.InHandler;
+import akka.stream.stage.OutHandler;
 import akka.util.ByteString;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -101,7 +101,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
-  private final class Logic extends GraphStageLogic {
+  private final class Logic extends GraphStageLogic implements InHandler, OutHandler {
     private final AsyncCallback<ByteString> onRead =
         createAsyncCallback(bytes -> emit(fromSocket, bytes));
     private final AsyncCallback<Done> onInputEnd = createAsyncCallback(end -> complete(fromSocket));
@@ -112,8 +112,8 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
 
     Logic() {
       super(SocketStage.this.shape());
-      setHandler(toSocket, new FromStream());
-      setHandler(fromSocket, new ToStream());
+      setHandler(toSocket, this);
+      setHandler(fromSocket, this);
     }
 
     @Override
@@ -151,48 +151,44 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
       }
     }
 
-    private final class FromStream extends AbstractInHandler {
-      @Override
-      public void onPush() {
-        ByteString bytes = grab(toSocket);
-        ByteBuf output = socket.alloc().ioBuffer(bytes.size()); // or the event loop would copy it
-        bytes.getByteBuffers().forEach(output::writeBytes);
-        socket.writeAndFlush(output);
-        written(bytes.size());
-      }
-
-      @Override
-      public void onUpstreamFinish() {
-        isClosing = true;
-        socket
-            .writeAndFlush(Unpooled.EMPTY_BUFFER)
-            .addListener(
-                sent -> {
-                  hasHungUp = true;
-                  hangUp(socket);
-                });
-        Future<?> linger =
-            socket.eventLoop().schedule(() -> socket.close(), LINGER_MILLIS, MILLISECONDS);
-        socket
-            .closeFuture()
-            .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
-        completeStage();
-      }
+    @Override
+    public void onPush() {
+      ByteString bytes = grab(toSocket);
+      ByteBuf output = socket.alloc().ioBuffer(bytes.size()); // or the event loop would copy it
+      bytes.getByteBuffers().forEach(output::writeBytes);
+      socket.writeAndFlush(output);
+      written(bytes.size());
     }
 
-    private final class ToStream extends AbstractOutHandler {
-      @Override
-      public void onPull() {
-        socket.read();
-      }
-
-      /**
-       * Does nothing, because the last response may still have to be written. The socket is closed
-       * when {@code toSocket} ends.
-       */
-      @Override
-      public void onDownstreamFinish(Throwable cause) {}
+    @Override
+    public void onUpstreamFinish() {
+      isClosing = true;
+      socket
+          .writeAndFlush(Unpooled.EMPTY_BUFFER)
+          .addListener(
+              sent -> {
+                hasHungUp = true;
+                hangUp(socket);
+              });
+      Future<?> linger =
+          socket.eventLoop().schedule(() -> socket.close(), LINGER_MILLIS, MILLISECONDS);
+      socket
+          .closeFuture()
+          .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
+      completeStage();
     }
+
+    @Override
+    public void onPull() {
+      socket.read();
+    }
+
+    /**
+     * Does nothing, because the last response may still have to be written. The socket is closed
+     * when {@code toSocket} ends.
+     */
+    @Override
+    public void onDownstreamFinish(Throwable cause) {}
 
     /** Runs on the event loop. */
     private final class Bridge extends ChannelInboundHandlerAdapter {
