@@ -34,20 +34,13 @@ final class SeekParameter {
       return SeekTarget.END;
     }
     Matcher tagged = TAGGED.matcher(text);
-    if (tagged.matches()) {
-      String value = tagged.group(2);
-      switch (tagged.group(1)) {
-        case "offset":
-          return SeekTarget.offset(number(name + "=offset:N", value, MessageId.OFFSET_MAX));
-        case "timestamp":
-          return moment(name + "=timestamp:T", value);
-        case "id":
-          return message(name, value);
-        default:
-          break;
-      }
-    }
-    return time(text).map(SeekTarget::time).orElseThrow(() -> invalid(name));
+    return switch (tagged.matches() ? tagged.group(1) : "") {
+      case "offset" ->
+          SeekTarget.offset(number(name + "=offset:N", tagged.group(2), MessageId.OFFSET_MAX));
+      case "timestamp" -> moment(name + "=timestamp:T", tagged.group(2));
+      case "id" -> message(name, tagged.group(2));
+      default -> time(text).map(SeekTarget::time).orElseThrow(() -> invalid(name));
+    };
   }
 
   static HttpError invalid(String name) {

@@ -281,8 +281,7 @@ record StatsView(
       json.writeStringField("tls_cipher_suite", transport.cipherSuite());
       json.writeStringField("tls_version", transport.tlsVersion());
       json.writeStringField("tls_negotiated_protocol", transport.negotiatedProtocol());
-      json.writeBooleanField(
-          "tls_negotiated_protocol_is_mutual", !transport.negotiatedProtocol().isEmpty());
+      json.writeBooleanField("tls_negotiated_protocol_is_mutual", transport.mutual());
     }
 
     /** As in nsqd's next release, without those that are 0. */
@@ -316,20 +315,11 @@ record StatsView(
   }
 
   /** /stats for people: nsqd's lines and columns (nsqd, printStats and ClientV2Stats.String). */
-  static final class StatsText {
+  record StatsText(StatsView view, Instant now, StringBuilder out) {
     private static final long NANOS_OF_MINUTE = 60_000_000_000L;
 
-    private final StringBuilder out = new StringBuilder();
-    private final StatsView view;
-    private final Instant now;
-
-    private StatsText(StatsView view, Instant now) {
-      this.view = view;
-      this.now = now;
-    }
-
     static String write(StatsView view, String health, Instant now) {
-      return new StatsText(view, now).write(health);
+      return new StatsText(view, now, new StringBuilder()).write(health);
     }
 
     private String write(String health) {

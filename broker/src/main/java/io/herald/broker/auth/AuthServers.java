@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.stats.LogLimit;
 import io.herald.broker.tls.ClientTls;
 import io.herald.config.AuthSettings;
@@ -60,12 +59,10 @@ public final class AuthServers implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(AuthServers.class);
   private static final Duration QUIET = Duration.ofSeconds(1);
-
   private static final int SHOWN_CHARACTERS_MAX = 200;
 
   private final AuthSettings settings;
   private final List<AuthServer> servers;
-
   private final LogLimit busyLimit = new LogLimit(QUIET);
   private final Duration patience;
   private final HttpClient http;
@@ -83,7 +80,6 @@ public final class AuthServers implements AutoCloseable {
   public AuthServers(AuthSettings settings, ClientTls tls) {
     this.settings = settings;
     this.servers = settings.authHttpAddress().stream().map(AuthServer::at).toList();
-
     this.patience = settings.httpClientRequestTimeout().multipliedBy(servers.size());
     this.http =
         HttpClient.newBuilder()

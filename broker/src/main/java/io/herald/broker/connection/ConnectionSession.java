@@ -77,7 +77,6 @@ final class ConnectionSession {
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
   private final LongConsumer heartbeats;
-  private final boolean requiresTls;
   private final Publishing publishing;
   private final Authentication authentication; // null without auth servers
 
@@ -140,7 +139,6 @@ final class ConnectionSession {
     this.watch = watch;
     this.decoder = new CommandDecoder(context.limits());
     this.heartbeats = heartbeats;
-    this.requiresTls = context.requiresTls();
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
         context
@@ -372,7 +370,7 @@ final class ConnectionSession {
   }
 
   private void requireTls(ClientCommand command) throws ProtocolException {
-    if (requiresTls && !stats.transport().tls() && !(command instanceof Identify)) {
+    if (context.requiresTls() && !stats.transport().tls() && !(command instanceof Identify)) {
       throw new ProtocolException(
           ErrorCode.E_INVALID, "cannot " + command.word() + " in current state (TLS required)");
     }

@@ -229,7 +229,6 @@ public final class OutboundQueue {
 
   /** Takes the next write: whole slices up to 256 KiB together, or a single larger one. */
   ByteBuf nextWrite(ByteBufAllocator allocator) {
-
     int size = 0;
     for (FrameSlice slice : frames) {
       if (size > 0 && size + slice.sizeBytes() > WRITE_BYTES_MAX) {

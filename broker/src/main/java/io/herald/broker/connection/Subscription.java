@@ -53,7 +53,6 @@ public final class Subscription {
   private final ConnectionContext context;
   private final Sub sub;
   private final Subscriber consumer;
-
   private final OutboundQueue outbound;
   private final Consumer<ActorRef<?>> watch;
   private final ReadyShares shares = new ReadyShares(this::ready);
@@ -104,7 +103,6 @@ public final class Subscription {
     this.context = context;
     this.sub = sub;
     this.consumer = consumer;
-
     this.outbound = outbound;
     this.watch = watch;
   }

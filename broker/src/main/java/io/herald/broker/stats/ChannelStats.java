@@ -34,9 +34,6 @@ public final class ChannelStats extends PartitionedCounts {
 
   /** A consumer and the partitions that it consumes from. */
   private record Client(ClientStats stats, Set<Integer> partitions) {
-    static Client of(ClientStats stats) {
-      return new Client(stats, Set.of());
-    }
 
     Client with(int partition) {
       Set<Integer> more = new TreeSet<>(partitions);
@@ -133,7 +130,7 @@ public final class ChannelStats extends PartitionedCounts {
     return clients
         .compute(
             connectionId,
-            (id, known) -> (known == null ? Client.of(client) : known).with(partition))
+            (id, known) -> (known == null ? new Client(client, Set.of()) : known).with(partition))
         .stats();
   }
 

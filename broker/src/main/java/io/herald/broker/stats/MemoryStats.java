@@ -51,7 +51,7 @@ public final class MemoryStats {
   }
 
   /** The value that {@code percent} of the sorted values do not exceed. */
-  static long percentile(int percent, long[] sorted) {
+  private static long percentile(int percent, long[] sorted) {
     if (sorted.length == 0) {
       return 0;
     }

@@ -6,6 +6,7 @@ package io.herald.broker.stats;
  * @param tlsVersion such as {@code TLS1.3}; empty without TLS
  * @param cipherSuite such as {@code TLS_AES_128_GCM_SHA256}; empty without TLS
  * @param negotiatedProtocol the protocol that ALPN has chosen; empty if none
+ * @param mutual whether ALPN has chosen a protocol that both sides offered
  * @param snappy whether it is compressed with snappy
  * @param deflate whether it is compressed with deflate
  */
@@ -14,13 +15,15 @@ public record Transport(
     String tlsVersion,
     String cipherSuite,
     String negotiatedProtocol,
+    boolean mutual,
     boolean snappy,
     boolean deflate) {
 
-  public static final Transport PLAIN = new Transport(false, "", "", "", false, false);
+  public static final Transport PLAIN = new Transport(false, "", "", "", false, false, false);
 
   public Transport compressed(boolean withSnappy, boolean withDeflate) {
-    return new Transport(tls, tlsVersion, cipherSuite, negotiatedProtocol, withSnappy, withDeflate);
+    return new Transport(
+        tls, tlsVersion, cipherSuite, negotiatedProtocol, mutual, withSnappy, withDeflate);
   }
 
   /**
@@ -35,6 +38,7 @@ public record Transport(
         version.equals("TLS1") ? "TLS1.0" : version,
         cipher,
         applicationProtocol,
+        !applicationProtocol.isEmpty(),
         snappy,
         deflate);
   }

@@ -9,7 +9,6 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
-import io.herald.http.metrics.MetricsPage.Detail;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import java.util.ArrayDeque;

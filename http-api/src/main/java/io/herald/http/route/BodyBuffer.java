@@ -62,7 +62,7 @@ public final class BodyBuffer {
 
   /** Returns and removes the finished bodies; keeps the open one. */
   public List<byte[]> take() {
-    List<byte[]> taken = new Bodies(data, ends, count);
+    List<byte[]> taken = bodies(data, ends, count);
     byte[] open = openToArray();
     data = open.length < CAPACITY_MIN ? Arrays.copyOf(open, CAPACITY_MIN) : open;
     length = open.length;
@@ -72,26 +72,19 @@ public final class BodyBuffer {
   }
 
   /** A list that copies a body out of the array on access. */
-  private static final class Bodies extends AbstractList<byte[]> implements RandomAccess {
-    private final byte[] data;
-    private final int[] ends;
-    private final int count;
+  private static List<byte[]> bodies(byte[] data, int[] ends, int count) {
+    class Bodies extends AbstractList<byte[]> implements RandomAccess {
+      @Override
+      public byte[] get(int index) {
+        int at = Objects.checkIndex(index, count);
+        return Arrays.copyOfRange(data, at == 0 ? 0 : ends[at - 1], ends[at]);
+      }
 
-    Bodies(byte[] data, int[] ends, int count) {
-      this.data = data;
-      this.ends = ends;
-      this.count = count;
+      @Override
+      public int size() {
+        return count;
+      }
     }
-
-    @Override
-    public byte[] get(int index) {
-      int at = Objects.checkIndex(index, count);
-      return Arrays.copyOfRange(data, at == 0 ? 0 : ends[at - 1], ends[at]);
-    }
-
-    @Override
-    public int size() {
-      return count;
-    }
+    return new Bodies();
   }
 }

@@ -212,13 +212,11 @@ public final class LookupRegistry implements Directory {
     return view().whereToPublish(topic, Instant.now());
   }
 
-  /** {@code GET /topics}, sorted. */
   @Override
   public List<String> topics() {
     return view().topics();
   }
 
-  /** {@code GET /channels?topic=}, sorted; empty for an unknown topic. */
   @Override
   public List<String> channels(String topic) {
     return view().channels(topic);
@@ -232,7 +230,6 @@ public final class LookupRegistry implements Directory {
     return view().channelsElsewhere(topic);
   }
 
-  /** {@code GET /nodes}. */
   @Override
   public List<NodeAnswer> nodes() {
     return view().nodes(Instant.now());
@@ -243,7 +240,6 @@ public final class LookupRegistry implements Directory {
     return view().nodesToPublish(Instant.now());
   }
 
-  /** The producers of {@link #nodes}, without their topics, which take long if there are many. */
   @Override
   public List<ProducerInfo> producers() {
     return view().producers(Instant.now());

@@ -96,7 +96,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private final Setup setup;
   private final RegistryRules rules;
-
   private final Optional<PartWriter> writer; // empty if the cluster does not gossip the registry
   private final Replica replica;
   private final RegistryMembers membership;

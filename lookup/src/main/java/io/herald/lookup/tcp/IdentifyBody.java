@@ -27,7 +27,7 @@ final class IdentifyBody {
   private IdentifyBody() {}
 
   /** An {@code Identify}, or the {@code Refused} that nsqlookupd would answer. */
-  static LookupCommand parse(byte[] body) {
+  static LookupCommand parse(byte[] body, String remoteAddress) {
     try {
       // Decoded as text first: Go replaces invalid UTF-8, which Jackson would refuse.
       JsonNode json = JSON.readTree(new String(body, StandardCharsets.UTF_8));
@@ -35,7 +35,7 @@ final class IdentifyBody {
       if (!json.isObject() && !json.isNull()) {
         return new LookupCommand.Refused(UNDECODED);
       }
-      ProducerInfo producer = producer(json);
+      ProducerInfo producer = producer(json, remoteAddress);
       boolean complete =
           !producer.broadcastAddress().isEmpty()
               && producer.tcpPort() != 0
@@ -72,9 +72,9 @@ final class IdentifyBody {
         .getBytes(StandardCharsets.UTF_8);
   }
 
-  private static ProducerInfo producer(JsonNode json) {
+  private static ProducerInfo producer(JsonNode json, String remoteAddress) {
     return new ProducerInfo(
-        "",
+        remoteAddress,
         text(json, "hostname"),
         text(json, "broadcast_address"),
         number(json, "tcp_port"),

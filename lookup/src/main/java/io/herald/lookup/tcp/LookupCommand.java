@@ -6,7 +6,7 @@ import io.herald.lookup.registry.Registration;
 /** A command that an nsqd sends to port 4160 (nsqlookupd's TCP protocol V1). */
 public sealed interface LookupCommand {
 
-  /** IDENTIFY; the producer's remote address is still empty. */
+  /** IDENTIFY. */
   record Identify(ProducerInfo producer) implements LookupCommand {}
 
   /** REGISTER topic [channel]. */

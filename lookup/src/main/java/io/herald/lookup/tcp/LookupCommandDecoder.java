@@ -44,10 +44,16 @@ public final class LookupCommandDecoder {
     NOTHING
   }
 
+  private final String remoteAddress;
   private final ByteArrayOutputStream held = new ByteArrayOutputStream();
   private Expecting expecting = Expecting.MAGIC;
   private int bodyBytes;
   private boolean identified;
+
+  /** Decodes the connection from this {@code host:port}. */
+  public LookupCommandDecoder(String remoteAddress) {
+    this.remoteAddress = remoteAddress;
+  }
 
   /** The commands that these bytes complete, in order; nothing after a {@code Refused}. */
   public List<LookupCommand> decode(ByteBuffer bytes) {
@@ -178,7 +184,7 @@ public final class LookupCommandDecoder {
   }
 
   private void onBody(byte[] body, List<LookupCommand> commands) {
-    LookupCommand command = IdentifyBody.parse(body);
+    LookupCommand command = IdentifyBody.parse(body, remoteAddress);
     if (command instanceof LookupCommand.Refused refused) {
       refuse(refused.error(), commands);
     } else {

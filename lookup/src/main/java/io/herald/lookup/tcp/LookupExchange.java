@@ -1,6 +1,5 @@
 package io.herald.lookup.tcp;
 
-import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.RegistryChange;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -19,7 +18,7 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
     List<RegistryChange> changes = new ArrayList<>();
     for (LookupCommand command : commands) {
       if (command instanceof LookupCommand.Identify identify) {
-        changes.add(new RegistryChange.Connect(serial, named(identify.producer())));
+        changes.add(new RegistryChange.Connect(serial, identify.producer()));
       } else if (command instanceof LookupCommand.Register register) {
         changes.add(new RegistryChange.Register(serial, register.registration()));
       } else if (command instanceof LookupCommand.Unregister unregister) {
@@ -49,18 +48,6 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
       }
     }
     return new Answer(replies.toByteArray(), false);
-  }
-
-  private ProducerInfo named(ProducerInfo producer) {
-    return new ProducerInfo(
-        remoteAddress,
-        producer.hostname(),
-        producer.broadcastAddress(),
-        producer.tcpPort(),
-        producer.httpPort(),
-        producer.version(),
-        producer.topologyZone(),
-        producer.topologyRegion());
   }
 
   private static void reply(String text, ByteArrayOutputStream replies) {

@@ -44,7 +44,6 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
   private final Inlet<ByteString> in = Inlet.create("commands");
   private final Outlet<ByteString> out = Outlet.create("replies");
-
   private final LookupRegistry lookup;
   private final LookupExchange exchange;
   private final Duration idleMax;
@@ -77,7 +76,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
   private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
     private final Runnable closer;
-    private final LookupCommandDecoder decoder = new LookupCommandDecoder();
+    private final LookupCommandDecoder decoder = new LookupCommandDecoder(exchange.remoteAddress());
     private Phase phase = Phase.READING;
     private boolean connected;
     private boolean inputEnded;

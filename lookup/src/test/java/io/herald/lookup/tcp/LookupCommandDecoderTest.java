@@ -18,11 +18,11 @@ class LookupCommandDecoderTest {
   @Test
   void commandsAreTheSameHoweverTheBytesAreCut() {
     byte[] bytes = session();
-    List<LookupCommand> whole = new LookupCommandDecoder().decode(ByteBuffer.wrap(bytes));
+    List<LookupCommand> whole = new LookupCommandDecoder("r:1").decode(ByteBuffer.wrap(bytes));
     assertThat(whole).hasSize(6);
     Random random = new Random(1);
     for (int round = 0; round < 200; round++) {
-      LookupCommandDecoder decoder = new LookupCommandDecoder();
+      LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
       List<LookupCommand> cut = new ArrayList<>();
       for (int from = 0; from < bytes.length; ) {
         int length = Math.min(bytes.length - from, 1 + random.nextInt(9));
@@ -35,7 +35,7 @@ class LookupCommandDecoderTest {
 
   @Test
   void goTakesFieldNamesInAnyCaseAndSoDoWe() {
-    assertThat(new LookupCommandDecoder().decode(ByteBuffer.wrap(session())).get(1))
+    assertThat(new LookupCommandDecoder("r:1").decode(ByteBuffer.wrap(session())).get(1))
         .isInstanceOfSatisfying(
             LookupCommand.Identify.class,
             identify -> {
@@ -56,13 +56,13 @@ class LookupCommandDecoderTest {
 
   @Test
   void anEmptyLineIsAnInvalidCommand() {
-    assertThat(new LookupCommandDecoder().decode(bytes("  V1\n")))
+    assertThat(new LookupCommandDecoder("r:1").decode(bytes("  V1\n")))
         .containsExactly(new LookupCommand.Refused("E_INVALID invalid command "));
   }
 
   @Test
   void aLineWithoutEndIsRefusedAtTheLimit() {
-    LookupCommandDecoder decoder = new LookupCommandDecoder();
+    LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
     decoder.decode(bytes("  V1"));
     String line = "x".repeat(LookupCommandDecoder.LINE_BYTES_MAX);
     assertThat(decoder.decode(bytes(line))).isEmpty();
@@ -74,7 +74,7 @@ class LookupCommandDecoderTest {
   @Test
   void aBodyTooLargeOrNegativeIsRefusedBeforeItIsRead() {
     for (int size : new int[] {-1, Integer.MIN_VALUE, LookupCommandDecoder.BODY_BYTES_MAX + 1}) {
-      LookupCommandDecoder decoder = new LookupCommandDecoder();
+      LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
       decoder.decode(bytes("  V1IDENTIFY\n"));
       assertThat(decoder.decode(ByteBuffer.allocate(4).putInt(size).flip()))
           .containsExactly(new LookupCommand.Refused("E_BAD_BODY IDENTIFY failed to read body"));
@@ -83,13 +83,13 @@ class LookupCommandDecoderTest {
 
   @Test
   void bytesThatAreNoTextAreQuotedAsTheyCame() {
-    LookupCommandDecoder decoder = new LookupCommandDecoder();
+    LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
     assertThat(decoder.decode(bytes("  V1\u00ff\u0000\u00fe\n")))
         .containsExactly(new LookupCommand.Refused("E_INVALID invalid command \u00ff\u0000\u00fe"));
   }
 
   private static LookupCommand example(Class<?> kind) {
-    List<LookupCommand> all = new LookupCommandDecoder().decode(ByteBuffer.wrap(session()));
+    List<LookupCommand> all = new LookupCommandDecoder("r:1").decode(ByteBuffer.wrap(session()));
     return all.stream().filter(kind::isInstance).findAny().orElseThrow();
   }
 
