@@ -20,8 +20,10 @@ import io.herald.broker.auth.TestAuthServer.Request;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.ServerSocket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -63,7 +65,8 @@ class AuthServersTest {
 
   static <T> T answer(CompletableFuture<T> question)
       throws ExecutionException, InterruptedException, TimeoutException {
-    return question.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    Duration patience = Await.patience(Duration.ofSeconds(PATIENCE_SECONDS));
+    return question.get(patience.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   static String failure(CompletableFuture<AuthGrant> question) {
