@@ -92,6 +92,11 @@ class TopicRetentionTest {
     return world.shared.stats().topic(world.id.topic()).value(STORED_BYTES);
   }
 
+  /** Waits until the partition is below a limit of 20,000 bytes; at or above it, it drops again. */
+  private void awaitLastDrop() {
+    Await.until("the topic is no longer full", () -> storedBytes(), seen -> seen < 20_000);
+  }
+
   /** Of the segments' files. */
   private long fileBytes() {
     try (Stream<Path> files = Files.walk(directory.resolve("journal"))) {
@@ -164,6 +169,13 @@ class TopicRetentionTest {
       }
     }
     consumer.leave();
+    // Messages whose FIN is not stored yet would be carried over, too, and stay with the others.
+    Await.until(
+        "every FIN is stored",
+        () -> booksOfC(),
+        seen ->
+            seen.finished() == 400 - unfinished.size()
+                && seen.cursor() == ChannelBooks.Cursor.CURRENT);
     configure("retention-age", "1ms");
     Await.until("old segments are gone", () -> fileBytes(), seen -> seen < 6_000 + 9 * 400);
     assertThat(booksOfC().deferred()).isEqualTo(1);
@@ -250,7 +262,8 @@ class TopicRetentionTest {
     Received third = c.next();
     publish(20, 300);
     Await.until("messages are dropped", () -> world.stats("c").value(DROPPED), seen -> seen > 100);
-    Await.until("old files are deleted", () -> fileBytes() < 30_000 && storedBytes() < 24_000);
+    awaitLastDrop();
+    Await.until("old files are deleted", () -> fileBytes() < 30_000);
     c.ready(0);
     assertThat(booksOfC().dropped()).as("the channel has heard of it").isPositive();
     c.forget();
@@ -277,7 +290,7 @@ class TopicRetentionTest {
     world.open("c");
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
-    Await.until("messages are dropped", () -> storedBytes(), seen -> seen < 24_000);
+    awaitLastDrop();
     long dropped = booksOfC().dropped();
     assertThat(dropped).isPositive();
     long first = books().firstOffset();
@@ -330,7 +343,7 @@ class TopicRetentionTest {
   void whatIsHeldForAFirstChannelGoesToo() {
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
-    Await.until("messages are dropped", () -> storedBytes(), seen -> seen < 24_000);
+    awaitLastDrop();
     long first = books().firstOffset();
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(10);
@@ -344,7 +357,7 @@ class TopicRetentionTest {
     world.apply(new PauseTopic(true));
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
-    Await.until("messages are dropped", () -> storedBytes(), seen -> seen < 24_000);
+    awaitLastDrop();
     world.apply(new PauseTopic(false));
     long first = books().firstOffset();
     TestConsumer c = world.subscribe("c", LONG).ready(10);
