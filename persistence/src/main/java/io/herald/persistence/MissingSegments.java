@@ -85,11 +85,10 @@ public final class MissingSegments implements StoreCheck.Contents {
     for (var channel : manifest.channels().entrySet()) {
       String cursor =
           CURSOR + partition + "|" + channel.getKey() + "|" + Long.toHexString(channel.getValue());
-      boolean isKnown =
-          states.get(cursor) != null && ((CursorState) states.get(cursor).state()).isOpen();
+      Known known = states.get(cursor);
       CursorState state =
-          isKnown
-              ? (CursorState) states.get(cursor).state()
+          known != null && known.state() instanceof CursorState stored && stored.isOpen()
+              ? stored
               : CursorState.startingAt(channel.getValue());
       finishedTo = Math.min(finishedTo, state.ackFloor());
       readTo = Math.max(readTo, state.readTo());

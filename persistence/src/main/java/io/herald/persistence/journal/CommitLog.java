@@ -20,7 +20,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.zip.CRC32C;
 
 /**
  * The write-ahead log of the node, so that batches of many persistence ids become durable by one
@@ -85,7 +84,7 @@ final class CommitLog {
     var group = new Group(nextGroup, placements);
     if (active == null) {
       active = create();
-    } else if (active.end() + group.bytes() > fileBytesMax && active.end() > 0) {
+    } else if (active.end + group.bytes() > fileBytesMax && active.end > 0) {
       roll();
     }
     try {
@@ -143,7 +142,7 @@ final class CommitLog {
       }
       return false;
     }
-    if (active != null && active.end() + 2 * OFFERED_BYTES_MAX <= fileBytesMax) {
+    if (active != null && active.end + 2 * OFFERED_BYTES_MAX <= fileBytesMax) {
       return true;
     }
     if (!flushing.isDone()) {
@@ -241,7 +240,7 @@ final class CommitLog {
   private CommitFile flush(CommitFile full) throws IOException {
     var failures = new AtomicInteger();
     List<Runnable> tasks =
-        full.dirtyFiles().entrySet().stream()
+        full.dirtyFiles.entrySet().stream()
             .<Runnable>map(entry -> () -> flush(entry.getKey(), entry.getValue(), failures))
             .toList();
     fsync.runAll(tasks);
@@ -271,7 +270,7 @@ final class CommitLog {
     if (current == null) {
       return;
     }
-    for (EventLog log : current.dirtyFiles().values()) {
+    for (EventLog log : current.dirtyFiles.values()) {
       try {
         log.writeBack();
       } catch (Throwable e) {
@@ -333,9 +332,7 @@ final class CommitLog {
   }
 
   private static int checksum(ByteBuffer header) {
-    var crc = new CRC32C();
-    crc.update(header.duplicate().position(0).limit(CHECKED_BYTES));
-    return (int) crc.getValue();
+    return LogRecord.crc32c(header.duplicate().position(0).limit(CHECKED_BYTES));
   }
 
   /**
@@ -360,9 +357,12 @@ final class CommitLog {
 
     private final Path path;
     private final Storage.File file;
+
+    /** The log files whose newest batches may be stored only in this file. */
     private final Map<LogFile, EventLog> dirtyFiles = new ConcurrentHashMap<>();
+
     private long allocated;
-    private long end;
+    private long end; // bytes used
 
     private CommitFile(Path path, Storage.File file) {
       this.path = path;
@@ -422,16 +422,6 @@ final class CommitLog {
       while (allocated < wanted) {
         allocated = file.writeFully(zeros.clear(), allocated);
       }
-    }
-
-    /** Bytes used. */
-    long end() {
-      return end;
-    }
-
-    /** The log files whose newest batches may be stored only in this file. */
-    Map<LogFile, EventLog> dirtyFiles() {
-      return dirtyFiles;
     }
 
     void force() throws IOException {
@@ -522,9 +512,9 @@ final class CommitLog {
     static ByteBuffer checkedBody(ByteBuffer bytes) {
       int length = bytes.remaining() - CHECKSUM_BYTES;
       ByteBuffer body = bytes.slice(bytes.position(), length);
-      var crc = new CRC32C();
-      crc.update(body.duplicate());
-      return (int) crc.getValue() == bytes.getInt(bytes.position() + length) ? body : null;
+      return LogRecord.crc32c(body.duplicate()) == bytes.getInt(bytes.position() + length)
+          ? body
+          : null;
     }
 
     private long bodyBytes() {

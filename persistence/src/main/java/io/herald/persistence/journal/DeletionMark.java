@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.zip.CRC32C;
 
 /**
  * The sidecar file with the highest deleted sequence number of a persistence id. It ensures that
@@ -48,8 +47,6 @@ final class DeletionMark {
   }
 
   private static int checksum(ByteBuffer bytes) {
-    var crc = new CRC32C();
-    crc.update(bytes.duplicate().position(0).limit(16));
-    return (int) crc.getValue();
+    return LogRecord.crc32c(bytes.duplicate().position(0).limit(16));
   }
 }

@@ -8,7 +8,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -60,11 +59,9 @@ final class LogDirectories {
     var found = new ArrayList<String>();
     try (Stream<Path> directories = Files.list(parent)) {
       for (Path directory : (Iterable<Path>) directories::iterator) {
-        if (directory.getFileName().toString().startsWith(TEMPORARY)) {
-          continue;
+        if (!directory.getFileName().toString().startsWith(TEMPORARY)) {
+          EscapedName.persistenceIdOf(directory).ifPresent(found::add);
         }
-        Optional<String> persistenceId = EscapedName.persistenceIdOf(directory);
-        persistenceId.ifPresent(found::add);
       }
     }
     return found;

@@ -11,7 +11,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
 
 /**
  * One append-only file of events. Its name is its first sequence number in 19 digits, so that a
@@ -409,9 +408,7 @@ final class LogFile {
 
     private int checksum(long position, long sequenceNr) {
       var entry = ByteBuffer.allocate(16).putLong(position).putLong(sequenceNr);
-      var crc = new CRC32C();
-      crc.update(entry.array());
-      return (int) crc.getValue() ^ Long.hashCode(salt);
+      return LogRecord.crc32c(entry.flip()) ^ Long.hashCode(salt);
     }
   }
 }

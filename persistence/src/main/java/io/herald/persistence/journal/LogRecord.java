@@ -112,6 +112,13 @@ final class LogRecord {
     return (int) crc.getValue();
   }
 
+  /** The CRC32C of what remains in a buffer, which it consumes. */
+  static int crc32c(ByteBuffer bytes) {
+    var crc = new CRC32C();
+    crc.update(bytes);
+    return (int) crc.getValue();
+  }
+
   long sequenceNr() {
     return header.sequenceNr();
   }
@@ -235,9 +242,8 @@ final class LogRecord {
     /** The header of a filler, whose body consists of zeros. */
     static Header filler(long sequenceNr, long recordBytes) {
       int body = (int) recordBytes - BYTES;
-      var crc = new CRC32C();
-      crc.update(ByteBuffer.allocate(body));
-      return new Header(0, 0, 0, 0, body, 0, sequenceNr, 0, FILLER, (int) crc.getValue());
+      return new Header(
+          0, 0, 0, 0, body, 0, sequenceNr, 0, FILLER, crc32c(ByteBuffer.allocate(body)));
     }
 
     boolean isFiller() {
@@ -295,9 +301,8 @@ final class LogRecord {
 
     /** True if the body at an absolute index of the source is what was written. */
     boolean isIntact(ByteBuffer source, int bodyAt) {
-      var crc = new CRC32C();
-      crc.update(source.duplicate().position(bodyAt).limit(bodyAt + bodyBytes()));
-      return (int) crc.getValue() == bodyChecksum;
+      return crc32c(source.duplicate().position(bodyAt).limit(bodyAt + bodyBytes()))
+          == bodyChecksum;
     }
 
     private boolean isPlausible() {
@@ -310,9 +315,8 @@ final class LogRecord {
 
     private static int checksum(ByteBuffer bytes, int start, long salt) {
       // CRC32C takes no seed; mixing the salt into its result does the same for our purpose.
-      var crc = new CRC32C();
-      crc.update(bytes.duplicate().position(start).limit(start + CHECKED_BYTES));
-      return (int) crc.getValue() ^ Long.hashCode(salt);
+      return crc32c(bytes.duplicate().position(start).limit(start + CHECKED_BYTES))
+          ^ Long.hashCode(salt);
     }
   }
 

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -57,9 +57,7 @@ final class SnapshotFiles {
     this.data = data;
     this.storage = storage;
     this.repairs = repairs;
-    for (int i = 0; i < STRIPES; i++) {
-      stripes[i] = new Object();
-    }
+    Arrays.setAll(stripes, each -> new Object());
   }
 
   private Path directory(String persistenceId) {
@@ -108,12 +106,11 @@ final class SnapshotFiles {
   List<SnapshotName> find(String persistenceId, Predicate<SnapshotName> criteria)
       throws IOException {
     Path directory = directory(persistenceId);
-    var found = new ArrayList<SnapshotName>();
     if (!Files.isDirectory(directory)) {
-      return found;
+      return List.of();
     }
     try (Stream<Path> paths = Files.list(directory)) {
-      paths
+      return paths
           .map(SnapshotName::of)
           .flatMap(Optional::stream)
           .filter(criteria)
@@ -121,9 +118,8 @@ final class SnapshotFiles {
               Comparator.comparingLong(SnapshotName::sequenceNr)
                   .thenComparingLong(SnapshotName::timestamp)
                   .reversed())
-          .forEach(found::add);
+          .toList();
     }
-    return found;
   }
 
   void delete(String persistenceId, Predicate<SnapshotName> criteria) throws IOException {

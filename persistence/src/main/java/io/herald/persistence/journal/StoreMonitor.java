@@ -138,6 +138,16 @@ final class StoreMonitor implements AutoCloseable {
     }
   }
 
+  private void watch(String name, Path path, EventLog.FileTask work) throws IOException {
+    watched(
+        name,
+        path,
+        () -> {
+          work.run();
+          return null;
+        });
+  }
+
   @Override
   public void close() {
     timer.shutdownNow();
@@ -162,13 +172,7 @@ final class StoreMonitor implements AutoCloseable {
 
     @Override
     public void syncDirectory(Path path) throws IOException {
-      watched(
-          "fsync of",
-          path,
-          () -> {
-            storage.syncDirectory(path);
-            return null;
-          });
+      watch("fsync of", path, () -> storage.syncDirectory(path));
     }
   }
 
@@ -197,24 +201,12 @@ final class StoreMonitor implements AutoCloseable {
 
     @Override
     public void force() throws IOException {
-      watched(
-          "fsync of",
-          path,
-          () -> {
-            file.force();
-            return null;
-          });
+      watch("fsync of", path, file::force);
     }
 
     @Override
     public void truncate(long bytes) throws IOException {
-      watched(
-          "truncating",
-          path,
-          () -> {
-            file.truncate(bytes);
-            return null;
-          });
+      watch("truncating", path, () -> file.truncate(bytes));
     }
 
     @Override

@@ -54,7 +54,6 @@ public record ManifestState(
     return last != null && last.isOpen() ? last : null;
   }
 
-  /** The number of the next segment. */
   public long nextSegment() {
     return segments.isEmpty() ? 1 : segments.get(segments.size() - 1).number() + 1;
   }
@@ -87,7 +86,6 @@ public record ManifestState(
     return low < segments.size() ? segments.get(low) : null;
   }
 
-  /** The state behind {@code event}. */
   public ManifestState apply(ManifestEvent event) {
     if (event instanceof PartitionCreated created) {
       long first = created.firstOffset();

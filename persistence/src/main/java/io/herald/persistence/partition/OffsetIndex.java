@@ -34,12 +34,10 @@ public final class OffsetIndex {
     return offsets.length;
   }
 
-  /** The offset of entry {@code n}. */
   public long offset(int n) {
     return offsets[n];
   }
 
-  /** The sequence number of entry {@code n}. */
   public long sequenceNr(int n) {
     return sequenceNrs[n];
   }

@@ -20,7 +20,6 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return MANIFEST + suffix();
   }
 
-  /** The persistence id of the segment with this number. */
   public String segmentPersistenceId(long segment) {
     return "segment|" + suffix() + "|" + segment;
   }
@@ -38,12 +37,10 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
-  /** Whether a persistence id is that of a partition's manifest. */
   public static boolean isManifest(String persistenceId) {
     return persistenceId.startsWith(MANIFEST);
   }
 
-  /** Whether a persistence id is that of a channel's cursor. */
   public static boolean isCursor(String persistenceId) {
     return persistenceId.startsWith(CURSOR);
   }

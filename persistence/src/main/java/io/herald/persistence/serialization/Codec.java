@@ -91,7 +91,6 @@ public record Codec<T>(
       this.bytes = bytes;
     }
 
-    /** A number that {@link VarintWriter#unsigned} wrote. */
     public long unsigned() {
       long value = read();
       if (value < 0) {
@@ -100,13 +99,11 @@ public record Codec<T>(
       return value;
     }
 
-    /** A number that {@link VarintWriter#signed} wrote. */
     public long signed() {
       long value = read();
       return (value >>> 1) ^ -(value & 1);
     }
 
-    /** A number that {@link VarintWriter#fixed} wrote. */
     public long fixed() {
       if (bytes.length - position < Long.BYTES) {
         throw new IllegalArgumentException("a number is cut off");
@@ -139,7 +136,6 @@ public record Codec<T>(
       }
     }
 
-    /** Text that {@link VarintWriter#text} wrote. */
     public String text() {
       int length = count(1);
       String text = new String(bytes, position, length, StandardCharsets.UTF_8);

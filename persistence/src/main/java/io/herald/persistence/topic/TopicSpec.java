@@ -21,7 +21,6 @@ public record TopicSpec(int partitions, boolean isOrdered) {
     return new TopicSpec(partitions, false);
   }
 
-  /** A copy with another number of partitions. */
   public TopicSpec withPartitions(int number) {
     return new TopicSpec(number, isOrdered);
   }

@@ -34,7 +34,6 @@ public record TopicState(
     TopicConfig config,
     long revision) {
 
-  /** Where a topic is in its life. */
   public enum Phase {
     /** There is no such topic. */
     NONE,
@@ -57,10 +56,17 @@ public record TopicState(
     return phase == Phase.LIVE;
   }
 
-  /** The state behind {@code event}. */
   public TopicState apply(TopicEvent event) {
     if (event instanceof TopicCreated created) {
-      return live(created);
+      TopicSpec chosen = created.spec();
+      return new TopicState(
+          Phase.LIVE,
+          created.incarnation(),
+          Set.of(),
+          false,
+          chosen,
+          TopicConfig.NONE,
+          revision + 1);
     }
     if (event instanceof ChannelCreated created) {
       Set<ChannelName> more = new TreeSet<>(channels);
@@ -98,17 +104,6 @@ public record TopicState(
 
   TopicState withConfig(TopicConfig changed) {
     return withChannels(channels, changed);
-  }
-
-  private TopicState live(TopicCreated created) {
-    return new TopicState(
-        Phase.LIVE,
-        created.incarnation(),
-        Set.of(),
-        false,
-        created.spec(),
-        TopicConfig.NONE,
-        revision + 1);
   }
 
   private TopicState withChannels(Set<ChannelName> changed, TopicConfig changedConfig) {
