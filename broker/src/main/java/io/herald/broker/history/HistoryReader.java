@@ -53,11 +53,7 @@ public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materiali
             .batchWeighted(
                 GROUP_BYTES,
                 batch -> (long) batch.sizeBytes(),
-                batch -> {
-                  List<MessageBatch> group = new ArrayList<>();
-                  group.add(batch);
-                  return group;
-                },
+                batch -> (List<MessageBatch>) new ArrayList<>(List.of(batch)),
                 (group, batch) -> {
                   group.add(batch);
                   return group;

@@ -264,12 +264,13 @@ final class LogCleaner {
         shared.purge().purge(id.segmentPersistenceId(segment.number())).toCompletableFuture();
     context.pipeToSelf(
         purged,
-        (done, failure) -> new TopicPartition.SegmentPurged(segment.number(), failure == null));
+        (done, failure) ->
+            new TopicPartition.Resumed(() -> segmentPurged(segment.number(), failure == null)));
     return purged;
   }
 
   /** The segment's data has been deleted, or that has failed. */
-  void segmentPurged(long number, boolean isPurged) {
+  private void segmentPurged(long number, boolean isPurged) {
     if (isPurged) {
       Runnable done = () -> purging.remove(number);
       manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), done, done);

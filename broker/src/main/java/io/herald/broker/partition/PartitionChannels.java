@@ -141,12 +141,8 @@ final class PartitionChannels {
     if (events.isEmpty()) {
       opened.run();
     } else {
-      storeOpened(events, opened);
+      store(events, opened);
     }
-  }
-
-  private void storeOpened(List<ManifestEvent> events, Runnable opened) {
-    log.persist(events, opened, () -> storeOpened(events, opened));
   }
 
   /** Channels may read messages below this offset. */
@@ -289,11 +285,6 @@ final class PartitionChannels {
     }
   }
 
-  /** Opens a channel without a waiting caller. */
-  void open(ChannelName name) {
-    open(name, List.of(), ignored -> {});
-  }
-
   private void opened(ChannelName name, long startOffset, long replayedTo) {
     PartitionChannel opening = channels.get(name);
     if (!isEnding) { // else the channel would never be closed
@@ -350,7 +341,7 @@ final class PartitionChannels {
     PartitionChannel channel = channels.get(name);
     if (channel == null
         && name.isEphemeral()) { // an ephemeral channel does not move with the partition
-      open(name);
+      open(name, List.of(), ignored -> {});
       subscribe(name, consumer);
       return;
     } else if (channel == null) {
@@ -517,10 +508,10 @@ final class PartitionChannels {
     boolean shouldHold = isPaused || !hasChannels;
     if (shouldHold && !isHeld()) {
       heldFrom = log.tail();
-      store(new ManifestEvent.MessagesHeld(heldFrom), () -> {});
+      store(List.of(new ManifestEvent.MessagesHeld(heldFrom)), () -> {});
     } else if (!shouldHold && isHeld()) {
       heldFrom = NOT_HELD;
-      store(ManifestEvent.MessagesReleased.INSTANCE, () -> {});
+      store(List.of(ManifestEvent.MessagesReleased.INSTANCE), () -> {});
       tellReadable();
     }
   }
@@ -612,12 +603,13 @@ final class PartitionChannels {
 
   private void holdFrom(long offset, Runnable stored) {
     heldFrom = offset;
-    store(new ManifestEvent.MessagesHeld(heldFrom), stored);
+    store(List.of(new ManifestEvent.MessagesHeld(heldFrom)), stored);
     tellReadable();
   }
 
-  private void store(ManifestEvent event, Runnable stored) {
-    log.persist(List.of(event), stored, () -> store(event, stored));
+  /** Repeats the write until it succeeds. */
+  private void store(List<ManifestEvent> events, Runnable stored) {
+    log.persist(events, stored, () -> store(events, stored));
   }
 
   private void tellReadable() {
@@ -651,10 +643,6 @@ final class PartitionChannels {
     channels.values().forEach(channel -> channel.tell(new Channel.Drop(upTo)));
   }
 
-  private List<PartitionChannel> running() {
-    return channels.values().stream().filter(PartitionChannel::isRunning).toList();
-  }
-
   void stopAll() {
     isEnding = true;
     channels.values().forEach(channel -> channel.tell(Channel.Close.INSTANCE));
@@ -685,7 +673,8 @@ final class PartitionChannels {
 
   private void tellRunning(
       ActorRef<Done> replyTo, Function<ActorRef<Done>, Channel.Command> command) {
-    List<PartitionChannel> running = running();
+    List<PartitionChannel> running =
+        channels.values().stream().filter(PartitionChannel::isRunning).toList();
     ActorRef<Done> counter = context.spawnAnonymous(Countdown.create(running.size(), replyTo));
     running.forEach(channel -> channel.tell(command.apply(counter)));
   }

@@ -197,8 +197,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Repeated for each attempt to read the segment, until {@link SegmentRecovered} follows. */
   record SegmentUnreadable(String reason) implements Command {}
 
-  record SegmentPurged(long segment, boolean isPurged) implements Command {}
-
   private enum ChannelsMoved implements Command {
     INSTANCE
   }
@@ -341,8 +339,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     } else if (command instanceof SegmentUnreadable unreadable) {
       log.segmentUnreadable();
       rejectIfUnreadable(unreadable.reason());
-    } else if (command instanceof SegmentPurged purged) {
-      log.cleaner().segmentPurged(purged.segment(), purged.isPurged());
     } else if (command instanceof ManifestReplied replied) {
       onManifestReplied(replied.reply());
     } else if (command instanceof Subscribe subscribe) {
@@ -443,9 +439,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onWritten(SegmentState segment) {
-    if (!ownership.isValid()) {
-      throw new LeaseLostException(); // another node may have written meanwhile, so no OK
-    }
+    LeaseLostException.check(ownership); // another node may have written meanwhile, so no OK
     MessageBatch batch = log.written(segment);
     if (phase == Phase.DELETING) {
       appends.turnAway();

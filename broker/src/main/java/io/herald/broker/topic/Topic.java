@@ -376,8 +376,11 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (isLeaving) {
       host.sendOn(command);
     } else if (command == Announce.INSTANCE || command == Wake.INSTANCE) {
-      if (phase == Phase.OPEN) { // a partition that is just starting does both anyway
-        repeat(command);
+      // A partition that is just starting does both anyway.
+      if (phase == Phase.OPEN && command == Announce.INSTANCE) {
+        host.opened(kept.state());
+      } else if (phase == Phase.OPEN) {
+        host.startPartitions(kept.state());
       }
     } else if (command instanceof Attach attach && phase != Phase.RECOVERING) {
       onAttach(attach);
@@ -507,14 +510,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       expanding.clear();
     } else if (phase == Phase.DELETING && areReady) {
       deletePartitions();
-    }
-  }
-
-  private void repeat(Command command) {
-    if (command == Announce.INSTANCE) {
-      host.opened(kept.state());
-    } else {
-      host.startPartitions(kept.state());
     }
   }
 

@@ -288,7 +288,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     } else if (command instanceof Unavailable unavailable) {
       onUnavailable(unavailable.topic());
     } else if (command instanceof OpenRefused refused) {
-      onRefused(refused);
+      ifKnown(refused.topic(), entry -> entry.refuse(refused.reason()));
     } else if (command instanceof Unreadable unreadable) {
       onUnreadable(unreadable);
     } else if (command instanceof Closed closed) {
@@ -471,10 +471,6 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         reason -> publish.replyTo().tell(notOpen(reason)));
   }
 
-  private static <T> StatusReply<T> exiting() {
-    return StatusReply.error(new BrokerException(Reason.EXITING, "the node is stopping"));
-  }
-
   private void subscribe(Subscribe subscribe, int attempts) {
     use(
         subscribe.topic(),
@@ -595,19 +591,14 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
             new BrokerException(Reason.NOT_ORDERED, "the topic exists and is not ordered"));
   }
 
-  private void onRefused(OpenRefused refused) {
-    TopicEntry entry = entries.get(refused.topic());
-    if (entry != null) {
-      entry.refuse(refused.reason());
-    }
+  private void ifKnown(TopicName name, Consumer<TopicEntry> action) {
+    Optional.ofNullable(entries.get(name)).ifPresent(action);
   }
 
   private void onUnreadable(Unreadable unreadable) {
-    TopicEntry entry = entries.get(unreadable.topic());
-    if (entry != null) {
-      entry.unreadable(
-          "topic %s cannot be read: %s".formatted(unreadable.topic(), unreadable.reason()));
-    }
+    String reason =
+        "topic %s cannot be read: %s".formatted(unreadable.topic(), unreadable.reason());
+    ifKnown(unreadable.topic(), entry -> entry.unreadable(reason));
   }
 
   private void onUnavailable(TopicName name) {
@@ -682,13 +673,12 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     boolean isChange = ask.request().isChange();
     Duration patience = isChange && !isShared ? DISK_PATIENCE : ANSWER_PATIENCE;
     ActorRef<Command> self = getContext().getSelf();
+    Consumer<ActorRef<PartitionReply>> asking =
+        asker -> self.tell(new AskAgain(ask.topic(), ask.request(), asker));
     Optional<Again> again =
-        Optional.of(
-                new Again(
-                    ASK_AGAIN_AFTER,
-                    isShared,
-                    asker -> self.tell(new AskAgain(ask.topic(), ask.request(), asker))))
-            .filter(repeating -> ask.request().isRepeatable());
+        ask.request().isRepeatable()
+            ? Optional.of(new Again(ASK_AGAIN_AFTER, isShared, asking))
+            : Optional.empty();
     return getContext()
         .spawnAnonymous(AnswerCollector.create(isChange, patience, again, ask.replyTo()));
   }
@@ -709,7 +699,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   }
 
   private <T> StatusReply<T> notOpen(String reason) {
-    return isDraining ? exiting() : StatusReply.error(BrokerException.notStored(reason));
+    return StatusReply.error(
+        isDraining
+            ? new BrokerException(Reason.EXITING, "the node is stopping")
+            : BrokerException.notStored(reason));
   }
 
   private void onOpenAll(OpenAll openAll) {

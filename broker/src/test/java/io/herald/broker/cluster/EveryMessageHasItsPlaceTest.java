@@ -80,8 +80,7 @@ class EveryMessageHasItsPlaceTest {
           "TopicPartition$Drain",
           "TopicPartition$HandOver",
           "TopicPartition$OfferFinished",
-          "TopicPartition$Read",
-          "TopicPartition$SegmentPurged");
+          "TopicPartition$Read");
 
   @Test
   void everyMessageCrossesOrIsListed() {

@@ -149,7 +149,6 @@ public record MessageBatch(
       return offsets.length;
     }
 
-    /** The offset of the {@code n}th deferred message. */
     public long offset(int n) {
       return offsets[n];
     }
