@@ -204,6 +204,7 @@ class ThreeCopiesTest {
     publishAtOnce("/pub?topic=t", largest, bytes);
     start(2);
     Await.until(nodes[1]::logTail, LIMIT, () -> completeCopies() == NODES);
+    MonitoringTest.assertPrometheusWatches(List.of(nodes[0], nodes[1], nodes[2]), Set.of());
   }
 
   private void publishAtOnce(String target, byte[] body, int bytes) throws Exception {
