@@ -109,11 +109,21 @@ public final class SleepingScheduler extends AbstractScheduler implements Closea
       long tick = dueNanos + Math.floorMod(-dueNanos, tickNanos);
       try {
         if (phase == Phase.WAITING) {
-          planned = thread.schedule(this::fire, tick - System.nanoTime(), TimeUnit.NANOSECONDS);
+          planned = thread.schedule(this::wake, tick - System.nanoTime(), TimeUnit.NANOSECONDS);
         }
         return true;
       } catch (RejectedExecutionException closed) {
         return false;
+      }
+    }
+
+    /** The pool would swallow an Error and lose the timer; Akka's handler ends the process. */
+    private void wake() {
+      try {
+        fire();
+      } catch (Error fatal) {
+        Thread current = Thread.currentThread();
+        current.getUncaughtExceptionHandler().uncaughtException(current, fatal);
       }
     }
 

@@ -12,7 +12,6 @@ import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -24,11 +23,16 @@ class SleepingSchedulerTest {
   private static final Duration SOON = Duration.ofMillis(15);
   private static final Duration NEVER = Duration.ofDays(1);
 
+  private final List<Throwable> uncaught = new CopyOnWriteArrayList<>();
   private final SleepingScheduler scheduler =
       new SleepingScheduler(
           ConfigFactory.parseString("akka.scheduler.tick-duration = 10ms"),
           NoLogging.getInstance(),
-          Executors.defaultThreadFactory());
+          task -> {
+            Thread thread = new Thread(task);
+            thread.setUncaughtExceptionHandler((any, failure) -> uncaught.add(failure));
+            return thread;
+          });
   private final List<Throwable> failures = new CopyOnWriteArrayList<>();
   private final ExecutionContext executor =
       ExecutionContext.fromExecutor(
@@ -105,6 +109,19 @@ class SleepingSchedulerTest {
         };
     Cancellable timer = scheduler.scheduleAtFixedRate(SOON, SOON, task, executor);
     Await.until("the timer has ended", timer::isCancelled);
+  }
+
+  /** Akka's handler then ends the process, which must not go on without one of its timers. */
+  @Test
+  void anErrorReachesTheHandlerOfTheThread() {
+    Error noThread = new OutOfMemoryError("unable to create native thread");
+    Runnable task =
+        () -> {
+          throw noThread;
+        };
+    scheduler.scheduleWithFixedDelay(SOON, SOON, task, executor);
+    pass(SOON.multipliedBy(2));
+    assertThat(uncaught).containsExactly(noThread);
   }
 
   @Test
