@@ -76,7 +76,7 @@ final class Delivery {
   private final MessageFetch redeliveries;
   private final ExpiryClock expiry = new ExpiryClock();
   private final Map<Long, Outbox> outboxes = new HashMap<>();
-  private final Set<Outbox> touched = new LinkedHashSet<>();
+  private final Set<Outbox> toSend = new LinkedHashSet<>();
   private final ConsumerFilters filters = new ConsumerFilters();
   private long filtersApplied;
   private long filteredSinceMillis;
@@ -318,7 +318,7 @@ final class Delivery {
       applyFilters(true);
     }
     if (!isCaughtUp()) {
-      offerBacklog(now);
+      offerWaiting(now);
     }
     send();
     confirmReadyCounts();
@@ -333,7 +333,7 @@ final class Delivery {
   }
 
   /** Offers redeliveries and unread messages to the ledger, and requests the next batch. */
-  private void offerBacklog(long now) {
+  private void offerWaiting(long now) {
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
@@ -496,11 +496,11 @@ final class Delivery {
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
     outbox.add(slice.withHeaders(firstOffset, batch.metadata().headers(), outbox.headers));
-    touched.add(outbox);
+    toSend.add(outbox);
   }
 
   private void holdOverfull() {
-    for (Outbox outbox : touched) {
+    for (Outbox outbox : toSend) {
       if (outbox.isOverfull()) {
         ledger.hold(outbox.id, true);
       }
@@ -509,11 +509,11 @@ final class Delivery {
 
   private void send() {
     holdOverfull();
-    for (Outbox outbox : touched) {
+    for (Outbox outbox : toSend) {
       outbox.send();
       publish(outbox);
     }
-    touched.clear();
+    toSend.clear();
   }
 
   private void publish(Outbox outbox) {

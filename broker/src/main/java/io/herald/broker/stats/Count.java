@@ -59,9 +59,10 @@ public enum Count {
   READY("ready_count");
 
   /**
-   * The counts with a label. Every output lists them for each channel: {@code /stats}, {@code
-   * /metrics}, statsd, {@code herald channel describe}, nsqadmin's API and the console. The others
-   * appear only where an output names them, mostly because nsqd's formats dictate their place.
+   * The counts with a label. Every output lists them for each channel: {@code /stats?format=json},
+   * {@code /metrics}, statsd, {@code herald channel describe}, nsqadmin's API and the console. The
+   * others appear only where an output names them, mostly because nsqd's formats dictate their
+   * place.
    */
   public static final List<Count> CHANNEL_COUNTERS =
       Stream.of(values()).filter(count -> !count.label.isEmpty()).toList();
