@@ -48,10 +48,10 @@ public final class Await {
 
   /**
    * A timeout for the program under test, if a test waits for it to expire although other steps
-   * must finish within it: a second on a machine with a free processor.
+   * must finish within it: a second on a machine with a free processor, and at most three.
    */
   public static Duration shortTimeout() {
-    return patience(Duration.ofSeconds(1));
+    return Duration.ofMillis(Math.min(3000, patience(Duration.ofSeconds(1)).toMillis()));
   }
 
   private static boolean isOver(long begin, Duration limit) {
