@@ -50,8 +50,7 @@ class ThreeCopiesTest {
   private final Set<String> acknowledged = new TreeSet<>();
   private Path files;
 
-  /** No disk has as much as they want in a short test, so they delete what they can. */
-  private String freeSpace;
+  private boolean isLong;
 
   private static String seed() {
     return "127.0.0.1:" + FreePort.pairOnLoopback().getPort();
@@ -59,7 +58,7 @@ class ThreeCopiesTest {
 
   @BeforeEach
   void startAll(TestInfo test) throws Exception {
-    freeSpace = test.getTags().contains("long") ? "0" : "1048576GiB";
+    isLong = test.getTags().contains("long");
     files = WorkDirectory.create();
     storeOnOneMachine();
     List<CompletableFuture<Void>> starts = new ArrayList<>();
@@ -84,10 +83,16 @@ class ThreeCopiesTest {
     WorkDirectory.delete(files);
   }
 
+  /**
+   * In a short test, no disk has as much free space as the nodes want, so they delete what they
+   * can. A long one sends gigabytes through TLS, for which only Java's second compiler has fast
+   * code.
+   */
   private LaunchOptions options(int node) {
     return LaunchOptions.defaults()
+        .withJavaOption("-XX:TieredStopAtLevel=" + (isLong ? 4 : 1))
         .withMaxHeapMebibytes(HEAP_MEBIBYTES)
-        .withHerald("--min-free-space", freeSpace)
+        .withHerald("--min-free-space", isLong ? "0" : "1048576GiB")
         .withDataPath(files.resolve("node" + node));
   }
 
