@@ -19,8 +19,8 @@ import java.util.List;
 /**
  * SIGSTOP of an owner for longer than the others take to replace it, then SIGCONT: it wakes and
  * believes that nothing has happened, and the first that it reads are publishes that came while it
- * slept. It has to notice, write and acknowledge nothing, and end; it is started again then, as a
- * supervisor would. A node with its own disk owns its messages whoever misses it, and goes on.
+ * slept. It has to notice, write and acknowledge none of them, and end; it is started again then,
+ * as a supervisor would. A node with its own disk owns its messages whoever misses it, and goes on.
  */
 record Zombie(ClusterShape shape) implements Fault {
   /** Behind the moment when the others miss it; 3 s after it they have its partitions. */
@@ -44,15 +44,15 @@ record Zombie(ClusterShape shape) implements Fault {
           "long pause of " + node,
           () -> {
             node.pause();
+            long pausedAt = System.currentTimeMillis();
             awaitMissed(stage.cluster());
             stage.go(SHORTEST_MILLIS, LONGEST_MILLIS);
             List<Send> sends = publish(stage, node, connection);
-            long wokeAt = System.currentTimeMillis();
             node.resume();
             note(stage, connection, sends);
             int starts = node.starts();
             if (shape.hasCassandra()) { // with copies, it begins anew in the same process
-              expectFenced(stage, node, wokeAt);
+              expectFenced(stage, node, pausedAt);
             }
             stage.cluster().recover();
             if (!shape.isShared() && node.starts() != starts) {
@@ -104,11 +104,12 @@ record Zombie(ClusterShape shape) implements Fault {
     }
   }
 
-  private static void expectFenced(Stage stage, ClusterNode node, long wokeAt) throws Exception {
+  /** What was sent before the pause may have been stored before it, and then its OK is true. */
+  private static void expectFenced(Stage stage, ClusterNode node, long pausedAt) throws Exception {
     if (!node.endsWithin(END_LIMIT)) {
       stage.history().found(I8_FENCED, node + " woke and has not ended within " + END_LIMIT);
     }
-    long acknowledged = stage.history().acknowledgedBy(node.index(), wokeAt);
+    long acknowledged = stage.history().acknowledgedBy(node.index(), pausedAt);
     if (acknowledged > 0) {
       stage.history().found(I8_FENCED, node + " woke and acknowledged " + acknowledged);
     }

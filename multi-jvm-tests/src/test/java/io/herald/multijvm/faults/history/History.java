@@ -199,10 +199,10 @@ public final class History implements AutoCloseable {
     return acknowledged.get();
   }
 
-  /** How many messages this node has acknowledged from this time on, ms since 1970. */
+  /** How many messages this node has acknowledged of those sent after this time, ms since 1970. */
   public long acknowledgedBy(int node, long from) {
     return sends.stream()
-        .filter(send -> send.node() == node && send.isAcknowledged() && send.endedAt() >= from)
+        .filter(send -> send.node() == node && send.isAcknowledged() && send.invokedAt() > from)
         .mapToLong(Send::count)
         .sum();
   }
