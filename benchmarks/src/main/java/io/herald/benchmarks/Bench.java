@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -26,9 +27,11 @@ import picocli.CommandLine.Parameters;
  */
 @Command(name = "herald bench")
 public final class Bench implements Callable<Integer> {
+  private static final long ROW_MILLIS = 10_000;
+
   private final ObjectMapper mapper = new ObjectMapper();
 
-  @Parameters(arity = "0..2", paramLabel = "BROKER")
+  @Parameters(arity = "0..*", paramLabel = "BROKER")
   private List<String> brokers = new ArrayList<>();
 
   @Option(names = "--rounds", defaultValue = "3")
@@ -45,6 +48,21 @@ public final class Bench implements Callable<Integer> {
 
   @Option(names = "--json")
   private Path json;
+
+  @Option(names = "--cluster")
+  private boolean isCluster;
+
+  @Option(names = "--fail")
+  private String victim;
+
+  @Option(names = "--signal", defaultValue = "KILL")
+  private Signal signal;
+
+  private enum Signal {
+    KILL,
+    STOP,
+    TERM
+  }
 
   public static void main(String[] args) {
     CommandLine line =
@@ -68,7 +86,7 @@ public final class Bench implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws Exception {
     if (list) {
       for (Workload load : Workload.values()) {
         System.out.printf("%-12s %s%n", load.word(), load.description());
@@ -83,6 +101,21 @@ public final class Bench implements Callable<Integer> {
       throw new IllegalArgumentException("--rounds must be at least 1");
     }
     List<Target> targets = brokers.stream().map(Target::parse).toList();
+    var cluster = new Failover(targets, Duration.ofMillis((long) (ROW_MILLIS * scale)));
+    if (victim != null) {
+      cluster.around(signal.name(), victim);
+    } else if (isCluster) {
+      cluster.throughEachNode();
+    } else {
+      compare(targets);
+    }
+    return 0;
+  }
+
+  private void compare(List<Target> targets) throws IOException {
+    if (targets.size() > 2) {
+      throw new IllegalArgumentException("more than two brokers need --cluster or --fail");
+    }
     ObjectNode root = mapper.createObjectNode().put("rounds", rounds).put("scale", scale);
     ArrayNode results = root.putArray("loads");
     for (Workload workload : chosen(targets)) {
@@ -99,7 +132,6 @@ public final class Bench implements Callable<Integer> {
       Files.writeString(
           json, mapper.writerWithDefaultPrettyPrinter().writeValueAsString(root) + "\n");
     }
-    return 0;
   }
 
   /** The loads of {@code --only}, or all that these brokers can run. */

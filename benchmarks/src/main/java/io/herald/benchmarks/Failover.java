@@ -1,0 +1,181 @@
+package io.herald.benchmarks;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.herald.testkit.Frame;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import org.HdrHistogram.Histogram;
+
+/**
+ * What a program notices that waits for each OK from a cluster: through each of its nodes, and
+ * while one of them is killed, suspended or stopped. Afterwards, a consumer checks that every
+ * message with an OK is there.
+ */
+final class Failover {
+  private static final int BODY_BYTES = 200;
+  private static final int TOPICS_TRIED = 50;
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
+
+  /** Between two publishes around a signal, and before a failed one is repeated. */
+  private static final Duration PAUSE = Duration.ofMillis(5);
+
+  private final List<Target> nodes;
+  private final Duration time;
+
+  /** Each row takes this {@code time}; all nodes need their HTTP port. */
+  Failover(List<Target> nodes, Duration time) {
+    this.nodes = nodes;
+    this.time = time;
+  }
+
+  /** One row for each node, as fast as it answers. The topic runs on the first one. */
+  void throughEachNode() throws Exception {
+    Target owner = nodes.get(0);
+    for (Target node : nodes) {
+      Publisher publisher = new Publisher(node, owner);
+      publisher.run(time, Duration.ZERO);
+      publisher.report();
+    }
+  }
+
+  /** Sends a signal to a node; one row for a topic of each node, all through another node. */
+  void around(String signal, String name) throws Exception {
+    Target victim =
+        nodes.stream()
+            .filter(node -> node.name().equals(name) && node.pid().isPresent())
+            .findFirst()
+            .orElseThrow(() -> new IllegalArgumentException("write " + name + " with its pid"));
+    Target through = nodes.get((nodes.indexOf(victim) + 1) % nodes.size());
+    List<Publisher> publishers = new ArrayList<>();
+    for (Target owner : nodes) {
+      publishers.add(new Publisher(through, owner));
+    }
+    ExecutorService threads = Executors.newCachedThreadPool();
+    try {
+      List<Future<?>> runs = new ArrayList<>();
+      publishers.forEach(
+          each -> runs.add(threads.submit(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE))));
+      Thread.sleep(BEFORE_SIGNAL.toMillis());
+      String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
+      if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
+        throw new IllegalArgumentException(kill + " has failed");
+      }
+      for (Future<?> run : runs) {
+        run.get();
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+    for (Publisher publisher : publishers) {
+      publisher.report();
+    }
+  }
+
+  /** Publishes numbered messages to a topic of its own, and repeats those that fail. */
+  private static final class Publisher {
+    private final Target through;
+    private final Target owner;
+    private final String topic;
+    private final Histogram micros = new Histogram(2);
+    private int acknowledged;
+    private int errors;
+    private long longestGap;
+    private double seconds;
+
+    Publisher(Target through, Target owner) throws Exception {
+      this.through = through;
+      this.owner = owner;
+      for (int tried = 0; tried < TOPICS_TRIED; tried++) {
+        String name = "bench-failover-" + System.nanoTime();
+        through.createChannel(name, "check");
+        if (owner.runs(name)) {
+          this.topic = name;
+          return;
+        }
+        through.deleteTopic(name);
+      }
+      throw new IllegalStateException(owner.name() + " gets no topics now; try again in a minute");
+    }
+
+    /** Ends with an OK, so that the last gap counts. */
+    void run(Duration time, Duration pause) {
+      long begun = System.nanoTime();
+      long last = begun;
+      while (last - begun < time.toNanos()) {
+        try (NsqConnection connection = NsqConnection.open(through.tcp()).readTimeout(LIMIT)) {
+          while (last - begun < time.toNanos()) {
+            long sent = System.nanoTime();
+            connection.send(command());
+            Frame answer = connection.reply();
+            if (answer.type() != Frame.RESPONSE) {
+              throw new IOException(answer.text());
+            }
+            long now = System.nanoTime();
+            micros.recordValue((now - sent) / 1000);
+            longestGap = Math.max(longestGap, now - last);
+            last = now;
+            acknowledged++;
+            LockSupport.parkNanos(pause.toNanos());
+          }
+        } catch (IOException failure) {
+          if (System.nanoTime() - last > LIMIT.toNanos()) {
+            throw new IllegalStateException("no OK for a minute: " + failure.getMessage(), failure);
+          }
+          errors++;
+          LockSupport.parkNanos(PAUSE.toNanos());
+        }
+      }
+      seconds = (last - begun) / 1e9;
+    }
+
+    private byte[] command() {
+      byte[] line = ("PUB " + topic + "\n").getBytes(US_ASCII);
+      ByteBuffer all = ByteBuffer.allocate(line.length + Integer.BYTES + BODY_BYTES);
+      return all.put(line).putInt(BODY_BYTES).putInt(acknowledged).array();
+    }
+
+    void report() throws Exception {
+      BitSet missing = new BitSet();
+      missing.set(0, acknowledged);
+      try (NsqConnection connection = NsqConnection.open(through.tcp())) {
+        connection.sub(topic, "check");
+        connection.rdy(2500);
+        while (!missing.isEmpty()) {
+          ReceivedMessage message =
+              connection
+                  .delivery(LIMIT)
+                  .orElseThrow(
+                      () ->
+                          new IllegalStateException(missing.cardinality() + " messages are lost"));
+          missing.clear(ByteBuffer.wrap(message.body()).getInt());
+          connection.fin(message.id());
+        }
+      }
+      through.deleteTopic(topic);
+      System.out.printf(
+          Locale.ROOT,
+          "topic on %s, through %s: %,.0f OK/s, p50 %.2f ms, p99 %.2f ms, longest gap %,d ms,"
+              + " %d errors, none missing%n",
+          owner.name(),
+          through.name(),
+          acknowledged / seconds,
+          micros.getValueAtPercentile(50) / 1e3,
+          micros.getValueAtPercentile(99) / 1e3,
+          longestGap / 1_000_000,
+          errors);
+    }
+  }
+}
