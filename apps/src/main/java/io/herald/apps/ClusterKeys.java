@@ -22,6 +22,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import javax.net.ssl.X509TrustManager;
@@ -259,9 +261,14 @@ final class ClusterKeys {
       check(chain, type, true);
     }
 
-    /** Neither Akka nor Raft logs why an outgoing connection failed. */
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
+        throws CertificateException {
+      checkServer(chain, type, engine.getHandshakeSession());
+    }
+
+    /** Neither Akka nor Raft logs why an outgoing connection failed. */
+    private void checkServer(X509Certificate[] chain, String type, SSLSession handshake)
         throws CertificateException {
       try {
         check(chain, type, false);
@@ -270,8 +277,8 @@ final class ClusterKeys {
         if (ending != null) {
           LOG.warn(
               "Cannot use the node at {}:{}, because {}; retrying{}",
-              engine.getPeerHost(),
-              engine.getPeerPort(),
+              handshake.getPeerHost(),
+              handshake.getPeerPort(),
               refused.getMessage(),
               ending);
         }
@@ -288,7 +295,7 @@ final class ClusterKeys {
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
         throws CertificateException {
-      check(chain, type, false);
+      checkServer(chain, type, ((SSLSocket) socket).getHandshakeSession());
     }
 
     @Override

@@ -1,7 +1,7 @@
 package io.herald.apps;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
@@ -13,27 +13,18 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.apache.ratis.client.RaftClient;
-import org.apache.ratis.client.RaftClientConfigKeys;
-import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.grpc.GrpcConfigKeys;
-import org.apache.ratis.grpc.GrpcTlsConfig;
-import org.apache.ratis.protocol.RaftGroup;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeer;
-import org.apache.ratis.retry.RetryPolicies;
-import org.apache.ratis.thirdparty.io.grpc.StatusRuntimeException;
-import org.apache.ratis.util.TimeDuration;
+import javax.net.SocketFactory;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,10 +33,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Strangers at both ports of nodes that keep copies, and certificates that are renewed. */
 class ClusterPortsTest {
   private static final String SECRET = "correct horse battery staple";
-  private static final String NO_ANSWER = "UNAVAILABLE"; // not connected, says gRPC
   private static final int BYTES_MAX = 300;
 
-  /** Raft waits longer and longer between two attempts to connect. */
   private static final Duration RAFT_PATIENCE = Duration.ofMinutes(3);
 
   @TempDir private Path directory;
@@ -62,7 +51,7 @@ class ClusterPortsTest {
   @Test
   void onlyWhoKnowsTheSecretGetsAnAnswer() throws Exception {
     Fork node = start(0, Map.of("HERALD_CLUSTER_SECRET", SECRET + "\n"));
-    ClusterKeys own = keys("--cluster-secret=" + SECRET);
+    Optional<ClusterKeys> own = Optional.of(own());
     Await.until(() -> "Raft answers", RAFT_PATIENCE, () -> answers(own));
 
     TestCertificates ca = TestCertificates.create("stranger");
@@ -71,9 +60,9 @@ class ClusterPortsTest {
     for (String flag :
         List.of(
             "--cluster-secret=in" + SECRET, "--cluster-open", "--cluster-tls-path=" + directory)) {
-      assertThatThrownBy(() -> groups(Optional.of(keys(flag)))).hasMessageContaining(NO_ANSWER);
+      assertThat(answers(Optional.of(keys(flag)))).as(flag).isFalse();
     }
-    assertThatThrownBy(() -> groups(Optional.empty())).hasMessageContaining(NO_ANSWER);
+    assertThat(answers(Optional.empty())).isFalse();
     Random random = new Random(1);
     for (int i = 0; i < BYTES_MAX; i++) {
       try (Socket stranger = new Socket(InetAddress.getLoopbackAddress(), ports.get(0) + i % 2)) {
@@ -132,34 +121,29 @@ class ClusterPortsTest {
     return ClusterKeys.of(Settings.ofFlags(flag).cluster());
   }
 
-  private boolean answers(ClusterKeys keys) {
-    try {
-      return groups(Optional.of(keys)) != null;
-    } catch (IOException | StatusRuntimeException notYet) {
+  /** Whether Raft's port says what the node has, which anybody can ask who gets through. */
+  private boolean answers(Optional<ClusterKeys> keys) throws GeneralSecurityException {
+    SocketFactory sockets = SocketFactory.getDefault();
+    if (keys.isPresent()) {
+      SSLContext tls = SSLContext.getInstance("TLS");
+      tls.init(
+          new KeyManager[] {keys.get().shown()},
+          new TrustManager[] {own().accepted()}, // so that the node has to refuse
+          null);
+      sockets = tls.getSocketFactory();
+    }
+    try (Socket socket = sockets.createSocket(InetAddress.getLoopbackAddress(), ports.get(0) + 1)) {
+      socket.setSoTimeout(Await.limitMillis());
+      socket
+          .getOutputStream()
+          .write("\0\0\0\0\5\n\3a:1\1\0\0\0\0".getBytes(UTF_8)); // HELLO, STATUS
+      return socket.getInputStream().read() == 0;
+    } catch (IOException refused) {
       return false;
     }
   }
 
-  /** What anybody can ask who reaches Raft. */
-  private Collection<RaftGroupId> groups(Optional<ClusterKeys> keys) throws IOException {
-    Parameters parameters = new Parameters();
-    keys.ifPresent(
-        known ->
-            GrpcConfigKeys.TLS.setConf(
-                parameters, new GrpcTlsConfig(known.shown(), known.accepted(), true)));
-    RaftProperties properties = new RaftProperties();
-    RaftClientConfigKeys.Rpc.setRequestTimeout(
-        properties, TimeDuration.valueOf(5, TimeUnit.SECONDS));
-    RaftPeer node =
-        RaftPeer.newBuilder().setId("node").setAddress("127.0.0.1:" + (ports.get(0) + 1)).build();
-    try (RaftClient client =
-        RaftClient.newBuilder()
-            .setProperties(properties)
-            .setParameters(parameters)
-            .setRaftGroup(RaftGroup.valueOf(RaftGroupId.randomId(), node))
-            .setRetryPolicy(RetryPolicies.noRetry())
-            .build()) {
-      return client.getGroupManagementApi(node.getId()).list().getGroupIds();
-    }
+  private static ClusterKeys own() {
+    return keys("--cluster-secret=" + SECRET);
   }
 }

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupManagementRequest;
@@ -26,7 +25,6 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
-import org.apache.ratis.util.IOUtils;
 
 /**
  * This node's membership in one Raft group. Raft's configuration says whether this disk is a
@@ -47,7 +45,7 @@ final class Membership {
   private final int number;
   private final ReplicaGroup group;
   private final Member self;
-  private RaftClient client; // to the group's members
+  private RaftTransport transport;
   private volatile RaftServer server; // null before Raft runs
   private volatile Optional<ReplicaMachine> machine = Optional.empty(); // of this node's copy
   private volatile Optional<GroupStatus> seenLeader =
@@ -62,8 +60,8 @@ final class Membership {
     this.self = self;
   }
 
-  void start(RaftServer started, RaftClient others) {
-    client = others;
+  void start(RaftServer started, RaftTransport others) {
+    transport = others;
     server = started;
     group.start(started, others);
   }
@@ -254,7 +252,7 @@ final class Membership {
     RaftGroup all = RaftGroup.valueOf(group.id(), peers(founders));
     check(
         server.groupManagement(
-            GroupManagementRequest.newAdd(client.getId(), server.getId(), 0, all, false)));
+            GroupManagementRequest.newAdd(ClientId.randomId(), server.getId(), 0, all, false)));
   }
 
   private static List<RaftPeer> peers(Collection<Member> members) {
@@ -275,7 +273,7 @@ final class Membership {
       check(
           server.groupManagement(
               GroupManagementRequest.newRemove(
-                  client.getId(), server.getId(), 0, group.id(), false, false)));
+                  ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
       RaftFiles.deleteAll(files());
     }
     step = Admission.Step.PASS;
@@ -321,12 +319,6 @@ final class Membership {
                 .setServersInNewConf(peers(to))
                 .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
                 .build());
-    client.getClientRpc().addRaftPeers(List.of(leader.toPeer()));
-    // Behind address translation, a node may not reach itself by its own address.
-    check(
-        leader.equals(self)
-            ? IOUtils.getFromFuture(
-                server.setConfigurationAsync(request), () -> request, Replicas.ANSWER_LIMIT)
-            : client.getClientRpc().sendRequest(request));
+    check(transport.changeMembers(leader, request));
   }
 }

@@ -12,32 +12,16 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
-import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
-import org.apache.ratis.proto.RaftProtos.RaftRpcReplyProto;
-import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
-import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
 import org.apache.ratis.statemachine.StateMachine;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
-import org.apache.ratis.thirdparty.io.grpc.Status;
 import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -327,86 +311,5 @@ final class RaftFiles implements StateMachine.DataApi {
   /** One at a time, because a node may vote for another one just when it becomes the leader. */
   private static synchronized void replace(Path file, Path by) throws IOException {
     PrivateDirectory.replace(file, Files.readAllBytes(by));
-  }
-
-  /**
-   * Refuses Raft requests that are addressed to a former disk of this node: the other members would
-   * count on the entries that it had stored.
-   *
-   * <p>Grants a vote only once it is durable. Pre-votes are not binding, so they need not be.
-   */
-  record Gate(Path directory, Supplier<Member> self) implements ServerInterceptor {
-    @Override
-    public <Q, A> ServerCall.Listener<Q> interceptCall(
-        ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-      var isBinding = new AtomicBoolean();
-      ServerCall.Listener<Q> listener =
-          next.startCall(
-              new SimpleForwardingServerCall<>(call) {
-                @Override
-                @SuppressWarnings("unchecked") // the same type as before
-                public void sendMessage(A answer) {
-                  super.sendMessage(
-                      isBinding.get()
-                              && answer instanceof RequestVoteReplyProto vote
-                              && vote.getServerReply().getSuccess()
-                          ? (A) durable(vote)
-                          : answer);
-                }
-              },
-              headers);
-      return new SimpleForwardingServerCallListener<>(listener) {
-        private boolean isRefused;
-
-        @Override
-        public void onMessage(Q message) {
-          if (message instanceof RequestVoteRequestProto request) {
-            isBinding.set(!request.getPreVote());
-          }
-          if (isForAnotherDisk(message)) {
-            isRefused = true;
-            call.close(
-                Status.UNAVAILABLE.withDescription("this node has another disk now"),
-                new Metadata());
-          } else {
-            super.onMessage(message);
-          }
-        }
-
-        @Override
-        public void onHalfClose() {
-          if (!isRefused) {
-            super.onHalfClose();
-          }
-        }
-      };
-    }
-
-    private boolean isForAnotherDisk(Object message) {
-      RaftRpcRequestProto request =
-          message instanceof RequestVoteRequestProto vote
-              ? vote.getServerRequest()
-              : message instanceof AppendEntriesRequestProto entries
-                  ? entries.getServerRequest()
-                  : message instanceof InstallSnapshotRequestProto snapshot
-                      ? snapshot.getServerRequest()
-                      : null;
-      return request != null && !request.getReplyId().equals(self.get().id().toByteString());
-    }
-
-    private RequestVoteReplyProto durable(RequestVoteReplyProto vote) {
-      RaftRpcReplyProto reply = vote.getServerReply();
-      RaftGroupId group = RaftGroupId.valueOf(reply.getRaftGroupId().getId());
-      try {
-        new RaftFiles(directory.resolve(group.getUuid().toString()), PrivateDirectory::sync)
-            .syncVote();
-        return vote;
-      } catch (IOException e) {
-        LOG.warn(
-            "Refused to vote in a Raft election, because the vote cannot be stored on disk: {}",
-            e.toString());
-        return vote.toBuilder().setServerReply(reply.toBuilder().setSuccess(false)).build();
-      }
-    }
   }
 }

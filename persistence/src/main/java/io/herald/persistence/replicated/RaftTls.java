@@ -1,133 +1,69 @@
 package io.herald.persistence.replicated;
 
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import io.herald.config.Endpoint;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
 import java.util.function.Consumer;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
-import org.apache.ratis.grpc.GrpcTlsConfig;
-import org.apache.ratis.thirdparty.io.grpc.netty.GrpcHttp2ConnectionHandler;
-import org.apache.ratis.thirdparty.io.grpc.netty.GrpcSslContexts;
-import org.apache.ratis.thirdparty.io.grpc.netty.InternalProtocolNegotiator.ProtocolNegotiator;
-import org.apache.ratis.thirdparty.io.grpc.netty.InternalProtocolNegotiators;
-import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
-import org.apache.ratis.thirdparty.io.netty.channel.Channel;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelHandler;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelHandlerContext;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
-import org.apache.ratis.thirdparty.io.netty.channel.ChannelPipeline;
-import org.apache.ratis.thirdparty.io.netty.handler.ssl.ClientAuth;
-import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslContextBuilder;
-import org.apache.ratis.thirdparty.io.netty.handler.ssl.SslHandler;
-import org.apache.ratis.thirdparty.io.netty.util.AsciiString;
-import org.apache.ratis.thirdparty.io.netty.util.concurrent.Future;
 
-/**
- * Mutual TLS between the nodes that keep copies.
- *
- * @param shown is asked for the key in each handshake, so that it can change; likewise {@code
- *     accepted}
- * @param refused told why an incoming connection failed, which Raft does not log
- */
-public record RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwable> refused) {
-  private static final int CROWDED_MILLIS = 2000;
+/** Mutual TLS between the nodes that keep copies. */
+public final class RaftTls {
+  private static final String[] PROTOCOLS = {"TLSv1.3"};
 
-  /** What a connection takes before its handshake. */
-  private static final int CONNECTION_BYTES = 64 << 10;
+  /** Only Java's second compiler uses the processor's instructions for AES-GCM. */
+  private static final String CIPHER =
+      System.getProperty("java.vm.info", "").contains("emulated-client")
+          ? "TLS_CHACHA20_POLY1305_SHA256"
+          : "TLS_AES_128_GCM_SHA256";
 
-  /** The share of the heap that such connections may have, 1/16, before they get less time. */
-  private static final int HEAP_SHARE = 16;
+  private final SSLSocketFactory sockets;
+  private final Consumer<Throwable> refused;
 
-  /** For both directions. */
-  GrpcTlsConfig config() {
-    return new GrpcTlsConfig(shown, accepted, true);
-  }
-
-  /** The same for the server, which reports failures. */
-  void protect(NettyServerBuilder server) {
-    protect(server, Runtime.getRuntime().maxMemory() / HEAP_SHARE / CONNECTION_BYTES);
-  }
-
-  /** With more than {@code unfinishedMax} handshakes at once, each gets little time. */
-  void protect(NettyServerBuilder server, long unfinishedMax) {
+  /**
+   * Uses keys that can change.
+   *
+   * @param shown is asked for the key in each handshake; likewise {@code accepted}
+   * @param refused told why an incoming connection failed
+   */
+  public RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwable> refused) {
+    this.refused = refused;
     try {
-      server.protocolNegotiator(
-          new Negotiator(
-              InternalProtocolNegotiators.serverTls(
-                  GrpcSslContexts.configure(SslContextBuilder.forServer(shown))
-                      .trustManager(accepted)
-                      .clientAuth(ClientAuth.REQUIRE)
-                      .build()),
-              unfinishedMax));
-    } catch (SSLException impossible) {
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(new KeyManager[] {shown}, new TrustManager[] {accepted}, null);
+      this.sockets = context.getSocketFactory();
+    } catch (GeneralSecurityException impossible) {
       throw new IllegalStateException(impossible);
     }
   }
 
-  /** Watches the handshakes of gRPC's own, which limits them to Netty's 10 s and says nothing. */
-  private final class Negotiator implements ProtocolNegotiator {
-    private final ProtocolNegotiator tls;
-    private final long unfinishedMax;
-    private final AtomicLong unfinished = new AtomicLong();
-
-    Negotiator(ProtocolNegotiator tls, long unfinishedMax) {
-      this.tls = tls;
-      this.unfinishedMax = unfinishedMax;
-    }
-
-    @Override
-    public AsciiString scheme() {
-      return tls.scheme();
-    }
-
-    @Override
-    public ChannelHandler newHandler(GrpcHttp2ConnectionHandler grpc) {
-      return new ChannelInboundHandlerAdapter() {
-        @Override
-        public void handlerAdded(ChannelHandlerContext context) {
-          ChannelPipeline pipeline = context.pipeline();
-          pipeline.addAfter(context.name(), null, tls.newHandler(grpc));
-          // gRPC adds the handler of TLS when the connection is active, which is next.
-          context.executor().execute(() -> watch(pipeline));
-        }
-      };
-    }
-
-    private void watch(ChannelPipeline pipeline) {
-      SslHandler tlsHandler = pipeline.get(SslHandler.class);
-      if (tlsHandler == null) { // closed already
-        return;
-      }
-      Future<Channel> handshake = tlsHandler.handshakeFuture();
-      long others = unfinished.getAndIncrement();
-      unused(
-          handshake.addListener(
-              ended -> {
-                unfinished.decrementAndGet();
-                report(ended.cause());
-              }));
-      if (others >= unfinishedMax) {
-        Runnable hangUp = // TLS would say goodbye first, and wait
-            () -> unused(handshake.isDone() ? null : pipeline.firstContext().close());
-        long millis = others < 4 * unfinishedMax ? CROWDED_MILLIS : 0;
-        unused(pipeline.channel().eventLoop().schedule(hangUp, millis, TimeUnit.MILLISECONDS));
-      }
-    }
-
-    @Override
-    public void close() {
-      tls.close();
-    }
+  Socket connect(Socket plain, Endpoint other) throws IOException {
+    var socket = (SSLSocket) sockets.createSocket(plain, other.host(), other.port(), true);
+    socket.setEnabledProtocols(PROTOCOLS);
+    socket.setEnabledCipherSuites(new String[] {CIPHER});
+    socket.startHandshake();
+    return socket;
   }
 
-  /** Error Prone wants the answer of each future to be used. */
-  private static void unused(Future<?> ignored) {}
-
-  /** Reports TLS failures only, so that port checks are not logged. */
-  private void report(Throwable failure) {
-    if (failure instanceof SSLException) {
-      refused.accept(failure);
+  Socket accept(Socket plain) throws IOException {
+    var socket = (SSLSocket) sockets.createSocket(plain, null, true);
+    socket.setEnabledProtocols(PROTOCOLS);
+    socket.setNeedClientAuth(true);
+    try {
+      socket.startHandshake();
+    } catch (SSLException failure) {
+      // Whoever only checks the port and hangs up is not logged.
+      if (failure.getCause() instanceof SSLException
+          || !(failure.getCause() instanceof IOException)) {
+        refused.accept(failure);
+      }
+      throw failure;
     }
+    return socket;
   }
 }

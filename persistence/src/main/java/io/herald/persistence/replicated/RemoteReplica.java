@@ -75,7 +75,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
         if (!isRetryable.test(failure) || (isLate && failure instanceof BehindException)) {
           throw failure;
         } else if (isLate) {
-          throw new IOException("a node that has a part of the store does not answer", failure);
+          throw new IOException("cannot use another node's copy: " + failure.getMessage(), failure);
         }
         LockSupport.parkNanos(PAUSE_NANOS);
       }

@@ -21,8 +21,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.apache.ratis.client.RaftClient;
-import org.apache.ratis.client.RaftClientRpc;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
@@ -30,7 +28,6 @@ import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.rpc.CallId;
@@ -54,6 +51,7 @@ final class ReplicaGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
   private static final int IN_FLIGHT_MAX = 4;
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
@@ -82,7 +80,7 @@ final class ReplicaGroup {
   private boolean isClosed;
 
   private RaftServer server;
-  private RaftClient client;
+  private RaftTransport transport;
   private long flushed = RaftLog.INVALID_LOG_INDEX;
   private long flushedSince;
   private volatile long slowUntil = System.nanoTime();
@@ -129,9 +127,9 @@ final class ReplicaGroup {
                     .formatted(change.size(), entryBytesMax)));
   }
 
-  synchronized void start(RaftServer started, RaftClient others) {
+  synchronized void start(RaftServer started, RaftTransport others) {
     server = started;
-    client = others;
+    transport = others;
     proposeLater();
   }
 
@@ -211,14 +209,15 @@ final class ReplicaGroup {
 
   /** Asks the machine of this group on another node. */
   ByteBuffer askMachine(Member other, ByteBuffer question) throws IOException {
-    client.getClientRpc().addRaftPeers(List.of(other.toPeer()));
+    RaftClientRequest request =
+        request(
+            other.id(),
+            // Also if it does not know yet what is committed.
+            RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX),
+            Message.valueOf(UnsafeByteOperations.unsafeWrap(question)));
     RaftClientReply reply =
-        client
-            .io()
-            .sendStaleRead(
-                Message.valueOf(UnsafeByteOperations.unsafeWrap(question)),
-                RaftLog.INVALID_LOG_INDEX, // also if it does not know yet what is committed
-                other.id());
+        RemoteReplica.withRetries(
+            () -> transport.ask(other, request), RETRY_NANOS, IOException.class::isInstance);
     if (reply.getException() != null) {
       throw reply.getException();
     }
@@ -312,7 +311,8 @@ final class ReplicaGroup {
   }
 
   private boolean isResponsive(ServerRpcProto follower) {
-    return follower.getLastRpcElapsedTimeMs() < answeredMillis;
+    return follower.getLastRpcElapsedTimeMs() < answeredMillis
+        && !transport.isRefusing(RaftPeerId.valueOf(follower.getId().getId()));
   }
 
   /** None if this node does not lead. */
@@ -402,16 +402,11 @@ final class ReplicaGroup {
       if (leads) {
         return ((RaftClientAsynchronousProtocol) own).submitClientRequestAsync(request);
       }
-      RaftClientRpc others = client.getClientRpc();
-      RaftPeer leading = own.getRaftConf().getPeer(request.getServerId());
-      others.addRaftPeers(leading == null ? List.of() : List.of(leading)); // may be new
-      return others
-          .sendRequestAsyncUnordered(request)
+      return transport
+          .propose(request)
           .whenComplete(
               (reply, failure) -> {
-                if (failure != null) { // or it would go on failing
-                  others.handleException(request.getServerId(), failure, true);
-                } else if (reply.isSuccess()) {
+                if (failure == null && reply.isSuccess()) {
                   awaitApplied(proposal);
                 }
               });
@@ -478,7 +473,7 @@ final class ReplicaGroup {
     return isClosed;
   }
 
-  void close() throws IOException {
+  void close() {
     List<Proposal.Change> unsent;
     synchronized (this) {
       isClosed = true;
@@ -488,8 +483,5 @@ final class ReplicaGroup {
     }
     var closed = new IOException("the store is closed");
     unsent.forEach(change -> change.outcome().completeExceptionally(closed));
-    if (client != null) {
-      client.close();
-    }
   }
 }

@@ -29,19 +29,14 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.ratis.RaftConfigKeys;
-import org.apache.ratis.client.RaftClient;
-import org.apache.ratis.client.RaftClientConfigKeys;
-import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.grpc.GrpcConfigKeys;
-import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.retry.RetryPolicies;
-import org.apache.ratis.retry.RetryPolicy;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage;
@@ -57,14 +52,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
-
-  /** Raft's connections, which log stack traces when they end. Kept, or it would be forgotten. */
-  private static final java.util.logging.Logger CONNECTIONS =
-      java.util.logging.Logger.getLogger("org.apache.ratis.thirdparty");
-
-  static {
-    CONNECTIONS.setLevel(java.util.logging.Level.OFF);
-  }
 
   private static final long SYNC_MILLIS = 5000;
   private static final long DAY_MILLIS = TimeUnit.DAYS.toMillis(1);
@@ -94,13 +81,16 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private static final int ENDED_CHECKS_MAX = 10;
   private static final long REPAIR_MILLIS = 500;
   private static final long DISK_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
-  static final TimeDuration ANSWER_LIMIT = TimeDuration.valueOf(3, TimeUnit.SECONDS);
 
-  private static final RetryPolicy PATIENT =
-      RetryPolicies.retryUpToMaximumCountWithFixedSleep(
-          20, TimeDuration.valueOf(100, TimeUnit.MILLISECONDS));
+  /** How often calls are checked within {@link ReplicaSettings#failureAfter}. */
+  private static final int TICKS_PER_FAILURE = 12;
+
+  private static final int SUCCESSION_ATTEMPTS = 4;
+  private static final long SUCCESSION_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final ReplicaSettings settings;
+  private final RaftConnections connections;
+  private final RaftTransport transport;
   private final StatusExchange statuses;
   private final List<Membership> groups = new CopyOnWriteArrayList<>();
   private final Map<Integer, Integer> inSyncPercent = new ConcurrentHashMap<>(); // in percent
@@ -113,7 +103,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
-  private final Parameters parameters = new Parameters();
+  private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
   private int joins; // for the syncing thread, like the next three
@@ -135,7 +125,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** Does nothing before {@link #start}. */
   public Replicas(ReplicaSettings settings) {
     this.settings = settings;
-    this.statuses = new StatusExchange(settings.tls());
+    this.connections =
+        new RaftConnections(
+            settings.self(), settings.tls(), settings.failureAfter().dividedBy(TICKS_PER_FAILURE));
+    this.transport =
+        new RaftTransport(
+            settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
+    this.statuses = new StatusExchange(connections);
   }
 
   /**
@@ -146,15 +142,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     identity = new OwnDisk(settings, store, statuses).identify();
-    settings.tls().ifPresent(tls -> GrpcConfigKeys.TLS.setConf(parameters, tls.config()));
-    GrpcConfigKeys.Server.setServicesCustomizer(
-        parameters,
-        (builder, types) -> {
-          settings.tls().ifPresent(tls -> tls.protect(builder));
-          return builder
-              .addService(StatusExchange.service(this::status))
-              .intercept(new RaftFiles.Gate(settings.directory(), () -> identity.self()));
-        });
     members = new Members(identity.self(), settings.members(), groups, leaseTable(), this::partOf);
     comparison = new Comparison(members, comparing);
     identity.cluster().ifPresent(this::createGroups); // Raft goes on with those that are there
@@ -162,7 +149,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         RaftServer.newBuilder()
             .setServerId(identity.self().id())
             .setProperties(properties())
-            .setParameters(parameters)
+            .setParameters(transport.parameters())
             .setOption(RaftStorage.StartupOption.RECOVER)
             .setStateMachineRegistry(this::createMachine)
             .build();
@@ -248,7 +235,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   private void startGroups() {
-    groups.forEach(group -> group.start(server, client(group.group().id())));
+    groups.forEach(group -> group.start(server, transport));
     started.complete(Done.getInstance());
   }
 
@@ -379,23 +366,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return obstacle;
   }
 
-  private RaftClient client(RaftGroupId group) {
-    var properties = new RaftProperties();
-    RaftClientConfigKeys.Rpc.setRequestTimeout(properties, ANSWER_LIMIT);
-    return RaftClient.newBuilder()
-        .setProperties(properties)
-        .setParameters(parameters)
-        .setRaftGroup(RaftGroup.valueOf(group, identity.self().toPeer()))
-        .setRetryPolicy(PATIENT)
-        .build();
-  }
-
   private RaftProperties properties() {
     var properties = new RaftProperties();
-    RaftConfigKeys.Rpc.setType(properties, new PromptAppender.Rpc());
-    Endpoint address = Member.raftAddress(settings.listen());
-    GrpcConfigKeys.Server.setHost(properties, address.host());
-    GrpcConfigKeys.Server.setPort(properties, address.port());
+    RaftConfigKeys.Rpc.setType(properties, transport.getRpcType());
     RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
     long silence = settings.failureAfter().toMillis();
     // Ratis may wait for almost twice as long. A new leader has to be there before the leases of
@@ -406,7 +379,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1000, TimeUnit.DAYS));
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
     int buffer = Math.max(BUFFER_BYTES_MIN, identity.changeBytesMax() + ENTRY_ROOM_BYTES);
-    GrpcConfigKeys.setMessageSizeMax(properties, SizeInBytes.valueOf(buffer + (2L << 20)));
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
     long heap = Runtime.getRuntime().maxMemory();
@@ -426,8 +398,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
-    RaftServerConfigKeys.Log.Appender.setWaitTimeMin(
-        properties, TimeDuration.valueOf(0, TimeUnit.MILLISECONDS));
+    // The transport keeps appends in order. Ratis would start a thread for each one.
+    RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
     // Or each entry would be followed by a second one with its own fsync.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
@@ -663,6 +635,29 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
+  /**
+   * Reports nodes whose process seems to have ended, on a thread that may block. That can be wrong:
+   * a node that has stopped keeping copies looks the same, and so does a firewall that refuses.
+   */
+  public void whenEnded(Consumer<Endpoint> listener) {
+    whenEnded = listener;
+  }
+
+  /** Elects new leaders at once, instead of waiting until the old one has been silent for long. */
+  private void onEnded(Endpoint node) {
+    whenEnded.accept(node);
+    for (int attempt = 0; attempt < SUCCESSION_ATTEMPTS; attempt++) {
+      for (Membership group : groups) {
+        try {
+          transport.succeed(group.group().id(), node);
+        } catch (IOException | RuntimeException e) {
+          LOG.debug("cannot stand for election in group {}", group.number(), e);
+        }
+      }
+      LockSupport.parkNanos(SUCCESSION_PAUSE_NANOS); // the last entries may still be arriving
+    }
+  }
+
   private void leaderHasChanged() {
     if (started.isDone() && members.haveLeaders()) {
       led.complete(Done.getInstance());
@@ -867,10 +862,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     for (Membership group : groups) {
       group.group().close();
     }
-    statuses.close();
-    if (server != null) {
-      makeDurable();
-      server.close();
+    try (connections) {
+      if (server != null) {
+        makeDurable();
+        server.close();
+      }
     }
   }
 }

@@ -1,7 +1,10 @@
 package io.herald.persistence.replicated;
 
+import static io.herald.persistence.replicated.RaftConnections.ANSWER_LIMIT;
+
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.RaftConnections.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -10,24 +13,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import javax.net.ssl.SSLException;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
-import org.apache.ratis.thirdparty.io.grpc.CallOptions;
-import org.apache.ratis.thirdparty.io.grpc.ManagedChannel;
-import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor;
-import org.apache.ratis.thirdparty.io.grpc.ServerServiceDefinition;
-import org.apache.ratis.thirdparty.io.grpc.netty.GrpcSslContexts;
-import org.apache.ratis.thirdparty.io.grpc.netty.NettyChannelBuilder;
-import org.apache.ratis.thirdparty.io.grpc.protobuf.ProtoUtils;
-import org.apache.ratis.thirdparty.io.grpc.stub.ClientCalls;
-import org.apache.ratis.thirdparty.io.grpc.stub.ServerCalls;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,21 +26,10 @@ import org.slf4j.LoggerFactory;
  * Exchanges the identity and replica status of nodes at Raft's port, also before they share a
  * cluster.
  */
-final class StatusExchange implements AutoCloseable {
+final class StatusExchange {
   private static final Logger LOG = LoggerFactory.getLogger(StatusExchange.class);
-  private static final String SERVICE = "herald.Copies";
-  private static final long LIMIT_SECONDS = 3;
 
-  private static final MethodDescriptor<BytesValue, BytesValue> STATUS =
-      MethodDescriptor.<BytesValue, BytesValue>newBuilder()
-          .setType(MethodDescriptor.MethodType.UNARY)
-          .setFullMethodName(MethodDescriptor.generateFullMethodName(SERVICE, "Status"))
-          .setRequestMarshaller(ProtoUtils.marshaller(BytesValue.getDefaultInstance()))
-          .setResponseMarshaller(ProtoUtils.marshaller(BytesValue.getDefaultInstance()))
-          .build();
-
-  private final Optional<RaftTls> tls;
-  private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
+  private final RaftConnections connections;
 
   /**
    * The status that a node reports.
@@ -111,48 +91,34 @@ final class StatusExchange implements AutoCloseable {
         .toList();
   }
 
-  StatusExchange(Optional<RaftTls> tls) {
-    this.tls = tls;
+  StatusExchange(RaftConnections connections) {
+    this.connections = connections;
   }
 
-  static ServerServiceDefinition service(Supplier<NodeStatus> own) {
-    return ServerServiceDefinition.builder(SERVICE)
-        .addMethod(
-            STATUS,
-            ServerCalls.asyncUnaryCall(
-                (nothing, answer) -> {
-                  try {
-                    answer.onNext(BytesValue.of(ByteString.copyFrom(Json.write(own.get()))));
-                    answer.onCompleted();
-                  } catch (RuntimeException notYet) {
-                    answer.onError(notYet);
-                  }
-                }))
-        .build();
+  /** The answer to {@link #ask}. */
+  static BytesValue answer(NodeStatus own) {
+    return BytesValue.of(ByteString.copyFrom(Json.write(own)));
   }
 
-  /**
-   * Asks some nodes at the same time; those that do not answer are not in the result. Nodes that
-   * DNS does not know are not asked: gRPC would remember that for up to two minutes.
-   */
+  /** Asks some nodes at the same time; those that do not answer in time are not in the result. */
   Map<Endpoint, NodeStatus> ask(Collection<Endpoint> nodes) {
-    Map<Endpoint, Future<BytesValue>> asked = new HashMap<>();
+    Map<Endpoint, Future<byte[]>> asked = new HashMap<>();
     for (Endpoint node : nodes) {
-      if (node.isKnown()) {
-        ManagedChannel channel = channels.computeIfAbsent(node, this::connect);
-        channel.resetConnectBackoff();
-        CallOptions limit = CallOptions.DEFAULT.withDeadlineAfter(LIMIT_SECONDS, TimeUnit.SECONDS);
-        asked.put(
-            node,
-            ClientCalls.futureUnaryCall(
-                channel.newCall(STATUS, limit), BytesValue.getDefaultInstance()));
-      }
+      asked.put(
+          node,
+          connections
+              .async(
+                  () ->
+                      connections.call(
+                          node, Kind.STATUS, BytesValue.getDefaultInstance(), ANSWER_LIMIT))
+              .orTimeout(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS));
     }
     Map<Endpoint, NodeStatus> answers = new HashMap<>();
     asked.forEach(
         (node, answer) -> {
           try {
-            ByteBuffer status = answer.get().getValue().asReadOnlyByteBuffer();
+            ByteBuffer status =
+                BytesValue.parseFrom(answer.get()).getValue().asReadOnlyByteBuffer();
             answers.put(node, Json.read(status, NodeStatus.class));
           } catch (InterruptedException closing) {
             Thread.currentThread().interrupt();
@@ -174,30 +140,5 @@ final class StatusExchange implements AutoCloseable {
             .collect(Collectors.toSet());
     answers.putAll(ask(more));
     return answers;
-  }
-
-  private ManagedChannel connect(Endpoint node) {
-    Endpoint raft = Member.raftAddress(node);
-    NettyChannelBuilder channel =
-        NettyChannelBuilder.forTarget(raft.toString()).proxyDetector(address -> null);
-    if (tls.isEmpty()) {
-      return channel.usePlaintext().build();
-    }
-    try {
-      return channel
-          .sslContext(
-              GrpcSslContexts.forClient()
-                  .keyManager(tls.get().shown())
-                  .trustManager(tls.get().accepted())
-                  .build())
-          .build();
-    } catch (SSLException impossible) {
-      throw new IllegalStateException(impossible);
-    }
-  }
-
-  @Override
-  public void close() {
-    channels.values().forEach(ManagedChannel::shutdownNow);
   }
 }

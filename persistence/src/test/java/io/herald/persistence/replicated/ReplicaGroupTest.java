@@ -9,17 +9,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import org.apache.ratis.client.RaftClient;
-import org.apache.ratis.client.RaftClientRpc;
 import org.apache.ratis.proto.RaftProtos.LeaderInfoProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
-import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
-import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.Tag;
@@ -61,37 +57,22 @@ class ReplicaGroupTest {
             "getCommitInfos", List.of());
     group.start(
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
-        null);
+        new RaftTransport(behind.node(), null, null, null));
     assertThat(group.transferLeadershipTo(behind)).isFalse();
   }
 
   /** Raft has ended here before this node could apply it. */
   @Test
   void whoeverWaitsHearsThatThisNodeKeepsNoCopiesAnyMore() {
-    var rpc =
-        stub(
-            RaftClientRpc.class,
-            Map.of(
-                "sendRequestAsyncUnordered",
-                CompletableFuture.completedFuture(
-                    RaftClientReply.newBuilder()
-                        .setClientId(ClientId.randomId())
-                        .setServerId(LEADER)
-                        .setGroupId(group.id())
-                        .setSuccess()
-                        .build())));
+    var own = stub(DivisionInfo.class, Map.of("isLeaderReady", true));
     Map<String, Object> division =
-        Map.of(
-            "getInfo", stub(DivisionInfo.class, Map.of("isLeaderReady", false)),
-            "getRaftConf", stub(RaftConfiguration.class, Map.of()));
-    group.onLeaderChanged(LEADER.toString());
-    group.start(
-        stub(
-            RaftServer.class,
-            Map.of(
-                "getId", RaftPeerId.valueOf("self"),
-                "getDivision", stub(RaftServer.Division.class, division))),
-        stub(RaftClient.class, Map.of("getClientRpc", rpc)));
+        Map.of("getInfo", own, "submitClientRequestAsync", new CompletableFuture<>());
+    Object leading =
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {RaftServer.Division.class, RaftClientAsynchronousProtocol.class},
+            (stub, method, arguments) -> division.get(method.getName()));
+    group.start(stub(RaftServer.class, Map.of("getId", LEADER, "getDivision", leading)), null);
     CompletableFuture<Object> change = group.replicate("a", ByteBuffer.allocate(50));
     Await.until(
         "it is answered",

@@ -1,0 +1,198 @@
+package io.herald.persistence.replicated;
+
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppenderBase;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The thread of a leader that sends Raft's log to one follower. It has one request under way; the
+ * next one takes all entries that have come meanwhile. The follower learns what is committed with
+ * the next entries or the next heartbeat, and asks if it has to know earlier.
+ */
+final class Appender extends LogAppenderBase {
+  private static final Logger LOGGER = LoggerFactory.getLogger(Appender.class);
+
+  /** The pause after a failure doubles so many times, from a millisecond on. */
+  private static final int DOUBLINGS_MAX = 7;
+
+  private final RaftTransport transport;
+  private final AtomicLong calls = new AtomicLong();
+
+  /** Ratis's own class loses a signal that arrives just before a thread waits for it. */
+  private final Semaphore signals = new Semaphore(0);
+
+  Appender(
+      RaftTransport transport,
+      RaftServer.Division server,
+      LeaderState leader,
+      FollowerInfo follower) {
+    super(server, leader, follower);
+    this.transport = transport;
+  }
+
+  /** Survives every failure, because Ratis would not start another thread for this follower. */
+  @Override
+  public void run() throws InterruptedException {
+    for (int failures = 0; isRunning(); ) {
+      if (failures > 0) {
+        Thread.sleep(1L << failures); // new entries are no reason to try earlier
+      } else if (!shouldSendAppendEntries()) {
+        var unused = signals.tryAcquire(getHeartbeatWaitTimeMs(), TimeUnit.MILLISECONDS);
+        signals.drainPermits();
+        continue;
+      }
+      boolean hasProgressed = false;
+      try {
+        if (failures > 0 && !mustCopy()) {
+          var unused = send(true); // entries are not read for a follower that is gone
+        }
+        hasProgressed = mustCopy() ? askToCopy() : send(false);
+      } catch (IOException | RuntimeException e) {
+        LOGGER.debug("{} cannot send", this, e);
+      }
+      failures = hasProgressed ? 0 : Math.min(DOUBLINGS_MAX, failures + 1);
+    }
+  }
+
+  /** Sends the next entries, or a heartbeat; returns whether the follower has accepted that. */
+  private boolean send(boolean isHeartbeat) throws IOException {
+    resetHeartbeatTrigger(); // before the call has a number: see getCallId
+    AppendEntriesRequestProto request =
+        newAppendEntriesRequest(calls.getAndIncrement(), isHeartbeat || !hasAppendEntries());
+    if (request == null) {
+      return false;
+    }
+    FollowerInfo follower = getFollower();
+    boolean isEmpty = request.getEntriesCount() == 0;
+    follower.updateLastRpcSendTime(isEmpty);
+    AppendEntriesReplyProto reply = transport.appendEntries(request, this::sendHeartbeat);
+    onAnswered(reply);
+    if (reply.getResult() == AppendResult.SUCCESS) {
+      follower.updateCommitIndex(reply.getFollowerCommit());
+      if (!isEmpty) {
+        follower.updateMatchIndex(reply.getMatchIndex());
+        follower.updateNextIndex(reply.getMatchIndex() + 1);
+        getLeaderState().onFollowerSuccessAppendEntries(follower);
+      }
+    } else if (reply.getResult() == AppendResult.INCONSISTENCY) {
+      long first = isEmpty ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex();
+      follower.setNextIndex(getNextIndexForInconsistency(first, reply.getNextIndex()));
+    }
+    getLeaderState().onAppendEntriesReply(this, reply);
+    return reply.getResult() == AppendResult.SUCCESS;
+  }
+
+  /**
+   * Keeps the leadership while a slow disk or network delays a request. This heartbeat may overtake
+   * entries, so it says nothing about the log.
+   *
+   * @return whether the follower is still there
+   */
+  private boolean sendHeartbeat() {
+    try {
+      onAnswered(
+          transport.heartbeat(
+              getLeaderState()
+                  .newAppendEntriesRequestProto(getFollower(), List.of(), null, 0)
+                  .toBuilder()
+                  .setLeaderCommit(RaftLog.INVALID_LOG_INDEX)
+                  .build()));
+      return true;
+    } catch (IOException silent) {
+      return false;
+    }
+  }
+
+  private void onAnswered(AppendEntriesReplyProto reply) {
+    getFollower().updateLastRpcResponseTime();
+    if (reply.getResult() == AppendResult.NOT_LEADER) {
+      var unused = onFollowerTerm(reply.getTerm());
+    }
+  }
+
+  /** Whether the follower is new, or needs entries that the log no longer has. */
+  private boolean mustCopy() {
+    FollowerInfo follower = getFollower();
+    if (getLeaderState().isFollowerBootstrapping(follower)
+        && !follower.hasAttemptedToInstallSnapshot()) {
+      return true;
+    }
+    long next = follower.getNextIndex();
+    long start = getRaftLog().getStartIndex();
+    if (!hasAppendEntries() || (start != RaftLog.INVALID_LOG_INDEX && next > start)) {
+      return false;
+    }
+    // A request has to name the entry before its first one, unless that is in a snapshot.
+    SnapshotInfo own = getServer().getStateMachine().getLatestSnapshot();
+    return next != start
+        || !(next == RaftLog.LEAST_VALID_LOG_INDEX
+            || next == follower.getSnapshotIndex() + 1
+            || (own != null && next == own.getIndex() + 1));
+  }
+
+  /** Tells the follower to copy the store ({@link ReplicaMachine}); returns whether it has. */
+  private boolean askToCopy() throws IOException {
+    RaftLog log = getRaftLog();
+    TermIndex first = log.getTermIndex(log.getStartIndex());
+    if (first == null) {
+      first = TermIndex.valueOf(getServer().getInfo().getCurrentTerm(), log.getNextIndex());
+    }
+    FollowerInfo follower = getFollower();
+    InstallSnapshotReplyProto reply =
+        transport.installSnapshot(newInstallSnapshotNotificationRequest(first));
+    follower.updateLastRpcResponseTime();
+    switch (reply.getResult()) {
+      case ALREADY_INSTALLED, SNAPSHOT_INSTALLED -> {
+        follower.setSnapshotIndex(reply.getSnapshotIndex());
+        follower.updateCommitIndex(reply.getSnapshotIndex());
+        follower.setAttemptedToInstallSnapshot();
+        return true;
+      }
+      case NOT_LEADER -> {
+        var unused = onFollowerTerm(reply.getTerm());
+      }
+      default -> {} // it is still copying
+    }
+    return false;
+  }
+
+  /**
+   * Ratis calls this for each read, and then waits for the answer to this or a later call. It has
+   * triggered a heartbeat before, which may already have been sent as an earlier one.
+   */
+  @Override
+  public long getCallId() {
+    long next = calls.get();
+    triggerHeartbeat();
+    return next;
+  }
+
+  @Override
+  public Comparator<Long> getCallIdComparator() {
+    return Comparator.naturalOrder();
+  }
+
+  /** Ratis also calls this for each commit, which alone is not worth waking up for. */
+  @Override
+  public void notifyLogAppender() {
+    if (signals.availablePermits() == 0 && shouldSendAppendEntries()) {
+      signals.release();
+    }
+  }
+}

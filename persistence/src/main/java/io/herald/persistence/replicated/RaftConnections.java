@@ -1,0 +1,421 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Calls between the nodes that keep copies. A call has a connection to itself: the calling thread
+ * writes the request and reads the answer, and on the other node one thread reads, handles and
+ * answers it. So no other thread has to wake up (decision 37). Connections are used again.
+ *
+ * <pre>
+ *  0  kind     1  of a request: {@link Kind}; of an answer: 0, or 1 for the text of an error
+ *  1  length   4
+ *  5  message     Protocol Buffers
+ * </pre>
+ *
+ * <p>Sockets have no timeouts, which would not limit writes. One thread closes those that are late.
+ */
+final class RaftConnections implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
+
+  /** For calls that wait neither for much data nor for a slow disk. */
+  static final Duration ANSWER_LIMIT = Duration.ofSeconds(3);
+
+  /** For all other calls. */
+  static final Duration LONG_LIMIT = Duration.ofSeconds(30);
+
+  /** Enough to repeat a lost SYN once; a new attempt is quicker than TCP's next one. */
+  private static final Duration CONNECT_LIMIT = Duration.ofMillis(1500);
+
+  private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
+  private static final Duration IDLE_LIMIT = Duration.ofMinutes(2);
+
+  /** Anybody can connect. With more handshakes than this, the oldest one is ended. */
+  static final int HANDSHAKES_MAX = 64;
+
+  private static final int CONNECTIONS_MAX = 2000;
+  private static final int MESSAGE_BYTES = 64 << 20;
+  private static final int HEAD_BYTES = 5;
+  private static final int RECORD_BYTES = 16 << 10; // of TLS
+  private static final int ANSWERED = 0;
+  private static final int FAILED = 1;
+  private static final long PAUSE_NANOS = Duration.ofMillis(20).toNanos();
+  private static final int PROBES = 3;
+
+  /** What a request is. They travel as their positions, so new ones go to the end. */
+  enum Kind {
+    /** Begins a connection, with the caller's address; has no answer. */
+    HELLO,
+    STATUS,
+    ENTRIES,
+    HEARTBEAT,
+    VOTE,
+    SNAPSHOT,
+    ELECTION,
+    READ_INDEX,
+    REQUEST,
+    MEMBERS
+  }
+
+  /** Answers the calls of other nodes; may block. */
+  interface Service {
+    MessageLite answer(Kind kind, byte[] request) throws IOException;
+  }
+
+  private record Frame(int kind, byte[] message) {}
+
+  private final Endpoint self;
+  private final Optional<RaftTls> tls;
+  private final long tickNanos;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(new DaemonThread("herald-replica-call"));
+  private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+  private final Set<Connection> incoming = ConcurrentHashMap.newKeySet();
+  private final BlockingQueue<Connection> handshakes = new LinkedBlockingQueue<>();
+  private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
+  private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
+  private final Set<Endpoint> probed = ConcurrentHashMap.newKeySet();
+  private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
+  private volatile long messageBytesMax = MESSAGE_BYTES;
+  private volatile ServerSocketChannel listener; // null before this node listens
+
+  /**
+   * Can call others at once.
+   *
+   * @param self this node's cluster address, like all addresses here
+   * @param tick how often limits are checked
+   */
+  RaftConnections(Endpoint self, Optional<RaftTls> tls, Duration tick) {
+    this.self = self;
+    this.tls = tls;
+    this.tickNanos = tick.toNanos();
+    threads.execute(this::watch);
+  }
+
+  /** Calls a node. Fails if there is no answer in time, or if the thread is interrupted. */
+  byte[] call(Endpoint node, Kind kind, MessageLite request, Duration limit) throws IOException {
+    return call(node, kind, request, limit, () -> true);
+  }
+
+  /**
+   * The same with a check that ends the call early. The request may be handled twice.
+   *
+   * @param isWorthWaiting is asked about once a tick while the answer is missing; may block
+   */
+  byte[] call(
+      Endpoint node, Kind kind, MessageLite request, Duration limit, BooleanSupplier isWorthWaiting)
+      throws IOException {
+    Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
+    for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
+      Connection connection = old == null ? connect(node) : old;
+      var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
+      Frame answer;
+      try {
+        connection.endAfter(limit);
+        connection.call = call;
+        connection.write(kind.ordinal(), request);
+        answer = connection.read(messageBytesMax);
+      } catch (IOException | RuntimeException failure) {
+        connection.close();
+        // A node that has restarted has closed all connections that were waiting here.
+        if (old != null && !connection.isGivenUp && !Thread.currentThread().isInterrupted()) {
+          continue;
+        }
+        throw new IOException(node + " does not answer", failure);
+      }
+      connection.call = null;
+      connection.endAfter(IDLE_LIMIT);
+      unused.addFirst(connection);
+      if (answer.kind() != ANSWERED) {
+        throw new IOException(StringValue.parseFrom(answer.message()).getValue());
+      }
+      return answer.message();
+    }
+  }
+
+  /** Makes calls on another thread. */
+  <T> CompletableFuture<T> async(Blocking<T> calls) {
+    try {
+      return CompletableFuture.supplyAsync(
+          () -> {
+            try {
+              return calls.run();
+            } catch (IOException e) {
+              throw new CompletionException(e);
+            }
+          },
+          threads);
+    } catch (RejectedExecutionException closed) {
+      return CompletableFuture.failedFuture(closed);
+    }
+  }
+
+  /** Whether a node has refused the last connection: nothing listens at its port. */
+  boolean isRefusing(Endpoint node) {
+    return refusing.contains(node);
+  }
+
+  private Connection connect(Endpoint node) throws IOException {
+    Connection connection = reach(node);
+    try {
+      connection.endAfter(HANDSHAKE_LIMIT);
+      Socket plain = connection.channel.socket();
+      connection.use(tls.isEmpty() ? plain : tls.get().connect(plain, Member.raftAddress(node)));
+      connection.write(Kind.HELLO.ordinal(), StringValue.of(self.toString()));
+      return connection;
+    } catch (IOException | RuntimeException failure) {
+      connection.close();
+      throw failure;
+    }
+  }
+
+  private Connection reach(Endpoint node) throws IOException {
+    InetSocketAddress address = Member.raftAddress(node).socketAddress();
+    if (address.isUnresolved()) {
+      throw new UnknownHostException(node.host());
+    }
+    var connection = new Connection(SocketChannel.open(), CONNECT_LIMIT);
+    try {
+      connection.channel.connect(address);
+      refusing.remove(node);
+      return connection;
+    } catch (IOException failure) {
+      connection.close();
+      var unused = failure instanceof ConnectException ? refusing.add(node) : refusing.remove(node);
+      throw failure;
+    }
+  }
+
+  /**
+   * Begins to answer calls.
+   *
+   * @param entriesBytes how much of Raft's log a request may have
+   * @param ended learns of nodes that have closed a connection and refuse new ones, which they do
+   *     as soon as their process has ended; may block
+   */
+  void listen(Endpoint address, long entriesBytes, Service service, Consumer<Endpoint> ended)
+      throws IOException {
+    messageBytesMax = MESSAGE_BYTES + entriesBytes;
+    Endpoint raft = Member.raftAddress(address);
+    listener = ServerSocketChannel.open();
+    try {
+      listener.bind(raft.socketAddress(), CONNECTIONS_MAX);
+    } catch (IOException e) {
+      listener.close();
+      throw new IOException("cannot listen on " + raft + " for Raft: " + e.getMessage(), e);
+    }
+    accepting = CompletableFuture.runAsync(() -> accept(service, ended), threads);
+  }
+
+  private void accept(Service service, Consumer<Endpoint> ended) {
+    while (listener.isOpen()) {
+      try {
+        var connection = new Connection(listener.accept(), HANDSHAKE_LIMIT);
+        incoming.add(connection);
+        handshakes.add(connection);
+        if (handshakes.size() > HANDSHAKES_MAX) {
+          Optional.ofNullable(handshakes.poll()).ifPresent(Connection::close);
+        }
+        if (incoming.size() > CONNECTIONS_MAX) {
+          connection.close();
+        } else {
+          threads.execute(() -> serve(connection, service).filter(this::hasEnded).ifPresent(ended));
+        }
+      } catch (IOException | RuntimeException | OutOfMemoryError e) { // no file or thread is left
+        LOG.debug("cannot accept a connection", e);
+        LockSupport.parkNanos(PAUSE_NANOS);
+      }
+    }
+  }
+
+  /** Answers until the connection ends; returns the caller, if it has said who it is. */
+  private Optional<Endpoint> serve(Connection connection, Service service) {
+    Optional<Endpoint> caller = Optional.empty();
+    try {
+      Socket plain = connection.channel.socket();
+      connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
+      byte[] hello = connection.read(RECORD_BYTES).message();
+      caller = Optional.of(Endpoint.parse(StringValue.parseFrom(hello).getValue()));
+      handshakes.remove(connection);
+      while (true) {
+        connection.endAfter(IDLE_LIMIT.plus(LONG_LIMIT.multipliedBy(2))); // the caller ends it
+        Frame request = connection.read(messageBytesMax);
+        int outcome = ANSWERED;
+        MessageLite answer;
+        try {
+          answer = service.answer(Kind.values()[request.kind()], request.message());
+        } catch (IOException | RuntimeException failure) {
+          outcome = FAILED;
+          answer = StringValue.of(self + ": " + failure);
+        }
+        connection.write(outcome, answer);
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.trace("a connection from {} has ended", caller, e);
+      return caller;
+    } finally {
+      connection.close();
+    }
+  }
+
+  /** A process that ends may close its port a moment after its connections. */
+  private boolean hasEnded(Endpoint node) {
+    if (!listener.isOpen() || !probed.add(node)) {
+      return false;
+    }
+    try {
+      for (int probe = 0; probe < PROBES; probe++) {
+        reach(node).close();
+        LockSupport.parkNanos(PAUSE_NANOS);
+      }
+      return false;
+    } catch (IOException failure) {
+      return failure instanceof ConnectException;
+    } finally {
+      probed.remove(node);
+    }
+  }
+
+  private void watch() {
+    while (!threads.isShutdown()) {
+      LockSupport.parkNanos(tickNanos);
+      long now = System.nanoTime();
+      for (Connection connection : open) {
+        Call call = connection.call;
+        if (now - connection.deadline > 0) {
+          connection.isGivenUp = call != null;
+          connection.close();
+        } else if (call != null && now - call.since() > tickNanos / 2) {
+          check(connection, call);
+        }
+      }
+    }
+    open.forEach(Connection::close); // those that were opened just before the end
+  }
+
+  private void check(Connection connection, Call call) {
+    if (call.isChecking().compareAndSet(false, true)) {
+      var unused =
+          async(call.isWorthWaiting()::getAsBoolean)
+              .whenComplete(
+                  (isWorthWaiting, failure) -> {
+                    if (failure == null && !isWorthWaiting && call.equals(connection.call)) {
+                      connection.isGivenUp = true;
+                      connection.close();
+                    }
+                    call.isChecking().set(false);
+                  });
+    }
+  }
+
+  /** Answers no more calls; this node can still call others. */
+  void stopListening() throws IOException {
+    if (listener != null) {
+      listener.close();
+      accepting.join(); // only then is the port free
+    }
+    incoming.forEach(Connection::close);
+  }
+
+  /** Interrupts no thread, because that would close the files that it reads. */
+  @Override
+  public void close() throws IOException {
+    stopListening();
+    threads.shutdown();
+    open.forEach(Connection::close);
+  }
+
+  private record Call(long since, BooleanSupplier isWorthWaiting, AtomicBoolean isChecking) {}
+
+  /** One thread reads and writes it at a time; any thread may close it. */
+  private final class Connection {
+    final SocketChannel channel; // unlike a plain socket, it ends a call that is interrupted
+    volatile long deadline;
+    volatile Call call; // null unless this node waits for an answer
+    volatile boolean isGivenUp;
+    private final ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
+    private DataInputStream in;
+    private OutputStream out;
+
+    Connection(SocketChannel channel, Duration limit) throws IOException {
+      this.channel = channel;
+      endAfter(limit);
+      open.add(this);
+      channel.socket().setTcpNoDelay(true);
+    }
+
+    void endAfter(Duration limit) {
+      deadline = System.nanoTime() + limit.toNanos();
+    }
+
+    void use(Socket socket) throws IOException {
+      in = new DataInputStream(socket.getInputStream());
+      out = new BufferedOutputStream(socket.getOutputStream(), RECORD_BYTES);
+    }
+
+    void write(int kind, MessageLite message) throws IOException {
+      out.write(head.clear().put((byte) kind).putInt(message.getSerializedSize()).array());
+      message.writeTo(out);
+      out.flush();
+    }
+
+    Frame read(long bytesMax) throws IOException {
+      in.readFully(head.array());
+      int length = head.getInt(1);
+      if (length < 0 || length > bytesMax) {
+        throw new IOException("a message of " + length + " bytes is too large");
+      }
+      var frame = new Frame(head.get(0), new byte[length]);
+      in.readFully(frame.message());
+      return frame;
+    }
+
+    /** Without the farewell of TLS, which could block. */
+    void close() {
+      open.remove(this);
+      incoming.remove(this);
+      handshakes.remove(this);
+      idle.values().forEach(unused -> unused.remove(this));
+      try {
+        channel.close();
+      } catch (IOException e) {
+        LOG.debug("closing a connection", e);
+      }
+    }
+  }
+}

@@ -1,0 +1,454 @@
+package io.herald.persistence.replicated;
+
+import static io.herald.persistence.replicated.RaftConnections.ANSWER_LIMIT;
+import static io.herald.persistence.replicated.RaftConnections.LONG_LIMIT;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.replicated.RaftConnections.Kind;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.WeakHashMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.rpc.RpcFactory;
+import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.ServerFactory;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.RaftServerProtocol;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.util.IOUtils;
+import org.apache.ratis.util.ProtoUtils;
+import org.apache.ratis.util.TimeDuration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries Ratis's requests over {@link RaftConnections}, and adds three rules on the side that
+ * answers:
+ *
+ * <ul>
+ *   <li>Requests to a former disk of this node are refused. The other members would count on the
+ *       entries that it had stored.
+ *   <li>A group handles one request at a time that depends on its log. Ratis appends on another
+ *       thread than the one that has checked the request, so a vote or another leader's entries
+ *       could come in between.
+ *   <li>A vote is granted only once it is durable.
+ * </ul>
+ */
+final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsynchronousProtocol {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftTransport.class);
+
+  private final Endpoint listen;
+  private final RaftConnections connections;
+  private final Supplier<MessageLite> status;
+  private final Consumer<Endpoint> ended;
+  private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
+  private final Map<Division, Semaphore> turns = Collections.synchronizedMap(new WeakHashMap<>());
+  private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
+      new ConcurrentHashMap<>();
+  private final Map<List<?>, Object> readLocks = new ConcurrentHashMap<>();
+  private volatile RaftServer server;
+
+  /**
+   * Does nothing before Ratis starts it.
+   *
+   * @param status answers {@link StatusExchange}
+   * @param ended see {@link RaftConnections#listen}
+   */
+  RaftTransport(
+      Endpoint listen,
+      RaftConnections connections,
+      Supplier<MessageLite> status,
+      Consumer<Endpoint> ended) {
+    this.listen = listen;
+    this.connections = connections;
+    this.status = status;
+    this.ended = ended;
+  }
+
+  /** Ratis finds this class by its name, and it finds the transport in {@link #parameters}. */
+  static final class Type implements RpcType {
+    @Override
+    public String name() {
+      return Type.class.getName();
+    }
+
+    @Override
+    public RpcFactory newFactory(Parameters parameters) {
+      return parameters.getNonNull(name(), RaftTransport.class);
+    }
+  }
+
+  Parameters parameters() {
+    var parameters = new Parameters();
+    parameters.put(getRpcType().name(), this, RaftTransport.class);
+    return parameters;
+  }
+
+  @Override
+  public RpcType getRpcType() {
+    return new Type();
+  }
+
+  @Override
+  public RaftServerRpc newRaftServerRpc(RaftServer created) {
+    server = created;
+    return this;
+  }
+
+  @Override
+  public LogAppender newLogAppender(Division own, LeaderState leader, FollowerInfo follower) {
+    return new Appender(this, own, leader, follower);
+  }
+
+  @Override
+  public void start() throws IOException {
+    var entries = RaftServerConfigKeys.Log.Appender.bufferByteLimit(server.getProperties());
+    connections.listen(listen, entries.getSize(), this::answer, ended);
+  }
+
+  @Override
+  public InetSocketAddress getInetSocketAddress() {
+    return Member.raftAddress(listen).socketAddress();
+  }
+
+  @Override
+  public void addRaftPeers(Collection<RaftPeer> peers) {
+    peers.forEach(peer -> nodes.put(peer.getId(), Member.of(peer).node()));
+  }
+
+  /** A connection that fails is never used again, so there is nothing to do. */
+  @Override
+  public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {}
+
+  @Override
+  public void close() throws IOException {
+    connections.stopListening();
+  }
+
+  /** Whether nothing listened at a member's port when this node last tried. */
+  boolean isRefusing(RaftPeerId member) {
+    Endpoint node = nodes.get(member);
+    return node != null && connections.isRefusing(node);
+  }
+
+  private Endpoint node(RaftRpcRequestProto request) throws IOException {
+    Endpoint node = nodes.get(RaftPeerId.valueOf(request.getReplyId()));
+    if (node == null) {
+      throw new IOException("this node does not know the member's address");
+    }
+    return node;
+  }
+
+  @Override
+  public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
+      throws IOException {
+    return appendEntries(request, () -> true);
+  }
+
+  /** Waits long for a slow disk or network, as long as the follower is alive. */
+  AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request, BooleanSupplier isAlive)
+      throws IOException {
+    Endpoint node = node(request.getServerRequest());
+    return AppendEntriesReplyProto.parseFrom(
+        connections.call(node, Kind.ENTRIES, request, LONG_LIMIT, isAlive));
+  }
+
+  /** Sends a request without entries that does not wait for its turn. */
+  AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
+    return AppendEntriesReplyProto.parseFrom(
+        call(request.getServerRequest(), Kind.HEARTBEAT, request));
+  }
+
+  @Override
+  public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    return RequestVoteReplyProto.parseFrom(call(request.getServerRequest(), Kind.VOTE, request));
+  }
+
+  @Override
+  public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request)
+      throws IOException {
+    return InstallSnapshotReplyProto.parseFrom(
+        call(request.getServerRequest(), Kind.SNAPSHOT, request));
+  }
+
+  @Override
+  public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
+      throws IOException {
+    return StartLeaderElectionReplyProto.parseFrom(
+        call(request.getServerRequest(), Kind.ELECTION, request));
+  }
+
+  private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
+    return connections.call(node(to), kind, request, ANSWER_LIMIT);
+  }
+
+  @Override
+  public RaftServerAsynchronousProtocol async() {
+    return this;
+  }
+
+  @Override
+  public CompletableFuture<AppendEntriesReplyProto> appendEntriesAsync(
+      AppendEntriesRequestProto request) {
+    return connections.async(() -> appendEntries(request));
+  }
+
+  /** All reads that come while the leader is being asked share the next call. */
+  @Override
+  public CompletableFuture<ReadIndexReplyProto> readIndexAsync(ReadIndexRequestProto request) {
+    RaftRpcRequestProto to = request.getServerRequest();
+    List<?> leader = List.of(to.getRaftGroupId(), to.getReplyId());
+    Blocking<ReadIndexReplyProto> read =
+        () -> {
+          synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
+            nextReads.compute(leader, (same, begun) -> null); // waits until it has been put there
+            return ReadIndexReplyProto.parseFrom(callLeader(to, Kind.READ_INDEX, request));
+          }
+        };
+    return nextReads.computeIfAbsent(leader, first -> connections.async(read));
+  }
+
+  /** Hands a proposal to the leader on another node. */
+  CompletableFuture<RaftClientReply> propose(RaftClientRequest request) {
+    RaftClientRequestProto proto = ClientProtoUtils.toRaftClientRequestProto(request);
+    return connections.async(() -> reply(callLeader(proto.getRpcRequest(), Kind.REQUEST, proto)));
+  }
+
+  /** Gives up as soon as the group has another leader. */
+  private byte[] callLeader(RaftRpcRequestProto to, Kind kind, MessageLite request)
+      throws IOException {
+    Division own = server.getDivision(group(to));
+    RaftPeerId leader = RaftPeerId.valueOf(to.getReplyId());
+    return connections.call(
+        node(to), kind, request, ANSWER_LIMIT, () -> leader.equals(own.getInfo().getLeaderId()));
+  }
+
+  /** Asks the state machine on another node, which may have to read much. */
+  RaftClientReply ask(Member other, RaftClientRequest request) throws IOException {
+    MessageLite proto = ClientProtoUtils.toRaftClientRequestProto(request);
+    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_LIMIT));
+  }
+
+  /** Asks a leader, also this node, to change the members. That goes on if this call is late. */
+  RaftClientReply changeMembers(Member leader, SetConfigurationRequest request) throws IOException {
+    // Behind address translation, a node may not reach itself by its own address.
+    if (leader.id().equals(server.getId())) {
+      return await(server.setConfigurationAsync(request), ANSWER_LIMIT);
+    }
+    MessageLite proto = ClientProtoUtils.toSetConfigurationRequestProto(request);
+    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, ANSWER_LIMIT));
+  }
+
+  private static RaftClientReply reply(byte[] answer) throws IOException {
+    return ClientProtoUtils.toRaftClientReply(RaftClientReplyProto.parseFrom(answer));
+  }
+
+  /**
+   * Stands for election without waiting for a timeout, if a group's leader has ended. All members
+   * call this, and only the one with the longest log stands, so that no votes are split. A wrong
+   * guess costs time and nothing else, because the election itself is Raft's.
+   */
+  void succeed(RaftGroupId group, Endpoint gone) throws IOException {
+    Division own = server.getDivision(group);
+    RaftPeerId leader = own.getInfo().getLeaderId();
+    if (leader == null || !gone.equals(nodes.get(leader))) {
+      return;
+    }
+    TermIndex last = inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
+    if (last == null) {
+      return;
+    }
+    Collection<RaftPeer> members = own.getRaftConf().getCurrentPeers();
+    int votes = 0;
+    for (RaftPeer member : members) {
+      if (member.getId().equals(own.getId())) {
+        votes++;
+      } else if (!member.getId().equals(leader) && !isRefusing(member.getId())) {
+        int order = lastEntry(own, member.getId(), last).compareTo(last);
+        if (order > 0 || (order == 0 && compare(member.getId(), own.getId()) > 0)) {
+          return;
+        }
+        votes++;
+      }
+    }
+    var request =
+        StartLeaderElectionRequestProto.newBuilder()
+            .setServerRequest(
+                ClientProtoUtils.toRaftRpcRequestProtoBuilder(
+                    RaftGroupMemberId.valueOf(leader, group), own.getId()))
+            .setLeaderLastEntry(last.toProto())
+            .build();
+    if (2 * votes > members.size()) {
+      var unused = stand(request);
+    }
+  }
+
+  private static int compare(RaftPeerId one, RaftPeerId other) {
+    return one.toString().compareTo(other.toString());
+  }
+
+  /** The answer to a pre-vote, which binds nobody, says where the voter's log ends. */
+  private TermIndex lastEntry(Division own, RaftPeerId member, TermIndex last) throws IOException {
+    RequestVoteRequestProto.Builder request =
+        RequestVoteRequestProto.newBuilder()
+            .setServerRequest(
+                ClientProtoUtils.toRaftRpcRequestProtoBuilder(own.getMemberId(), member))
+            .setCandidateTerm(own.getInfo().getCurrentTerm())
+            .setCandidateLastEntry(last.toProto())
+            .setPreVote(true);
+    return TermIndex.valueOf(requestVote(request.build()).getLastEntry());
+  }
+
+  private MessageLite answer(Kind kind, byte[] request) throws IOException {
+    return switch (kind) {
+      case HELLO, STATUS -> status.get();
+      case ENTRIES, HEARTBEAT -> append(AppendEntriesRequestProto.parseFrom(request), kind);
+      case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
+      case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
+      case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
+      case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
+      case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
+      case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
+    };
+  }
+
+  private MessageLite append(AppendEntriesRequestProto request, Kind kind) throws IOException {
+    Division own = division(request.getServerRequest());
+    Blocking<CompletableFuture<AppendEntriesReplyProto>> append =
+        () -> ((RaftServerAsynchronousProtocol) own).appendEntriesAsync(request);
+    return kind == Kind.ENTRIES ? inTurn(own, append) : await(append.run(), ANSWER_LIMIT);
+  }
+
+  private MessageLite vote(RequestVoteRequestProto request) throws IOException {
+    Division own = division(request.getServerRequest());
+    RequestVoteReplyProto vote =
+        inTurn(own, () -> completedFuture(((RaftServerProtocol) own).requestVote(request)));
+    if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
+      try {
+        new RaftFiles(
+                own.getRaftStorage().getStorageDir().getRoot().toPath(), PrivateDirectory::sync)
+            .syncVote();
+      } catch (IOException e) {
+        LOG.warn(
+            "Refused to vote in a Raft election, because the vote cannot be stored on disk: {}",
+            e.toString());
+        throw e;
+      }
+    }
+    return vote;
+  }
+
+  private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
+    Division own = division(request.getServerRequest());
+    return inTurn(own, () -> completedFuture(server.installSnapshot(request)));
+  }
+
+  private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)
+      throws IOException {
+    Division own = division(request.getServerRequest());
+    return inTurn(own, () -> completedFuture(server.startLeaderElection(request)));
+  }
+
+  private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
+    var own = (RaftServerAsynchronousProtocol) division(request.getServerRequest());
+    return await(own.readIndexAsync(request), ANSWER_LIMIT);
+  }
+
+  private MessageLite submit(RaftClientRequestProto request) throws IOException {
+    var own = (RaftClientAsynchronousProtocol) division(request.getRpcRequest());
+    return ClientProtoUtils.toRaftClientReplyProto(
+        await(
+            own.submitClientRequestAsync(ClientProtoUtils.toRaftClientRequest(request)),
+            ANSWER_LIMIT));
+  }
+
+  private MessageLite change(SetConfigurationRequestProto request) throws IOException {
+    var unused = division(request.getRpcRequest());
+    return ClientProtoUtils.toRaftClientReplyProto(
+        await(
+            server.setConfigurationAsync(ClientProtoUtils.toSetConfigurationRequest(request)),
+            ANSWER_LIMIT));
+  }
+
+  private Division division(RaftRpcRequestProto request) throws IOException {
+    if (!request.getReplyId().equals(server.getId().toByteString())) {
+      throw new IOException("this node has another disk now");
+    }
+    return server.getDivision(group(request));
+  }
+
+  private static RaftGroupId group(RaftRpcRequestProto request) {
+    return ProtoUtils.toRaftGroupId(request.getRaftGroupId());
+  }
+
+  /** Runs a step when the group's last one is complete, even if its caller has given up. */
+  private <T> T inTurn(Division own, Blocking<CompletableFuture<T>> step) throws IOException {
+    Semaphore turn = turns.computeIfAbsent(own, first -> new Semaphore(1, true));
+    try {
+      if (!turn.tryAcquire(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
+        throw new IOException("an earlier request still waits for this node's disk");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw IOUtils.toInterruptedIOException("waiting for an earlier request", e);
+    }
+    CompletableFuture<T> running = completedFuture(null);
+    try {
+      running = step.run();
+    } finally {
+      running = running.whenComplete((result, failure) -> turn.release());
+    }
+    return await(running, LONG_LIMIT);
+  }
+
+  private static <T> T await(CompletableFuture<T> answer, Duration limit) throws IOException {
+    return IOUtils.getFromFuture(
+        answer, () -> "Raft", TimeDuration.valueOf(limit.toMillis(), TimeUnit.MILLISECONDS));
+  }
+}

@@ -1,0 +1,138 @@
+package io.herald.persistence.replicated;
+
+import static io.herald.persistence.replicated.RaftConnections.HANDSHAKES_MAX;
+import static io.herald.persistence.replicated.RaftConnections.Kind.STATUS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.config.Endpoint;
+import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class RaftConnectionsTest {
+  private static final Duration FOR_EVER = Duration.ofHours(1);
+
+  private final Endpoint first = address();
+  private final Endpoint second = address();
+  private final List<AutoCloseable> opened = new ArrayList<>();
+  private final List<Endpoint> ended = new CopyOnWriteArrayList<>();
+
+  @AfterEach
+  void close() throws Exception {
+    for (AutoCloseable each : opened) {
+      each.close();
+    }
+  }
+
+  @Test
+  void aFailureReachesTheCallerAndSpoilsNoLaterCall() throws Exception {
+    RaftConnections caller = start(first);
+    start(second);
+    assertThatThrownBy(() -> call(caller, "")).hasMessageContaining("nothing was said");
+    String large = "x".repeat(3 << 20);
+    assertThat(call(caller, large)).isEqualTo(large);
+  }
+
+  @Test
+  void theFirstCallAfterARestartIsAnswered() throws Exception {
+    RaftConnections caller = start(first);
+    RaftConnections before = start(second);
+    assertThat(call(caller, "one")).isEqualTo("one");
+    before.close();
+    start(second);
+    assertThat(call(caller, "two")).isEqualTo("two");
+  }
+
+  @Test
+  void aNodeLearnsThatItsCallerHasEnded() throws Exception {
+    RaftConnections caller = start(first);
+    RaftConnections called = start(second);
+    assertThat(call(caller, "one")).isEqualTo("one");
+    assertThat(called.isRefusing(first)).isFalse();
+    caller.close();
+    Await.until("it is reported", () -> ended.contains(first));
+    assertThat(called.isRefusing(first)).isTrue();
+  }
+
+  /** The request is larger than what the system buffers, so the caller hangs in a write. */
+  @Test
+  void aNodeThatReadsNothingHoldsNoCallerForEver() throws Exception {
+    RaftConnections caller = start(first);
+    opened.add(new ServerSocket(second.port() + 1));
+    StringValue large = StringValue.of("x".repeat(32 << 20));
+    assertThatThrownBy(() -> caller.call(second, STATUS, large, Duration.ofMillis(50)))
+        .hasMessageContaining("does not answer");
+    assertThatThrownBy(() -> caller.call(second, STATUS, large, FOR_EVER, () -> false))
+        .hasMessageContaining("does not answer");
+    var interrupted = new CompletableFuture<Thread>();
+    CompletableFuture<byte[]> call =
+        caller.async(
+            () -> {
+              Thread self = Thread.currentThread();
+              return caller.call(
+                  second,
+                  STATUS,
+                  large,
+                  FOR_EVER,
+                  () -> {
+                    interrupted.complete(self);
+                    return true;
+                  });
+            });
+    interrupted.get(Await.limitMillis(), TimeUnit.MILLISECONDS).interrupt();
+    Await.until("the call ends", call::isCompletedExceptionally);
+  }
+
+  @Test
+  void silentStrangersMakeRoomForOthers() throws Exception {
+    RaftConnections caller = start(first);
+    start(second);
+    List<Socket> strangers = new ArrayList<>();
+    while (strangers.size() < 2 * HANDSHAKES_MAX) {
+      strangers.add(new Socket(second.host(), second.port() + 1));
+    }
+    opened.addAll(strangers);
+    assertThat(call(caller, "one")).isEqualTo("one");
+    strangers.get(0).setSoTimeout(1); // it has been closed before that call was accepted
+    assertThat(strangers.get(0).getInputStream().read()).isNegative();
+  }
+
+  private static Endpoint address() {
+    return new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort());
+  }
+
+  /** A node that repeats what it is told. */
+  private RaftConnections start(Endpoint self) throws IOException {
+    var node = new RaftConnections(self, Optional.empty(), Duration.ofMillis(20));
+    opened.add(node);
+    node.listen(
+        self,
+        0,
+        (kind, request) -> {
+          if (request.length == 0) {
+            throw new IOException("nothing was said");
+          }
+          return StringValue.parseFrom(request);
+        },
+        ended::add);
+    return node;
+  }
+
+  private String call(RaftConnections caller, String text) throws IOException {
+    return StringValue.parseFrom(caller.call(second, STATUS, StringValue.of(text), FOR_EVER))
+        .getValue();
+  }
+}
