@@ -127,7 +127,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    EarlyRemoval.start(system, replicas::hasQuorumWithout);
+    EarlyRemoval.start(system, replicas);
     return EmbeddedNodeStore.forBroker(
         system, store, new FencedLeases(leases.begin(system), replicas), Optional.of(replicas));
   }

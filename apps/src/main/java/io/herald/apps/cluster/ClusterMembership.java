@@ -77,6 +77,7 @@ final class ClusterMembership {
     ClusterMembership membership = new ClusterMembership(system, settings.cluster(), known);
     Config config = system.settings().config();
     ClusterAgreement.joining(config, membership::refuse);
+    GossipPace.start(system);
     membership.ask(ClusterLease.Leases.of(system.classicSystem()));
     membership.awaitUp();
     AkkaStartupLog.restoreErrors();

@@ -1,6 +1,7 @@
 package io.herald.apps.cluster;
 
 import akka.actor.Address;
+import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -8,16 +9,19 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.Cluster;
+import akka.cluster.ClusterEvent.UnreachableMember;
 import akka.cluster.Member;
+import akka.cluster.MemberStatus;
+import akka.cluster.typed.Subscribe;
 import akka.remote.DefaultFailureDetectorRegistry;
 import io.herald.config.Endpoint;
 import io.herald.lookup.actor.NodeActors;
+import io.herald.persistence.replicated.Replicas;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /**
  * Removes a dead node from the cluster once the store has a quorum without it. Akka's split brain
@@ -25,11 +29,16 @@ import java.util.function.Predicate;
  * over the node's topics. A node that is only slow has these two seconds: its operating system
  * still accepts connections for it.
  *
- * <p>If a silent node's operating system refuses connections, its process has died, and nobody
- * waits for {@code --cluster-failure-after}.
+ * <p>If a node's operating system refuses connections, its process has died, and nobody waits for
+ * {@code --cluster-failure-after}.
  */
 public final class EarlyRemoval {
-  private static final Duration INTERVAL = Duration.ofMillis(200);
+  /** While all is well. The store's own connections report most deaths at once. */
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** While a node is unreachable. */
+  private static final Duration SOON = Duration.ofMillis(50);
+
   private static final int CONNECT_MILLIS = 300;
 
   private enum Message {
@@ -37,66 +46,84 @@ public final class EarlyRemoval {
     TRIED
   }
 
-  private final ActorContext<Message> context;
-  private final TimerScheduler<Message> timers;
+  private final ActorContext<Object> context;
+  private final TimerScheduler<Object> timers;
   private final Cluster cluster;
-  private final Predicate<Endpoint> isLost;
+  private final Replicas replicas;
   private boolean isRemoving;
 
   private EarlyRemoval(
-      ActorContext<Message> context, TimerScheduler<Message> timers, Predicate<Endpoint> isLost) {
+      ActorContext<Object> context, TimerScheduler<Object> timers, Replicas replicas) {
     this.context = context;
     this.timers = timers;
     this.cluster = Cluster.get(context.getSystem());
-    this.isLost = isLost;
+    this.replicas = replicas;
+    ActorRef<Object> self = context.getSelf();
+    replicas.whenEnded(self::tell);
+    akka.cluster.typed.Cluster.get(context.getSystem())
+        .subscriptions()
+        .tell(Subscribe.create(self.narrow(), UnreachableMember.class));
     timers.startSingleTimer(Message.CHECK, INTERVAL);
   }
 
-  /**
-   * {@code isLost} tells whether the store has a quorum without a node; true on one node at most.
-   */
-  public static void start(ActorSystem<?> system, Predicate<Endpoint> isLost) {
-    Behavior<Message> watch =
+  /** Watches the other nodes that keep copies. */
+  public static void start(ActorSystem<?> system, Replicas replicas) {
+    Behavior<Object> watch =
         Behaviors.setup(
             context ->
                 Behaviors.withTimers(
                     timers -> {
-                      var removal = new EarlyRemoval(context, timers, isLost);
+                      var removal = new EarlyRemoval(context, timers, replicas);
                       return Behaviors.receiveMessage(removal::receive);
                     }));
     system.systemActorOf(
         NodeActors.lasting(watch), "herald-early-removal", DispatcherSelector.blocking());
   }
 
-  private Behavior<Message> receive(Message message) {
+  /**
+   * Also takes an {@link UnreachableMember}, and the address of a node that seems to have ended.
+   */
+  private Behavior<Object> receive(Object message) {
     if (message == Message.TRIED) {
       isRemoving = false;
-    } else {
-      timers.startSingleTimer(Message.CHECK, INTERVAL); // first, because a check may fail
-      for (Member member : cluster.state().getMembers()) {
-        check(member);
+      return Behaviors.same();
+    }
+    boolean isCalm = message == Message.CHECK && cluster.state().getUnreachable().isEmpty();
+    timers.startSingleTimer(Message.CHECK, isCalm ? INTERVAL : SOON); // first: a check may fail
+    for (Member member : cluster.state().getMembers()) {
+      Endpoint node = Endpoint.parse(ClusterView.endpoint(member.address()));
+      if (cluster.state().getUnreachable().contains(member)) {
+        removeIfLost(member, node);
+      } else {
+        check(member, node, node.equals(message) && member.status() == MemberStatus.up());
       }
     }
     return Behaviors.same();
   }
 
-  private void check(Member member) {
-    Endpoint node = Endpoint.parse(ClusterView.endpoint(member.address()));
-    if (!cluster.state().getUnreachable().contains(member)) {
-      detector(member.address())
-          .filter(detector -> detector.isSilent() && hasDied(connect(node)))
-          .ifPresent(PatientFailureDetector::died);
-    } else if (isLost.test(node)) {
-      Optional<IOException> failure = connect(node);
-      if (hasDied(failure)) {
-        ClusterLease.endSession(context.getSystem(), member);
-      }
-      if (failure.isPresent() && !isRemoving) {
-        context.pipeToSelf(
-            ClusterLease.remove(context.getSystem(), member),
-            (isRemoved, unclear) -> Message.TRIED);
-        isRemoving = true;
-      }
+  private void check(Member member, Endpoint node, boolean seemsEnded) {
+    detector(member.address())
+        .filter(detector -> (seemsEnded || detector.isSilent()) && hasDied(connect(node)))
+        .ifPresent(
+            detector -> {
+              detector.died();
+              GossipPace.reportUnreachable(context.getSystem());
+            });
+  }
+
+  /** One node at most finds that the store has a quorum without the other one. */
+  private void removeIfLost(Member member, Endpoint node) {
+    if (isRemoving || member.status() == MemberStatus.down() || !replicas.hasQuorumWithout(node)) {
+      return;
+    }
+    Optional<IOException> failure = connect(node);
+    if (hasDied(failure)) {
+      ClusterLease.endSession(context.getSystem(), member);
+    }
+    if (failure.isPresent()) {
+      context.pipeToSelf(
+          ClusterLease.remove(context.getSystem(), member), (isRemoved, unclear) -> Message.TRIED);
+      isRemoving = true;
     }
   }
 

@@ -217,6 +217,13 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
         .anyMatch(member -> member.address().equals(partition.path().address()));
   }
 
+  private boolean isMember() {
+    return Cluster.get(getContext().getSystem())
+        .state()
+        .members()
+        .exists(member -> member.address().equals(partition.path().address()));
+  }
+
   /**
    * Waits for late answers: {@link io.herald.broker.topic.LostLetters} answers commands that reach
    * the other node after the partition has stopped, and these answers may arrive after the notice
@@ -226,7 +233,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     isGone = true;
     timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
-    if (appends.isEmpty()) {
+    if (appends.isEmpty() || isUnreachable() || !isMember()) { // a dead node sends none
       return Behaviors.stopped();
     }
     timers.startSingleTimer(LateAnswersOver.INSTANCE, settings.lateAnswers());

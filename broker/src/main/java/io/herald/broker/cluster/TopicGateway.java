@@ -61,6 +61,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private record PartitionEnded(int index, PartitionRef partition) {}
 
+  /** Asks again for a partition that has just ended. */
+  private record LocateAgain(int index, Duration after) {}
+
   private enum Check {
     INSTANCE
   }
@@ -79,6 +82,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
    * moves.
    */
   private static final Duration CHECK = Duration.ofSeconds(1);
+
+  private static final Duration FIRST_RETRY = Duration.ofMillis(40);
 
   /**
    * Number of checks after which waiting clients are refused. Longer than a failover takes, but
@@ -173,6 +178,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       onPartitionEnded(ended);
     } else if (message instanceof RemotePartition.Silence silence) {
       onSilence(silence);
+    } else if (message instanceof LocateAgain again) {
+      locateSoon(again.index(), again.after().multipliedBy(2));
     } else if (message == Check.INSTANCE) {
       isChecking = false;
       check();
@@ -346,8 +353,18 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       partitions[ended.index()] = null;
       silent.remove(ended.partition().actor());
       publish();
-      locate(ended.index());
+      locateSoon(ended.index(), FIRST_RETRY);
       scheduleCheck();
+    }
+  }
+
+  /** The first requests are lost if sharding has not heard yet that the partition has gone. */
+  private void locateSoon(int index, Duration retry) {
+    if (partitions[index] == null) {
+      locate(index);
+      if (retry.compareTo(CHECK.dividedBy(2)) < 0) {
+        getContext().scheduleOnce(retry, getContext().getSelf(), new LocateAgain(index, retry));
+      }
     }
   }
 
