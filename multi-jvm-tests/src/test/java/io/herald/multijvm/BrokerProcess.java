@@ -90,12 +90,12 @@ public final class BrokerProcess implements AutoCloseable {
 
   /** SIGSTOP: it does nothing until {@link #resume}, and does not know that time passes. */
   public void pause() throws Exception {
-    broker.signal("STOP");
+    broker.pause();
   }
 
   /** SIGCONT. */
   public void resume() throws Exception {
-    broker.signal("CONT");
+    broker.resume();
   }
 
   public boolean isAlive() {

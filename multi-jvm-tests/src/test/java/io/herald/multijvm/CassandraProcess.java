@@ -138,12 +138,12 @@ public final class CassandraProcess implements AutoCloseable {
 
   /** SIGSTOP: connections stay open and nothing is answered. */
   public void hold() throws Exception {
-    server.signal("STOP");
+    server.pause();
   }
 
   /** SIGCONT. */
   public void goOn() throws Exception {
-    server.signal("CONT");
+    server.resume();
   }
 
   /** Starts it again on its data and its ports, after {@link #kill9}; returns when it answers. */

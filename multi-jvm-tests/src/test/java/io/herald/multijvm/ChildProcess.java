@@ -65,9 +65,10 @@ public final class ChildProcess {
         () -> pattern + " in the output of " + process.info() + ":\n" + logTail(),
         limit,
         () -> {
+          boolean hasEnded = !process.isAlive(); // first, because its last words count
           found[0] = pattern.matcher(output());
           boolean matches = found[0].find();
-          if (!matches && !process.isAlive()) {
+          if (!matches && hasEnded) {
             throw new AssertionError("ended with " + process.exitValue() + ":\n" + logTail());
           }
           return matches;
@@ -86,9 +87,34 @@ public final class ChildProcess {
     process.destroy();
   }
 
-  /** Sends a signal by its name, such as STOP. */
-  void signal(String name) throws Exception {
-    run("kill", "-" + name, Long.toString(process.pid()));
+  /**
+   * SIGSTOP, and waits until it has taken effect: the other threads go on until the one that gets
+   * the signal has a processor.
+   */
+  void pause() throws Exception {
+    run("kill", "-STOP", Long.toString(process.pid()));
+    Await.until("process " + process.pid() + " stands still", () -> !hasActiveThread());
+  }
+
+  /** SIGCONT. */
+  void resume() throws Exception {
+    run("kill", "-CONT", Long.toString(process.pid()));
+  }
+
+  /** A thread that waits for a disk does not count: it stops when the disk has answered. */
+  private boolean hasActiveThread() {
+    File[] threads = new File("/proc/" + process.pid() + "/task").listFiles();
+    return threads != null && Stream.of(threads).anyMatch(ChildProcess::isActive);
+  }
+
+  private static boolean isActive(File thread) {
+    try {
+      String stat = Files.readString(thread.toPath().resolve("stat"), ISO_8859_1);
+      return stat.startsWith(") R", stat.lastIndexOf(')'))
+          || stat.startsWith(") S", stat.lastIndexOf(')'));
+    } catch (IOException hasEnded) {
+      return false;
+    }
   }
 
   /** Changes a soft limit by its name in {@code prlimit}, such as fsize. */

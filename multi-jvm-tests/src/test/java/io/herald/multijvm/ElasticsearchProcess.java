@@ -134,12 +134,12 @@ final class ElasticsearchProcess implements AutoCloseable {
 
   /** SIGSTOP: nothing is answered. */
   void hold() throws Exception {
-    server.signal("STOP");
+    server.pause();
   }
 
   /** SIGCONT. */
   void goOn() throws Exception {
-    server.signal("CONT");
+    server.resume();
   }
 
   /** The answer, whatever its status. */

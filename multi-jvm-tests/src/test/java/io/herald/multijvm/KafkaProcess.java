@@ -93,12 +93,12 @@ final class KafkaProcess implements AutoCloseable {
 
   /** SIGSTOP: nothing is answered. */
   void hold() throws Exception {
-    server.signal("STOP");
+    server.pause();
   }
 
   /** SIGCONT. */
   void goOn() throws Exception {
-    server.signal("CONT");
+    server.resume();
   }
 
   /** All records of a topic. */

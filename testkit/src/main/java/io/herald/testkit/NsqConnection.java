@@ -148,7 +148,7 @@ public final class NsqConnection implements Closeable {
 
   /** The next message. Heartbeats are answered; any other frame is a {@link RefusedException}. */
   public ReceivedMessage delivery() throws IOException {
-    return delivery(readTimeout)
+    return delivery(Await.patience(readTimeout))
         .orElseThrow(() -> new SocketTimeoutException("no message within " + readTimeout));
   }
 
@@ -196,7 +196,7 @@ public final class NsqConnection implements Closeable {
   public void upgradeTls(SSLEngine engine) throws IOException {
     engine.setUseClientMode(true);
     TlsStreams layer = new TlsStreams(engine, reader.rest(), out);
-    socket.setSoTimeout((int) readTimeout.toMillis());
+    socket.setSoTimeout((int) Await.patience(readTimeout).toMillis());
     layer.handshake();
     upgrade(layer.input(), layer.output());
   }
