@@ -1,10 +1,7 @@
 package io.herald.multijvm;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
+import io.herald.testkit.LiveFiles;
 import java.nio.file.Path;
-import java.util.stream.Stream;
 
 /** Retention per topic over the embedded store: files shrink. */
 @HeraldOnly("keeps nothing that is finished")
@@ -16,23 +13,10 @@ class RetentionTest extends RetentionScenario {
 
   /** Bytes of all files of segments. */
   @Override
-  long size(Path dataPath) throws IOException {
-    try (Stream<Path> files = Files.walk(dataPath.resolve("journal"))) {
-      return files.filter(RetentionTest::isOfSegment).mapToLong(RetentionTest::bytes).sum();
-    } catch (UncheckedIOException goneMeanwhile) {
-      return Long.MAX_VALUE;
-    }
-  }
-
-  private static boolean isOfSegment(Path file) {
-    return file.getParent().getFileName().toString().startsWith("segment");
-  }
-
-  private static long bytes(Path file) {
-    try {
-      return Files.size(file);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+  long size(Path dataPath) {
+    return LiveFiles.below(dataPath.resolve("journal"))
+        .filter(file -> file.getParent().getFileName().toString().startsWith("segment"))
+        .mapToLong(LiveFiles::bytes)
+        .sum();
   }
 }

@@ -36,15 +36,12 @@ import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
+import io.herald.testkit.LiveFiles;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -134,11 +131,9 @@ class FailingJournalTest {
   }
 
   private static long snapshots(Path directory) {
-    try (Stream<Path> files = Files.walk(directory.resolve("snapshots"))) {
-      return files.filter(file -> file.toString().contains("segment")).count();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return LiveFiles.below(directory.resolve("snapshots"))
+        .filter(file -> file.toString().contains("segment"))
+        .count();
   }
 
   private static void refusesOneAppend(PartitionWorld world, Runnable failNext) {

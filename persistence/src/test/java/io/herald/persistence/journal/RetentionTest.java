@@ -16,11 +16,10 @@ import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
 import io.herald.config.Durability;
+import io.herald.testkit.LiveFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -108,13 +107,7 @@ final class RetentionTest {
     }
   }
 
-  private static long bytes(Path tree) throws IOException {
-    long bytes = 0;
-    try (Stream<Path> paths = Files.walk(tree)) {
-      for (Path path : (Iterable<Path>) paths.filter(Files::isRegularFile)::iterator) {
-        bytes += Files.size(path);
-      }
-    }
-    return bytes;
+  private static long bytes(Path tree) {
+    return LiveFiles.below(tree).mapToLong(LiveFiles::bytes).sum();
   }
 }

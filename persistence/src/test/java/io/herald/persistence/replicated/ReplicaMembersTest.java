@@ -49,7 +49,7 @@ class ReplicaMembersTest extends ThreeMachines {
     machines[1].replicas().whenComplete().toCompletableFuture().get(60, TimeUnit.SECONDS);
 
     stop(0); // now the new disk counts
-    machines[2].write(ID, expected.size() + 1, "last").get(60, TimeUnit.SECONDS);
+    store(2, expected.size() + 1, "last");
   }
 
   @Test

@@ -6,6 +6,7 @@ import akka.Done;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.Ownership;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -14,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -36,7 +38,7 @@ class ReplicasTest extends ThreeMachines {
     }
 
     stop(0);
-    machines[2].write(ID, 3, "three").get(60, TimeUnit.SECONDS);
+    store(2, 3, "three");
 
     start(0);
     awaitEvents(machines[0], "one", "two", "three");
@@ -123,11 +125,19 @@ class ReplicasTest extends ThreeMachines {
         "another machine leads",
         () -> full.home(full.partOf(ID)),
         home -> home.isPresent() && !home.get().equals(members.get(0).toString()));
-    assertThat(full.trouble()).get().asString().contains("damaged");
+    assertThat(trouble(full)).get().asString().contains("damaged");
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
-    assertThat(full.trouble()).isEmpty();
+    Await.until("it has no trouble any more", full::trouble, Optional::isEmpty);
+  }
+
+  /** Its trouble apart from elections, which a busy machine may cause at any time. */
+  private static Optional<String> trouble(Replicas replicas) {
+    return Await.until(
+        "all groups have leaders",
+        replicas::trouble,
+        trouble -> !trouble.orElse("").contains("knows no leader"));
   }
 
   @Test
@@ -145,7 +155,10 @@ class ReplicasTest extends ThreeMachines {
         LIMIT,
         () -> broken.home(part),
         home -> home.isPresent() && !home.get().equals(self));
-    assertThat(broken.users(part)).hasSize(2).doesNotContain(self);
+    Await.until(
+        "only the others can use it",
+        () -> broken.users(part),
+        users -> users.size() == 2 && !users.contains(self));
     store(1, 2, "two");
   }
 
@@ -154,10 +167,9 @@ class ReplicasTest extends ThreeMachines {
   void machinesVoteAgainWhenTheirDisksHaveRoomAgain() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     lead(0);
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path vote : files.filter(file -> file.endsWith("raft-meta")).toList()) {
-        Files.write(vote, new byte[0]);
-      }
+    for (Path vote :
+        LiveFiles.below(directory).filter(file -> file.endsWith("raft-meta")).toList()) {
+      Files.write(vote, new byte[0]);
     }
     stop(0);
     store(1, 2, "two");
@@ -198,7 +210,7 @@ class ReplicasTest extends ThreeMachines {
     machines[1].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     for (Machine machine : machines) {
       awaitEvents(machine, "one");
-      assertThat(machine.replicas().trouble()).isEmpty();
+      assertThat(trouble(machine.replicas())).isEmpty();
     }
   }
 
@@ -209,7 +221,7 @@ class ReplicasTest extends ThreeMachines {
     machines[2].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
-      assertThat(machine.replicas().trouble()).isEmpty();
+      assertThat(trouble(machine.replicas())).isEmpty();
     }
   }
 
@@ -231,15 +243,9 @@ class ReplicasTest extends ThreeMachines {
           for (int i = 0; i < 60; i++) { // the size of the store is looked up now and then
             machines[1].replicas().makeDurable();
           }
-          return bytes(directory.resolve("node1").resolve("raft"));
+          return LiveFiles.below(directory.resolve("node1/raft")).mapToLong(LiveFiles::bytes).sum();
         },
         bytes -> bytes < 25_000_000);
-  }
-
-  private static long bytes(Path directory) throws IOException {
-    try (Stream<Path> files = Files.walk(directory)) {
-      return files.mapToLong(file -> file.toFile().length()).sum();
-    }
   }
 
   /** It has deleted what it had by then, and the next leader's log goes on where it was. */

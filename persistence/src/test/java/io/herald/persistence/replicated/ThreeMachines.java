@@ -7,6 +7,7 @@ import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.lease.StoreParts.CopyComparison;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,10 +80,11 @@ abstract class ThreeMachines {
   }
 
   /** The only file with the events. */
-  Path log(int machine) throws IOException {
-    try (Stream<Path> files = Files.walk(directory.resolve("node" + machine).resolve("journal"))) {
-      return files.filter(file -> file.toString().endsWith(".log")).findFirst().orElseThrow();
-    }
+  Path log(int machine) {
+    return LiveFiles.below(directory.resolve("node" + machine).resolve("journal"))
+        .filter(file -> file.toString().endsWith(".log"))
+        .findFirst()
+        .orElseThrow();
   }
 
   static void awaitAllOrNothing(Machine machine, String... expected) {
