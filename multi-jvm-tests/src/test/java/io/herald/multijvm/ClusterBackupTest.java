@@ -4,14 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
-import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -104,8 +102,8 @@ class ClusterBackupTest {
   @Test
   void anyNodeSavesTheWholeClusterWhileMessagesCome() throws Exception {
     HttpProbe http = new HttpProbe(nodes.get(0).http());
-    assertThat(http.post("/topic/create?topic=t&partition_num=8").status()).isEqualTo(200);
-    assertThat(http.post("/channel/create?topic=t&channel=c").status()).isEqualTo(200);
+    http.change("/topic/create?topic=t&partition_num=8");
+    http.change("/channel/create?topic=t&channel=c");
     Set<String> unfinished = new TreeSet<>();
     for (int i = 0; i < MESSAGES; i++) {
       String text = "message " + i;
@@ -115,11 +113,9 @@ class ClusterBackupTest {
     }
     assertThat(nodesWithoutAll()).isPositive();
     AtomicBoolean isEnding = new AtomicBoolean();
-    try (NsqConnection consumer = consumer(nodes.get(1))) {
+    try (ClusterConsumer consumer = consumer(nodes.get(1))) {
       for (int i = 0; i < FINISHED; i++) { // others are in flight
-        ReceivedMessage message = consumer.delivery();
-        consumer.fin(message.id());
-        unfinished.remove(message.text());
+        unfinished.remove(consumer.finishNext().text());
       }
       CompletableFuture<?> publisher = CompletableFuture.runAsync(() -> publish(http, isEnding));
       for (int node = 0; node < NODES; node++) {
@@ -147,13 +143,8 @@ class ClusterBackupTest {
   }
 
   private static void assertDelivers(BrokerProcess node, Set<String> expected) throws IOException {
-    Set<String> missing = new HashSet<>(expected);
-    try (NsqConnection consumer = consumer(node)) {
-      while (!missing.isEmpty()) {
-        ReceivedMessage message = consumer.delivery();
-        missing.remove(message.text());
-        consumer.fin(message.id());
-      }
+    try (ClusterConsumer consumer = consumer(node)) {
+      assertThat(consumer.finishUntil(expected, ReceivedMessage::text)).containsAll(expected);
     }
   }
 
@@ -170,12 +161,8 @@ class ClusterBackupTest {
     return groups.stream().filter(each -> each.size() < all).count();
   }
 
-  private static NsqConnection consumer(BrokerProcess node) throws IOException {
-    NsqConnection consumer = NsqConnection.open(node.tcp());
-    consumer.readTimeout(LIMIT);
-    consumer.sub("t", "c");
-    consumer.rdy(2 * FINISHED);
-    return consumer;
+  private static ClusterConsumer consumer(BrokerProcess node) throws IOException {
+    return new ClusterConsumer(node, "t", "c", 2 * FINISHED);
   }
 
   private static void publish(HttpProbe http, AtomicBoolean isEnding) {

@@ -113,6 +113,11 @@ final class DeliveryLedger {
     }
   }
 
+  /** The node has refused a FIN, REQ or TOUCH of a message that the consumer held. */
+  void refused(String error) {
+    violations.add(error);
+  }
+
   /** The node is about to be killed. */
   void killed(long now) {
     long flushed = now - FLUSH.toMillis();

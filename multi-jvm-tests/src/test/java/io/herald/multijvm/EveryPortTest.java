@@ -8,7 +8,6 @@ import io.herald.config.Endpoint;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;
-import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayOutputStream;
@@ -77,7 +76,12 @@ class EveryPortTest {
   @BeforeEach
   void start() throws Exception {
     List<CompletableFuture<BrokerProcess>> starts =
-        seeds.stream().map(self -> CompletableFuture.supplyAsync(() -> node(self))).toList();
+        seeds.stream()
+            .map(
+                self ->
+                    CompletableFuture.supplyAsync(
+                        () -> node(self), task -> new Thread(task).start()))
+            .toList();
     for (CompletableFuture<BrokerProcess> start : starts) {
       nodes.add(start.join());
     }
@@ -131,6 +135,7 @@ class EveryPortTest {
         LaunchOptions.defaults()
             .withMaxHeapMebibytes(256)
             .withHerald("--store", "replicated")
+            .withHerald("--cluster-failure-after", "10s") // the attack takes the processors
             .withHerald("--cluster-secret", "what no stranger knows, as long as it is")
             .withHerald("--cluster-address", self);
     for (String seed : seeds) {
@@ -148,8 +153,8 @@ class EveryPortTest {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("EveryPortTest: -Dseed=" + seed);
     HttpProbe http = new HttpProbe(nodes.get(0).http());
-    assertThat(http.post("/topic/create?topic=kept").status()).isEqualTo(200);
-    assertThat(http.post("/channel/create?topic=kept&channel=c").status()).isEqualTo(200);
+    http.change("/topic/create?topic=kept");
+    http.change("/channel/create?topic=kept&channel=c");
     Instant end = Instant.now().plus(LENGTH);
     long inputs = 0;
     do {
@@ -225,18 +230,9 @@ class EveryPortTest {
   }
 
   private Set<String> received() throws IOException {
-    Set<String> received = new TreeSet<>();
-    try (NsqConnection consumer = NsqConnection.open(nodes.get(1).tcp())) {
-      consumer.readTimeout(LIMIT);
-      consumer.sub("kept", "c");
-      consumer.rdy(100);
-      while (!received.containsAll(acknowledged)) {
-        ReceivedMessage delivery = consumer.delivery();
-        received.add(delivery.text());
-        consumer.fin(delivery.id());
-      }
+    try (ClusterConsumer consumer = new ClusterConsumer(nodes.get(1), "kept", "c", 100)) {
+      return consumer.finishUntil(acknowledged, ReceivedMessage::text);
     }
-    return received;
   }
 
   /** Each on a connection of its own, which begins with the magic. */

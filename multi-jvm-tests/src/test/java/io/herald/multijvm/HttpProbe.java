@@ -1,6 +1,7 @@
 package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -67,6 +68,28 @@ public final class HttpProbe {
 
   public Answer post(String path, String body) throws IOException, InterruptedException {
     return request("POST", path, body.getBytes(UTF_8));
+  }
+
+  /**
+   * Makes a change that may be repeated, as Herald's documentation says: again after 503 and 504,
+   * which a cluster may answer whenever a node or the store is slow.
+   */
+  void change(String path) throws Exception {
+    Answer answer =
+        Await.until(
+            path + " is answered",
+            Duration.ofMinutes(2),
+            () -> post(path),
+            seen -> seen.status() != 503 && seen.status() != 504);
+    assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
+  }
+
+  /** Waits until the channels have stored all that their consumers have done so far. */
+  void awaitStoredCursors() throws Exception {
+    Await.until(
+        "all cursors are stored",
+        () -> get("/verify").json().findValuesAsText("cursor"),
+        cursors -> cursors.contains("current") && !cursors.contains("behind"));
   }
 
   public Answer put(String path, String body) throws IOException, InterruptedException {

@@ -59,7 +59,7 @@ final class LoadConsumer implements Runnable {
       connection.sub(topic, channel);
       connection.rdy(READY);
       while (!stopped) {
-        Optional<ReceivedMessage> delivery = connection.delivery(POLL);
+        Optional<ReceivedMessage> delivery = poll(connection);
         if (delivery.isPresent()) {
           handle(connection, delivery.get());
         }
@@ -70,6 +70,19 @@ final class LoadConsumer implements Runnable {
       }
     } catch (IOException e) {
       // The broker was killed.
+    }
+  }
+
+  /** A partition that begins anew, because its lease has run out, takes its messages back. */
+  private Optional<ReceivedMessage> poll(NsqConnection connection) throws IOException {
+    try {
+      return connection.delivery(POLL);
+    } catch (RefusedException refused) {
+      if (!refused.getMessage().matches("E_(FIN|REQ|TOUCH)_FAILED .*")) {
+        throw refused;
+      }
+      ledger.refused(refused.getMessage());
+      return Optional.empty();
     }
   }
 

@@ -33,12 +33,12 @@ final class NodeLoad implements AutoCloseable {
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final List<Future<?>> running = new ArrayList<>();
 
-  /** Starts publishers and consumers; they end with the node. */
+  /** Starts publishers and consumers; they end with the node. In the first life, waits for OKs. */
   void start(BrokerProcess node, Random random) throws Exception {
     HttpProbe http = new HttpProbe(node.http());
-    http.post("/topic/create?topic=" + BUSY);
+    http.change("/topic/create?topic=" + BUSY);
     for (String channel : List.of("consumed", "archived")) {
-      http.post("/channel/create?topic=" + BUSY + "&channel=" + channel);
+      http.change("/channel/create?topic=" + BUSY + "&channel=" + channel);
     }
     InetSocketAddress tcp = node.tcp();
     for (int i = 0; i < 2; i++) {
@@ -46,6 +46,9 @@ final class NodeLoad implements AutoCloseable {
       run(new LoadConsumer(tcp, BUSY, "consumed", consumed, Manner.UNRELIABLE, random.nextLong()));
     }
     run(new LoadPublisher(tcp, WAITING, waiting, random.nextLong()));
+    Await.until(
+        "both topics have messages",
+        () -> !busy.acknowledged().isEmpty() && !waiting.acknowledged().isEmpty());
   }
 
   /** Waits for the threads of a node that ended at {@code endedAt}, in ms since 1970. */
@@ -88,7 +91,10 @@ final class NodeLoad implements AutoCloseable {
     }
   }
 
-  /** Nothing was early, came back after its FIN was on disk, or lost count of its attempts. */
+  /**
+   * Nothing was early, came back after its FIN was on disk, lost count of its attempts, or was
+   * taken from its consumer.
+   */
   void assertNoViolations() {
     for (DeliveryLedger ledger : ledgers()) {
       assertThat(ledger.violations()).isEmpty();

@@ -5,15 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
-import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -81,23 +78,23 @@ class PlacementByLoadTest {
 
   @Test
   void hotPartitionsPartAndGoToANodeThatJoins() throws Exception {
-    http().post("/topic/create?topic=pair&partition_num=2");
+    http().change("/topic/create?topic=pair&partition_num=2");
     Await.until(
         "its partitions are on both nodes",
         LIMIT,
         () -> nodesWith("pair"),
         nodes -> nodes.size() == 2);
     for (int i = 0; i < TOPICS; i++) {
-      http().post("/topic/create?topic=topic" + i);
-      http().post("/channel/create?topic=topic" + i + "&channel=channel");
+      http().change("/topic/create?topic=topic" + i);
+      http().change("/channel/create?topic=topic" + i + "&channel=channel");
     }
-    Await.until(
-        "each node has half of the topics",
-        LIMIT,
-        this::topicsByNode,
-        topics -> topics.values().stream().allMatch(has -> has.size() == TOPICS / 2));
-    List<String> hot =
-        topicsByNode().values().iterator().next().stream().limit(HOT_TOPICS).toList();
+    Map<Integer, Set<String>> halves =
+        Await.until(
+            "each node has half of the topics",
+            LIMIT,
+            this::topicsByNode,
+            topics -> topics.values().stream().allMatch(has -> has.size() == TOPICS / 2));
+    List<String> hot = halves.values().iterator().next().stream().limit(HOT_TOPICS).toList();
     for (String topic : hot) {
       publishers.put(topic, new Publisher(topic));
       publishers.get(topic).start();
@@ -131,21 +128,9 @@ class PlacementByLoadTest {
 
   /** All of a topic's messages, until every one that was acknowledged is there. */
   private Set<Long> received(String topic, PublishLedger ledger) throws Exception {
-    Set<Long> received = new HashSet<>();
-    try (NsqConnection consumer = NsqConnection.open(nodes.get(0).tcp())) {
-      consumer.sub(topic, "channel");
-      consumer.rdy(1000);
-      long deadline = System.nanoTime() + LIMIT.toNanos();
-      while (!received.containsAll(ledger.acknowledged()) && System.nanoTime() < deadline) {
-        Optional<ReceivedMessage> delivery = consumer.delivery(Duration.ofSeconds(1));
-        while (delivery.isPresent()) {
-          received.add(LoadMessage.of(delivery.get()).id());
-          consumer.fin(delivery.get().id());
-          delivery = consumer.delivery(Duration.ofMillis(1));
-        }
-      }
+    try (ClusterConsumer consumer = new ClusterConsumer(nodes.get(0), topic, "channel", 1000)) {
+      return consumer.finishUntil(ledger.acknowledged(), message -> LoadMessage.of(message).id());
     }
-    return received;
   }
 
   /** The TCP ports of the nodes that have these topics. */

@@ -171,10 +171,8 @@ class SharedStoreClusterTest {
   void partitionsOnSeveralNodesAreOneTopicInTheConsole() throws Exception {
     HttpProbe http = new HttpProbe(nodes.get(0).http(), admin);
     for (String topic : List.of("orders", "secrets")) {
-      assertThat(http.post("/topic/create?topic=" + topic + "&partition_num=6").status())
-          .isEqualTo(200);
-      assertThat(http.post("/channel/create?topic=" + topic + "&channel=ch").status())
-          .isEqualTo(200);
+      http.change("/topic/create?topic=" + topic + "&partition_num=6");
+      http.change("/channel/create?topic=" + topic + "&channel=ch");
     }
     Await.until(
         "all nodes have partitions",
@@ -187,12 +185,13 @@ class SharedStoreClusterTest {
     for (BrokerProcess node : nodes) {
       JsonNode topics =
           Await.until(
-              "all messages are shown",
+              "all nodes answer, and all messages are shown",
               LIMIT,
               () -> view(node, "topics"),
-              found -> found.at("/rows/0/waiting").asInt() == MESSAGES);
+              found ->
+                  found.at("/rows/0/waiting").asInt() == MESSAGES
+                      && found.path("problems").isEmpty());
       assertThat(topics.path("total").asInt()).as("topics that the clerk may see").isOne();
-      assertThat(topics.path("problems")).isEmpty();
       Await.until(
           "the graph is that of all nodes",
           LIMIT,

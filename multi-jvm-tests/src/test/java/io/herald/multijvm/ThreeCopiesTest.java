@@ -5,15 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
-import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -64,7 +61,7 @@ class ThreeCopiesTest {
     List<CompletableFuture<Void>> starts = new ArrayList<>();
     for (int node = 0; node < NODES; node++) {
       int each = node; // one alone is never ready
-      starts.add(CompletableFuture.runAsync(() -> start(each)));
+      starts.add(CompletableFuture.runAsync(() -> start(each), task -> new Thread(task).start()));
       Await.until(
           () -> "the first node does not bring its data",
           LIMIT,
@@ -110,6 +107,9 @@ class ThreeCopiesTest {
   private void start(int node) {
     LaunchOptions options =
         options(node)
+            .with("--tcp-address", FreePort.address()) // they stay when it restarts by itself
+            .with("--http-address", FreePort.address())
+            .with("--lookup-http-address", FreePort.address())
             .withHerald("--store", "replicated")
             .withHerald("--cluster-address", seeds.get(node));
     for (String seed : seeds) {
@@ -126,8 +126,7 @@ class ThreeCopiesTest {
     HttpProbe http = new HttpProbe(nodes[through].http());
     for (int i = 0; i < MESSAGES; i++) {
       String text = round + " " + i;
-      Await.until(
-          nodes[through]::logTail, LIMIT, () -> http.post("/pub?topic=t", text).status() == 200);
+      await(nodes[through], () -> http.post("/pub?topic=t", text).status() == 200);
       acknowledged.add(text);
     }
   }
@@ -136,10 +135,7 @@ class ThreeCopiesTest {
   void messagesSurviveOneMachineAfterTheOther() throws Exception {
     publish(0, "all are there");
     HttpProbe first = new HttpProbe(nodes[0].http());
-    Await.until(
-        nodes[0]::logTail,
-        LIMIT,
-        () -> first.get("/metrics").text().contains("\nherald_complete_copies 3"));
+    await(nodes[0], () -> first.get("/metrics").text().contains("\nherald_complete_copies 3"));
     StringBuilder metrics = new StringBuilder(); // one of the nodes has the topic
     for (int node = 0; node < NODES; node++) {
       metrics.append(new HttpProbe(nodes[node].http()).get("/metrics").text());
@@ -150,19 +146,13 @@ class ThreeCopiesTest {
     WorkDirectory.delete(nodes[0].dataPath());
     publish(1, "the first machine has burnt");
     start(0);
-    Await.until(
-        nodes[0]::logTail,
-        LIMIT,
-        () -> new HttpProbe(nodes[0].http()).get("/ready").status() == 200);
+    await(nodes[0], () -> new HttpProbe(nodes[0].http()).get("/ready").status() == 200);
 
     nodes[1].kill9();
     publish(0, "the second machine is gone");
 
     HttpProbe lookup = new HttpProbe(nodes[2].lookupHttp());
-    Await.until(
-        nodes[2]::logTail,
-        LIMIT,
-        () -> lookup.post("/cluster/free?node=" + seeds.get(1)).status() == 200);
+    await(nodes[2], () -> lookup.post("/cluster/free?node=" + seeds.get(1)).status() == 200);
     seeds.set(1, seed()); // its place is taken by a machine with another address
     WorkDirectory.delete(nodes[1].dataPath());
     start(1);
@@ -170,26 +160,16 @@ class ThreeCopiesTest {
     seeds.add(seed());
     start(NODES);
     publish(NODES, "a fourth machine serves clients");
-    Await.until(
-        nodes[0]::logTail,
-        LIMIT,
+    await(
+        nodes[2],
         () -> lookup.post("/cluster/remove?node=" + seeds.get(0)).text().contains("_left\":0"));
     nodes[0].kill9();
     publish(NODES, "the first machine is switched off");
 
-    Set<String> received = new HashSet<>();
-    try (NsqConnection consumer = NsqConnection.open(nodes[NODES].tcp())) {
-      consumer.readTimeout(LIMIT);
-      consumer.sub("t", "c");
-      consumer.rdy(MESSAGES);
-      while (!received.containsAll(acknowledged)) {
-        ReceivedMessage delivery = consumer.delivery();
-        received.add(delivery.text());
-        consumer.fin(delivery.id());
-      }
+    try (ClusterConsumer consumer = new ClusterConsumer(nodes[NODES], "t", "c", MESSAGES)) {
+      assertThat(consumer.finishUntil(acknowledged, ReceivedMessage::text)).isEqualTo(acknowledged);
     }
-    assertThat(received).isEqualTo(acknowledged);
-    Await.until(nodes[1]::logTail, LIMIT, () -> completeCopies() == NODES);
+    await(nodes[1], () -> completeCopies() == NODES);
     HeraldTool.Result verified =
         HeraldTool.result("verify", "--data-path", nodes[0].dataPath().toString());
     assertThat(verified.exitCode()).as(verified.output()).isZero();
@@ -208,7 +188,7 @@ class ThreeCopiesTest {
     publishAtOnce("/mpub?topic=t", small, bytes);
     publishAtOnce("/pub?topic=t", largest, bytes);
     start(2);
-    Await.until(nodes[1]::logTail, LIMIT, () -> completeCopies() == NODES);
+    await(nodes[1], () -> completeCopies() == NODES);
     MonitoringTest.assertPrometheusWatches(List.of(nodes[0], nodes[1], nodes[2]), Set.of());
   }
 
@@ -220,7 +200,7 @@ class ThreeCopiesTest {
           () -> {
             HttpProbe http = new HttpProbe(node.http());
             for (int sent = 0; sent < bytes / PUBLISHERS; sent += body.length) {
-              Await.until(node::logTail, LIMIT, () -> isStored(node, http, target, body));
+              await(node, () -> http.post(target, body).status() == 200);
             }
             return null;
           });
@@ -235,14 +215,22 @@ class ThreeCopiesTest {
     }
   }
 
-  private static boolean isStored(BrokerProcess node, HttpProbe http, String target, byte[] body)
+  /** A node that the others took for dead on a busy machine says so, and restarts by itself. */
+  private static void await(BrokerProcess node, Await.Look<Boolean, Exception> question)
       throws Exception {
-    try {
-      return http.post(target, body).status() == 200;
-    } catch (ConnectException restarts) { // after the others took it for dead on a busy machine
-      assertThat(node.isAlive()).as(node::logTail).isTrue();
-      return false;
-    }
+    Await.until(
+        node::logTail,
+        LIMIT,
+        () -> {
+          try {
+            return question.see();
+          } catch (IOException failure) {
+            if (!node.isAlive() || node.logged("herald: stopping unexpectedly").isEmpty()) {
+              throw new AssertionError(node.logTail(), failure);
+            }
+            return false;
+          }
+        });
   }
 
   private long completeCopies() throws Exception {

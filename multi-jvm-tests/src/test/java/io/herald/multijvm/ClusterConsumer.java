@@ -1,0 +1,65 @@
+package io.herald.multijvm;
+
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.RefusedException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * Consumes from nodes that share a store. They may move a partition at any time; then the FIN of a
+ * message in flight fails, and the message comes again.
+ */
+final class ClusterConsumer implements Closeable {
+  private static final Duration LIMIT = Duration.ofMinutes(2);
+
+  private final NsqConnection connection;
+
+  ClusterConsumer(BrokerProcess node, String topic, String channel, int readyCount)
+      throws IOException {
+    connection = NsqConnection.open(node.tcp()).readTimeout(LIMIT);
+    connection.sub(topic, channel);
+    connection.rdy(readyCount);
+  }
+
+  /** Waits for the next message, and sends its FIN. */
+  ReceivedMessage finishNext() throws IOException {
+    while (true) {
+      try {
+        ReceivedMessage message = connection.delivery();
+        connection.fin(message.id());
+        return message;
+      } catch (RefusedException refused) {
+        if (!refused.code().equals("E_FIN_FAILED")) {
+          throw refused;
+        }
+      }
+    }
+  }
+
+  /** Finishes messages until the expected ones have come; returns all that have. */
+  <T> Set<T> finishUntil(Set<T> expected, Function<ReceivedMessage, T> content) throws IOException {
+    Set<T> received = new HashSet<>();
+    Set<T> missing = new HashSet<>(expected);
+    long end = System.nanoTime() + Await.patience(LIMIT.multipliedBy(2)).toNanos();
+    while (!missing.isEmpty()) {
+      if (System.nanoTime() - end > 0) { // others come again and again
+        throw new AssertionError("never delivered: " + missing);
+      }
+      T next = content.apply(finishNext());
+      received.add(next);
+      missing.remove(next);
+    }
+    return received;
+  }
+
+  @Override
+  public void close() throws IOException {
+    connection.close();
+  }
+}
