@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Timeout;
 class DeadLetterCrashTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
   private static final int MESSAGES = 600;
+  private static final int BAD = MESSAGES - MESSAGES / 3;
   private static final int KILLS = Volume.of(2, 4);
 
   private final Random random = new Random();
@@ -92,7 +93,7 @@ class DeadLetterCrashTest {
     }
     Map<String, Integer> dead = deadBodies();
     assertThat(dead.keySet()).noneMatch(body -> body.startsWith("good"));
-    assertThat(dead).hasSize(MESSAGES - MESSAGES / 3);
+    assertThat(dead).hasSize(BAD);
     long twice = dead.values().stream().filter(copies -> copies > 1).count();
     System.out.println(twice + " of " + dead.size() + " were buried more than once");
   }
@@ -132,7 +133,7 @@ class DeadLetterCrashTest {
       dead.rdy(100);
       for (Optional<ReceivedMessage> letter = dead.delivery(LIMIT);
           letter.isPresent();
-          letter = dead.delivery(Duration.ofSeconds(3))) {
+          letter = dead.delivery(copies.size() < BAD ? LIMIT : Duration.ofSeconds(3))) {
         JsonNode envelope = new ObjectMapper().readTree(letter.get().body());
         assertThat(envelope.path("channel").asText()).isEqualTo("c");
         copies.merge(envelope.path("body").asText(), 1, Integer::sum);

@@ -27,7 +27,6 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 abstract class HistoryScenario {
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Duration CURSOR_FLUSH = Duration.ofMillis(1500);
   private static final int DELAY_MILLIS = 15_000; // the node is killed and back before
   private static final String CHANNEL = "billing";
   private static final String REPLAYED = "replayed";
@@ -72,7 +71,7 @@ abstract class HistoryScenario {
     whatIsSpentIsBuried();
     whatIsDeferredWaitsUnlessItIsCancelled();
     whatIsTooOldExpires();
-    Await.pass(CURSOR_FLUSH); // REQ is remembered as FIN is: not at once
+    http.awaitStoredCursors(); // REQ is remembered as FIN is: not at once
     node.kill9();
     node.close();
     begin();
@@ -96,6 +95,10 @@ abstract class HistoryScenario {
       await("all again", () -> client.received().size(), seen -> seen == 2 * orders.size());
       assertThat(client.received().subList(orders.size(), 2 * orders.size())).isEqualTo(orders);
     }
+    await( // or it would get the first message, which then comes behind the others
+        "the consumer has gone",
+        () -> http.channelStats(REPLAYED, CHANNEL).path("client_count").asInt(-1),
+        count -> count == 0);
     done("/channel/seek", REPLAYED, "&to=beginning");
   }
 

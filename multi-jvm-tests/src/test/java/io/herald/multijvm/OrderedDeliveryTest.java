@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.FreePort;
 import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -18,6 +19,7 @@ class OrderedDeliveryTest {
   private static final int MESSAGES_PER_PRODUCER = Volume.of(5_000, 12_500);
   private static final int KILLS = Volume.of(2, 3);
 
+  private final String address = FreePort.address(); // no other node gets it meanwhile
   private Path dataPath;
   private volatile BrokerProcess node;
 
@@ -34,7 +36,10 @@ class OrderedDeliveryTest {
 
   private void begin() throws Exception {
     LaunchOptions options =
-        LaunchOptions.defaults().withDataPath(dataPath).withHerald("--durability", "process");
+        LaunchOptions.defaults()
+            .withDataPath(dataPath)
+            .with("--tcp-address", address)
+            .withHerald("--durability", "process");
     node = BrokerProcess.start(options);
   }
 

@@ -1,7 +1,5 @@
 package io.herald.multijvm;
 
-import io.herald.testkit.Await;
-import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -9,8 +7,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("long")
 @HeraldOnly("has no such store")
 class RestartAfterKillOnCassandraTest extends RestartScenario {
-  private static final Duration CURSOR_FLUSH = Duration.ofMillis(1500);
-
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Override
@@ -19,8 +15,8 @@ class RestartAfterKillOnCassandraTest extends RestartScenario {
   }
 
   @Override
-  void end(BrokerProcess first) {
-    Await.pass(CURSOR_FLUSH);
+  void end(BrokerProcess first) throws Exception {
+    new HttpProbe(first.http()).awaitStoredCursors();
     first.kill9();
   }
 }

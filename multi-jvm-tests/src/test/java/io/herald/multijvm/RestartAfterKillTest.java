@@ -1,16 +1,12 @@
 package io.herald.multijvm;
 
-import io.herald.testkit.Await;
-import java.time.Duration;
 
-/** A node that was killed, more than one cursor flush after the last FIN. */
+/** A node that was killed after it had flushed its cursors. */
 @HeraldOnly("keeps messages in memory and loses them")
 class RestartAfterKillTest extends RestartScenario {
-  private static final Duration CURSOR_FLUSH = Duration.ofMillis(1500);
-
   @Override
-  void end(BrokerProcess first) {
-    Await.pass(CURSOR_FLUSH);
+  void end(BrokerProcess first) throws Exception {
+    new HttpProbe(first.http()).awaitStoredCursors();
     first.kill9();
   }
 }

@@ -75,12 +75,12 @@ abstract class RestartScenario {
   private static void pause(BrokerProcess first) throws Exception {
     HttpProbe http = new HttpProbe(first.http());
     for (String topic : new String[] {"paused-topic", "paused-channel"}) {
-      http.post("/topic/create?topic=" + topic);
-      http.post("/channel/create?topic=" + topic + "&channel=channel");
-      http.post("/channel/create?topic=" + topic + "&channel=running");
+      http.change("/topic/create?topic=" + topic);
+      http.change("/channel/create?topic=" + topic + "&channel=channel");
+      http.change("/channel/create?topic=" + topic + "&channel=running");
     }
-    http.post("/topic/pause?topic=paused-topic");
-    http.post("/channel/pause?topic=paused-channel&channel=channel");
+    http.change("/topic/pause?topic=paused-topic");
+    http.change("/channel/pause?topic=paused-channel&channel=channel");
     http.post("/pub?topic=paused-topic", "x");
     http.post("/pub?topic=paused-channel", "x");
   }

@@ -170,7 +170,7 @@ abstract class RetentionScenario {
           () -> consumer.poll(Duration.ofMillis(100)),
           frame -> frame.toString().contains("E_FIN_FAILED"));
     }
-    await("space", () -> describe().path("bytes").asLong(), seen -> seen < 3 << 20);
+    await("the last drop", () -> describe().path("bytes").asLong(), seen -> seen < 2 << 20);
     await("a flushed cursor", this::cursor, "current"::equals);
     JsonNode before = channel();
     node.kill9();
