@@ -51,6 +51,10 @@ class AllNodesTest {
         "each node knows what is on the other",
         () -> run("topic", "describe", "away", "--http=" + http(0)),
         status -> status == 0);
+    Await.until(
+        "the other topic is known as well",
+        () -> new AllNodesTest().json("topic describe orders").path("messages").asInt(),
+        count -> count == 3);
   }
 
   @AfterAll
@@ -158,8 +162,7 @@ class AllNodesTest {
       lookup.writeBytes("  V1IDENTIFY\n");
       lookup.writeInt(nsqd.length());
       lookup.writeBytes(nsqd + "REGISTER orders billing\n");
-      Await.until(
-          "it is known", () -> run("topic", "list", "--http=" + http(0)), status -> status == 3);
+      Await.until("it is known", AllNodesTest::statusOfListAndDescribe, List.of(3, 3)::equals);
       for (String command : List.of("topic describe orders", "search orders", "verify orders")) {
         assertThat(herald((command + " --http=" + http(0)).split(" "))).isEqualTo(3);
         assertThat(out.toString(UTF_8)).isNotEmpty();
@@ -173,7 +176,13 @@ class AllNodesTest {
       assertThat(herald("topic", "apply", file.toString(), "--http=" + http(0))).isEqualTo(3);
       assertThat(out).hasToString("topic orders: unchanged\ntopic away: unchanged\n");
     }
-    Await.until(
-        "it is gone", () -> run("topic", "list", "--http=" + http(0)), status -> status == 0);
+    Await.until("it is gone", AllNodesTest::statusOfListAndDescribe, List.of(0, 0)::equals);
+    text("channel unpause orders billing");
+  }
+
+  /** An nsqd and its topic are two rows of the registry, which need not arrive together. */
+  private static List<Integer> statusOfListAndDescribe() {
+    String node = "--http=" + http(0);
+    return List.of(run("topic", "list", node), run("topic", "describe", "orders", node));
   }
 }

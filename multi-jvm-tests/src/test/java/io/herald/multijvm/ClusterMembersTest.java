@@ -85,16 +85,16 @@ class ClusterMembersTest {
   @Test
   void aNodeThatHangsIsNamedAndTheLogsOfTheOthersAreSet() throws Exception {
     expectMembers(0, 1, 2);
+    // The node may still obey when it goes on, so no other test depends on this logger.
+    String target = "/config/log_level?cluster=true&logger=io.herald.broker.statsd";
     nodes.get(2).pause();
-    HttpProbe.Answer set = nsqd(0).put("/config/log_level?cluster=true", "warn");
+    HttpProbe.Answer set = nsqd(0).put(target, "warn");
     nodes.get(2).resume();
 
     assertThat(set.status()).isEqualTo(207);
     assertThat(set.json().path("answers")).hasSize(2).allMatch(level -> level.asInt() == 3);
     assertThat(set.json().path("problems")).hasSize(1);
-    Await.until(
-        "all are as before",
-        () -> nsqd(0).put("/config/log_level?cluster=true", "info").status() == 200);
+    Await.until("all answer again", () -> nsqd(0).put(target, "reset").status() == 200);
   }
 
   @Test

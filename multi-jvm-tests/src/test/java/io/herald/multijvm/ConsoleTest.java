@@ -50,6 +50,14 @@ class ConsoleTest {
     }
   }
 
+  /**
+   * A name that is no part of another one, and on the first page of a list, however many topics
+   * other classes have made.
+   */
+  private static String topic() {
+    return "a-" + BROKER.topic() + "-z";
+  }
+
   private static Page open(String path) {
     return browser.open(BROKER.process().console(), path);
   }
@@ -64,7 +72,7 @@ class ConsoleTest {
 
   /** Publishes JSON bodies and has a channel of the topic finish them. */
   private static String finished(int messages) throws IOException {
-    String topic = BROKER.topic();
+    String topic = topic();
     try (NsqConnection client = BROKER.connect()) {
       client.sub(topic, "ch");
       client.rdy(1);
@@ -87,7 +95,7 @@ class ConsoleTest {
 
   @Test
   void theOverviewLeadsToTheChannelThatPilesUp() throws Exception {
-    String topic = BROKER.topic();
+    String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=ch");
     String bodies = "x\n".repeat(54_321); // more than any other test leaves behind
@@ -159,7 +167,7 @@ class ConsoleTest {
 
   @Test
   void aDeadLetterIsSentBack() throws Exception {
-    String topic = BROKER.topic();
+    String topic = topic();
     try (NsqConnection client = BROKER.connect()) {
       client.sub(topic, "ch");
       BROKER.http().post("/channel/config?topic=" + topic + "&channel=ch&max-attempts=1");
@@ -234,7 +242,7 @@ class ConsoleTest {
   void aMessagesPageShowsItsTrace() throws Exception {
     String trace = "4bf92f3577b34da6a3ce929d0e0e4736";
     String headers = "{\"traceparent\":\"00-" + trace + "-00f067aa0ba902b7-01\"}";
-    String topic = BROKER.topic();
+    String topic = topic();
     String target = "/pub?topic=" + topic + "&ext=" + URLEncoder.encode(headers, UTF_8);
     String id = BROKER.http().post(target, "order").header("Herald-Message-Id").orElseThrow();
 
@@ -371,7 +379,7 @@ class ConsoleTest {
 
   @Test
   void aMessageIdIsFoundFromEverywhere() throws Exception {
-    String topic = BROKER.topic();
+    String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     for (int i = 0; i < 21; i++) {
       BROKER.http().post("/channel/create?topic=" + topic + "&channel=needle" + i);
@@ -405,7 +413,7 @@ class ConsoleTest {
   @Test
   void markupOfOtherPeopleStaysText() throws Exception {
     String markup = "<img src=x onerror=document.title='hacked'><script>alert(1)</script>";
-    String topic = BROKER.topic();
+    String topic = topic();
     try (NsqConnection client = BROKER.connect()) {
       client.identify(
           "{\"client_id\":\"%s\",\"user_agent\":\"%s\",\"hostname\":\"%s\"}"

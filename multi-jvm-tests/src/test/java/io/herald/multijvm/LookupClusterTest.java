@@ -60,7 +60,7 @@ class LookupClusterTest {
     nsqd(0).post("/pub?topic=shared", "one");
     nsqd(1).post("/pub?topic=shared", "two");
     nsqd(0).post("/channel/create?topic=shared&channel=ch");
-    seen("/lookup?topic=shared", answer -> answer.get("producers").size() == 2);
+    seen("/lookup?topic=shared", answer -> answer.path("producers").size() == 2);
     seen("/channels?topic=shared", answer -> answer.toString().equals("{\"channels\":[\"ch\"]}"));
     JsonNode nodes = seen("/nodes", answer -> topicsOf(0, answer).contains("shared"));
     assertThat(nodes.get("producers")).hasSize(NODES);
@@ -133,24 +133,34 @@ class LookupClusterTest {
     assertThat(nsqd(2).topicStats("passing").get("channels")).isEmpty();
   }
 
-  /** Topic "shared" is on the first two nodes, with a message on each. */
   @Test
   void theConsoleOfAnyNodeShowsAndChangesWhatIsOnAll() throws Exception {
+    nsqd(0).post("/pub?topic=shown", "one");
+    nsqd(1).post("/pub?topic=shown", "two");
+    seen("/lookup?topic=shown", answer -> answer.path("producers").size() == 2);
     HttpProbe console = new HttpProbe(BROKERS.get(2).console());
-    JsonNode overview = console.get("/view/overview").json();
+
+    JsonNode overview =
+        Await.until(
+            "all nodes answer in time",
+            () -> console.get("/view/overview").json(),
+            view -> view.get("problems").isEmpty());
     assertThat(overview.get("nodes")).hasSize(NODES);
-    assertThat(overview.get("problems")).isEmpty();
-    JsonNode topic = console.get("/view/topic?topic=shared&messages=9").json();
-    assertThat(topic.at("/topic/waiting").asInt()).isEqualTo(2);
+
+    JsonNode topic =
+        Await.until(
+            "both messages are counted", // figures are up to a second old
+            () -> console.get("/view/topic?topic=shown&messages=9").json(),
+            view -> view.at("/topic/waiting").asInt() == 2);
     assertThat(topic.at("/topic/nodes")).hasSize(2);
     assertThat(topic.at("/messages/messages").findValuesAsText("body"))
         .containsExactlyInAnyOrder("one", "two");
-    assertThat(console.post("/do/topic/pause?topic=shared").status()).isEqualTo(200);
+    assertThat(console.post("/do/topic/pause?topic=shown").status()).isEqualTo(200);
     for (int i = 0; i < 2; i++) {
-      assertThat(nsqd(i).topicStats("shared").get("paused").asBoolean()).isTrue();
+      assertThat(nsqd(i).topicStats("shown").get("paused").asBoolean()).isTrue();
     }
     assertThat(console.get("/view/audit").json().get("deeds").findValuesAsText("text"))
-        .anyMatch(deed -> deed.contains("paused") && deed.contains("shared"));
+        .anyMatch(deed -> deed.contains("paused") && deed.contains("shown"));
   }
 
   /** A node may have been away when the others were changed. */
