@@ -10,14 +10,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.client.ClientSettings;
 import io.herald.client.RefusedException;
 import io.herald.client.TopicDeclaration;
-import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
+import io.herald.testkit.FreePort;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.PrintStream;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -363,12 +361,9 @@ class AdminCommandsTest {
 
   @Test
   void nobodyThereIsOneLine() throws Exception {
-    Endpoint nobody;
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      nobody = new Endpoint("127.0.0.1", socket.getLocalPort());
-    }
+    String nobody = FreePort.address();
 
-    assertThat(run("topic", "list", "--http", nobody.toString())).isEqualTo(1);
+    assertThat(run("topic", "list", "--http", nobody)).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .isEqualTo(
             "herald: " + nobody + " is unreachable; choose another node with --http=HOST:PORT\n");

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 class ClusterTlsTest {
   private static final String REFUSED = "WARN: Refused a connection to the cluster port: ";
 
-  /** How long to wait for a log line that must not appear. */
+  /** How long to wait for a refusal that must not come. */
   private static final int SILENCE_MILLIS = 300;
 
   @TempDir private Path directory;
@@ -102,10 +102,10 @@ class ClusterTlsTest {
     TestIdentity outsider = otherCa.issue("outsider", KeyKind.EC_P256);
     TestIdentity late = ca.issueExpired("late", KeyKind.EC_P256);
 
-    assertThat(isHeard(ca.clientContext(insider))).isTrue();
-    assertThat(isHeard(ca.clientContext())).isFalse();
-    assertThat(isHeard(ca.clientContext(outsider))).isFalse();
-    assertThat(isHeard(ca.clientContext(late))).isFalse();
+    assertThat(isHeard(ca.clientContext(insider), SILENCE_MILLIS)).isTrue();
+    assertThat(isHeard(ca.clientContext(), Await.limitMillis())).isFalse();
+    assertThat(isHeard(ca.clientContext(outsider), Await.limitMillis())).isFalse();
+    assertThat(isHeard(ca.clientContext(late), Await.limitMillis())).isFalse();
     expectLine(REFUSED, "Empty client certificate chain");
   }
 
@@ -165,12 +165,12 @@ class ClusterTlsTest {
    * Whether the seed listens to Artery's first words. It never answers them, but a peer that it
    * refuses hears an alert or the end.
    */
-  private boolean isHeard(SSLContext context) throws IOException {
+  private boolean isHeard(SSLContext context, int silenceMillis) throws IOException {
     try (SSLSocket socket = connect(context)) {
       socket.startHandshake();
       assertThat(socket.getSession().getCipherSuite()).contains("AES_256_GCM");
       socket.getOutputStream().write("AKKA\1".getBytes(US_ASCII));
-      socket.setSoTimeout(SILENCE_MILLIS);
+      socket.setSoTimeout(silenceMillis);
       return socket.getInputStream().read() >= 0;
     } catch (SocketTimeoutException silence) {
       return true;

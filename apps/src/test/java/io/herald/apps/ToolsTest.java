@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.client.Producer;
 import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Pipe;
@@ -167,11 +168,11 @@ final class ToolsTest {
         exchange -> {
           String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
           boolean isRefused = body.endsWith("7") && bodies.add("refused " + body);
-          exchange.sendResponseHeaders(isRefused ? 503 : 200, -1);
-          exchange.close();
           if (!isRefused) {
             bodies.add(body);
           }
+          exchange.sendResponseHeaders(isRefused ? 503 : 200, -1);
+          exchange.close();
         });
     server.start();
     return server;
@@ -183,8 +184,8 @@ final class ToolsTest {
     channels("http", "pipe");
     List<String> messages = IntStream.range(0, count).mapToObj(i -> "message " + i).toList();
     Set<String> bodies = ConcurrentHashMap.newKeySet();
-    HttpServer first = server(0, bodies);
-    int port = first.getAddress().getPort();
+    int port = FreePort.onLoopback().getPort(); // nobody else gets it while the server is away
+    HttpServer first = server(port, bodies);
     Pipe pipe =
         pipe("http", part(new HttpOutput("test"), "-n=5", "--post=http://127.0.0.1:" + port));
     for (String message : messages.subList(0, count / 2)) {

@@ -20,6 +20,7 @@ import io.herald.client.RefusedException;
 import io.herald.client.UnconfirmedException;
 import io.herald.client.akka.NsqStreams;
 import io.herald.multijvm.faults.harness.FaultProxy;
+import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -216,21 +217,26 @@ class ClientTest {
     }
   }
 
-  /** The first two messages go together, because the producer is still connecting. */
+  /**
+   * The first two messages go together, because the producer is still connecting. The proxy holds
+   * answers back until their callbacks are there, which would otherwise run in the test's thread.
+   */
   @Test
   void callbacksTakeTurnsAgainWhenASlowOneHasEnded() throws Exception {
     String topic = topic();
     CountDownLatch isOvertaken = new CountDownLatch(1);
     Set<String> threads = ConcurrentHashMap.newKeySet();
-    try (Producer producer = Producer.to(address)) {
+    try (FaultProxy proxy = new FaultProxy(broker.tcp());
+        Producer producer = Producer.to(text(proxy.address()))) {
+      proxy.rules(ProxyRules.SILENT);
       CompletableFuture<Void> slow =
           producer
               .send(topic, body(1))
               .thenRun(() -> assertThatCode(isOvertaken::await).doesNotThrowAnyException());
-      producer
-          .send(topic, body(2))
-          .thenRun(isOvertaken::countDown)
-          .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      CompletableFuture<Void> overtaking =
+          producer.send(topic, body(2)).thenRun(isOvertaken::countDown);
+      proxy.heal();
+      overtaking.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       slow.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       producer
           .send(topic, body(3))
@@ -249,12 +255,13 @@ class ClientTest {
   @Test
   void aPublishTimesOutAlthoughACallbackBlocksForever() throws Exception {
     String topic = topic();
-    ClientSettings settings = DEFAULTS.with(PUBLISH_TIMEOUT, Duration.ofSeconds(2));
+    ClientSettings settings = DEFAULTS.with(PUBLISH_TIMEOUT, Await.shortTimeout().multipliedBy(2));
     CountDownLatch isBlocked = new CountDownLatch(1);
     CountDownLatch isOver = new CountDownLatch(1);
     try (FaultProxy proxy = new FaultProxy(broker.tcp());
         Producer producer =
             Producer.builder().brokers(text(proxy.address())).settings(settings).start()) {
+      proxy.rules(ProxyRules.SILENT); // or the callback might block this thread
       CompletableFuture<Void> callback =
           producer
               .send(topic, body(1))
@@ -263,7 +270,8 @@ class ClientTest {
                     isBlocked.countDown();
                     assertThatCode(isOver::await).doesNotThrowAnyException();
                   });
-      isBlocked.await();
+      proxy.heal();
+      assertThat(isBlocked.await(Await.limitMillis(), TimeUnit.MILLISECONDS)).isTrue();
       producer.send(topic, body(2)).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       proxy.refuse();
       CompletableFuture<?> late = producer.send(topic, body(3));

@@ -160,7 +160,9 @@ class DeliveryTest {
     String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel")) {
       consumer.rdy(1);
-      consumer.dpub(topic, Duration.ofMillis(1500), new byte[] {1});
+      await(topic, "channel", "client_count", 1); // a node's first HTTP request takes long
+      Duration delay = Await.shortTimeout().multipliedBy(3).dividedBy(2);
+      consumer.dpub(topic, delay, new byte[] {1});
       await(topic, "channel", "deferred_count", 1);
       consumer.pub(topic, "in flight");
       ReceivedMessage held = consumer.delivery();
@@ -177,7 +179,7 @@ class DeliveryTest {
       Expect.nonFatal(consumer, "E_FIN_FAILED");
       consumer.pub(topic, "after");
       assertThat(consumer.delivery().text()).isEqualTo("after");
-      assertThat(consumer.delivery(Duration.ofMillis(1700))).isEmpty();
+      assertThat(consumer.delivery(delay.plusMillis(200))).isEmpty();
     }
   }
 
@@ -278,7 +280,8 @@ class DeliveryTest {
       sampling.sub(topic, "channel");
       sampling.rdy(2500);
       sampling.mpub(topic, nCopies(2000, new byte[] {1}));
-      int received = 0;
+      sampling.delivery();
+      int received = 1;
       while (sampling.delivery(Duration.ofSeconds(1)).isPresent()) {
         received++;
       }
@@ -297,12 +300,13 @@ class DeliveryTest {
       sampling.rdy(2500);
       other.rdy(2500);
       other.mpub(topic, nCopies(2000, new byte[] {1}));
-      int sampled = 0;
+      sampling.delivery();
+      int sampled = 1;
       while (sampling.delivery(Duration.ofSeconds(1)).isPresent()) {
         sampled++;
       }
       for (int rest = sampled; rest < 2000; rest++) {
-        assertThat(other.delivery(Duration.ofSeconds(1))).isPresent();
+        other.delivery();
       }
       assertThat(sampled).as("at most about 20 % of 2000").isBetween(1, 480);
       assertThat(other.delivery(QUIET)).isEmpty();

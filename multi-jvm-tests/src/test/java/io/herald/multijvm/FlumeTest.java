@@ -8,6 +8,8 @@ import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -84,9 +86,28 @@ class FlumeTest {
     return count(to);
   }
 
+  /** What the sink has published so far, read by a channel of its own. */
+  private List<String> storedBodies() throws Exception {
+    List<String> bodies = new ArrayList<>();
+    try (NsqConnection consumer = BROKER.connect()) {
+      consumer.sub(to, "so-far");
+      consumer.rdy(1_000);
+      for (int left = moved(); left > 0; left--) {
+        ReceivedMessage message = consumer.delivery();
+        bodies.add(message.text());
+        consumer.fin(message.id());
+      }
+    }
+    return bodies;
+  }
+
   @Test
   void everyMessageArrivesWithItsHeaders() throws Exception {
     Path home = WorkDirectory.create();
+    BROKER.http().change("/topic/create?topic=" + to);
+    for (String channel : List.of("so-far", "test")) {
+      BROKER.http().change("/channel/create?topic=" + to + "&channel=" + channel);
+    }
     ChildProcess agent = startAgent(home, false);
     Set<String> arrived = ConcurrentHashMap.newKeySet();
     try (Producer producer = Producer.to("127.0.0.1:" + BROKER.process().tcp().getPort())) {
@@ -94,10 +115,9 @@ class FlumeTest {
       Await.until("messages move", LIMIT, this::moved, count -> count > 0);
       producer.send(Publication.of(from, new byte[1]).withHeader("to", "no topic!")).join();
       publish(producer, MESSAGES / 2, MESSAGES / 2 + 10);
-      awaitRefusals(agent, 1);
-      int stored = moved();
+
       awaitRefusals(agent, 3);
-      assertThat(moved()).as("what is stored is not sent again").isEqualTo(stored);
+      assertThat(storedBodies()).as("what is stored is not sent again").doesNotHaveDuplicates();
 
       agent.kill9();
       agent = startAgent(home, true);
@@ -115,6 +135,12 @@ class FlumeTest {
             LIMIT,
             () -> arrived.size() >= MESSAGES);
       }
+      Await.until( // also what came again because of the kill
+          "the source has finished everything",
+          LIMIT,
+          () -> BROKER.http().channelStats(from, "flume"),
+          channel ->
+              channel.path("depth").asInt(-1) == 0 && channel.path("in_flight_count").asInt() == 0);
       agent.signalTerminate();
       agent.awaitEnd(LIMIT);
     } finally {
@@ -125,7 +151,6 @@ class FlumeTest {
       expected.add(n + PipeSource.body(n));
     }
     assertThat(arrived).isEqualTo(expected);
-    assertThat(BROKER.http().channelStats(from, "flume").path("depth").asInt()).isZero();
     System.out.println("Flume has moved " + MESSAGES + ", " + (moved() - MESSAGES) + " repeats");
     WorkDirectory.delete(home);
   }

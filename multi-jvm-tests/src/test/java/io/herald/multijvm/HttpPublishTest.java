@@ -67,7 +67,7 @@ class HttpPublishTest {
       long start = System.nanoTime();
       accepts(BROKER.http().post("/pub?topic=" + topic + "&defer=600", "later"));
       assertThat(consumer.delivery().text()).isEqualTo("later");
-      assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(600_000_000L);
+      assertThat(System.nanoTime() - start).isGreaterThan(599_000_000L); // by whole milliseconds
     }
   }
 

@@ -11,6 +11,7 @@ import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +61,11 @@ class PipeToSyslogTest {
     try (client) {
       InputStream in = new BufferedInputStream(client.getInputStream());
       for (int length = length(in); length > 0; length = length(in)) {
-        String message = new String(in.readNBytes(length), UTF_8);
+        byte[] bytes = in.readNBytes(length);
+        if (bytes.length < length) {
+          return; // the pipe was killed in the middle of a write
+        }
+        String message = new String(bytes, UTF_8);
         while (isHeld) {
           Await.pass(Duration.ofMillis(10));
         }
@@ -88,9 +93,11 @@ class PipeToSyslogTest {
     server.close();
     acceptor.join(); // the port is taken until it has noticed
     for (Socket client = clients.poll(); client != null; client = clients.poll()) {
-      if (!client.isClosed()) {
+      try {
         client.setSoLinger(true, 0);
         client.close();
+      } catch (SocketException hasEnded) {
+        assertThat(client.isClosed()).isTrue(); // by its reader
       }
     }
   }

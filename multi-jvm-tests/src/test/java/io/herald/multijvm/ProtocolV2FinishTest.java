@@ -163,7 +163,8 @@ class ProtocolV2FinishTest {
       assertThat(channel.path("in_flight_count").asInt()).isZero();
 
       ReceivedMessage second = connection.delivery();
-      assertThat(millisSince(start)).isBetween(delay.toMillis(), latest(delay));
+      // The node counts whole milliseconds.
+      assertThat(millisSince(start)).isBetween(delay.toMillis() - 1, latest(delay));
       assertThat(second.attempt()).isEqualTo(2);
     }
   }

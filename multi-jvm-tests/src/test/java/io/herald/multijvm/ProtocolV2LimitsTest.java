@@ -26,8 +26,8 @@ class ProtocolV2LimitsTest {
               .with("--max-rdy-count", "10")
               .with("--max-msg-size", "100")
               .with("--max-body-size", "1000")
-              .with("--msg-timeout", "1500ms")
-              .with("--max-msg-timeout", "2s")
+              .with("--msg-timeout", "3s")
+              .with("--max-msg-timeout", "3500ms")
               .with("--max-req-timeout", "1s")
               .withHerald("--max-defer-timeout", "1s")
               .with("--max-heartbeat-interval", "5s"));
@@ -37,14 +37,14 @@ class ProtocolV2LimitsTest {
     try (NsqConnection connection = BROKER.connect()) {
       var answer = MAPPER.readTree(connection.identify("{\"feature_negotiation\":true}"));
       assertThat(answer.get("max_rdy_count").asInt()).isEqualTo(10);
-      assertThat(answer.get("msg_timeout").asInt()).isEqualTo(1500);
-      assertThat(answer.get("max_msg_timeout").asInt()).isEqualTo(2000);
+      assertThat(answer.get("msg_timeout").asInt()).isEqualTo(3000);
+      assertThat(answer.get("max_msg_timeout").asInt()).isEqualTo(3500);
     }
   }
 
   @Test
   void rangesOfIdentifyFollowTheFlags() throws IOException {
-    refuses(CommandBytes.identify("{\"msg_timeout\":2001}"), "E_BAD_BODY");
+    refuses(CommandBytes.identify("{\"msg_timeout\":3501}"), "E_BAD_BODY");
     refuses(CommandBytes.identify("{\"heartbeat_interval\":5001}"), "E_BAD_BODY");
     refuses(CommandBytes.identify("{\"user_agent\":\"" + "x".repeat(1000) + "\"}"), "E_BAD_BODY");
   }
@@ -138,7 +138,7 @@ class ProtocolV2LimitsTest {
       long start = System.nanoTime();
       connection.req(connection.delivery().id(), Duration.ofHours(1));
       assertThat(connection.delivery().attempt()).isEqualTo(2);
-      assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(1_000_000_000L);
+      assertThat(System.nanoTime() - start).isGreaterThan(999_000_000L); // by whole milliseconds
     }
   }
 
@@ -148,14 +148,18 @@ class ProtocolV2LimitsTest {
     try (NsqConnection connection = BROKER.connect()) {
       connection.sub(topic, "channel");
       connection.rdy(1);
+      long start = System.nanoTime();
       connection.pub(topic, "x");
       ReceivedMessage first = connection.delivery();
-      long start = System.nanoTime();
-      Await.pass(Duration.ofMillis(1200));
+      Await.pass(Duration.ofMillis(1750));
+      long touched = System.nanoTime();
       connection.touch(first.id());
       assertThat(connection.delivery().attempt()).isEqualTo(2);
-      long held = (System.nanoTime() - start) / 1_000_000;
-      assertThat(held).isBetween(1950L, BrokerProcess.isNsqd() ? 8000L : 2600L);
+      long end = System.nanoTime();
+      assertThat((end - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(3490);
+      assertThat((end - touched) / 1_000_000)
+          .as("less than a whole timeout after TOUCH")
+          .isLessThan(BrokerProcess.isNsqd() ? 8000 : 2990);
     }
   }
 

@@ -216,7 +216,8 @@ class ProtocolV2PublishTest {
 
       ReceivedMessage delivery = connection.delivery();
       long waited = (System.nanoTime() - start) / 1_000_000;
-      assertThat(waited).isGreaterThanOrEqualTo(expectedMillis);
+      assertThat(waited)
+          .isGreaterThanOrEqualTo(expectedMillis - 1); // the node counts whole milliseconds
       assertThat(delivery.attempt()).isEqualTo(1);
     }
   }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
@@ -218,9 +219,12 @@ class ProtocolV2SubscribeTest {
       one.rdy(10);
       other.rdy(10);
       one.pub(topic, "x");
-      boolean first = one.delivery(Duration.ofSeconds(1)).isPresent();
-      boolean second = other.delivery(first ? QUIET : Duration.ofSeconds(1)).isPresent();
-      assertThat(first ^ second).isTrue();
+      Await.until(
+          "one of them has it",
+          () -> one.delivery(QUIET).isPresent() || other.delivery(QUIET).isPresent());
+
+      assertThat(one.delivery(QUIET)).isEmpty();
+      assertThat(other.delivery(QUIET)).isEmpty();
     }
   }
 
@@ -232,7 +236,7 @@ class ProtocolV2SubscribeTest {
       connection.sub(topic, "channel");
       connection.rdy(2500);
       connection.pub(topic, "alone");
-      assertThat(connection.delivery(Duration.ofSeconds(1))).isPresent();
+      assertThat(connection.delivery(Await.shortTimeout())).isPresent();
     }
   }
 
@@ -245,7 +249,7 @@ class ProtocolV2SubscribeTest {
       connection.sub(topic, "channel");
       connection.rdy(2500);
       connection.pub(topic, "alone");
-      assertThat(connection.delivery(Duration.ofSeconds(2))).isPresent();
+      assertThat(connection.delivery(Await.shortTimeout().multipliedBy(2))).isPresent();
     }
   }
 

@@ -21,8 +21,8 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -77,10 +77,8 @@ class AuthServersTest {
   }
 
   /** An address where nobody listens. */
-  static String nobody() throws IOException {
-    try (ServerSocket closed = new ServerSocket(0)) {
-      return "127.0.0.1:" + closed.getLocalPort();
-    }
+  static String nobody() {
+    return FreePort.address();
   }
 
   @ParameterizedTest

@@ -155,7 +155,7 @@ class RemotePartitionTest {
         left -> left == 0);
     ClientStats client = world.owner.stats("c").clients().iterator().next();
     assertThat(client.remoteAddress()).isEqualTo("test:1");
-    assertThat(client.value(FINISHED)).isEqualTo(10_000);
+    Await.until("the client has its count", () -> client.value(FINISHED), count -> count == 10_000);
     assertThat(client.value(MESSAGES)).isEqualTo(10_000);
     assertThat(client.value(READY)).isEqualTo(500);
   }

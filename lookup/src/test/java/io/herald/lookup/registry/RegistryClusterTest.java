@@ -48,7 +48,11 @@ class RegistryClusterTest {
         count -> count == 1);
     assertThat(two.lookup().lookup("seen")).isEqualTo(one.lookup().lookup("seen"));
     assertThat(two.lookup().channels("seen")).containsExactly("ch");
-    assertThat(two.lookup().nodes()).isEqualTo(one.lookup().nodes());
+    Await.until( // they are in other parts of the registry than the topic
+        "both list the same nodes",
+        SEEN_WITHIN,
+        () -> two.lookup().nodes(),
+        nodes -> nodes.equals(one.lookup().nodes()));
   }
 
   @Test
