@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -20,11 +21,12 @@ import org.HdrHistogram.Histogram;
 
 /**
  * What a program notices that waits for each OK from a cluster: through each of its nodes, and
- * while one of them is killed, suspended or stopped. Afterwards, a consumer checks that every
- * message with an OK is there.
+ * while one of them is killed, suspended or stopped. A consumer checks that every message with an
+ * OK is there.
  */
 final class Failover {
   private static final int BODY_BYTES = 200;
+  private static final int READY = 2500;
   private static final int TOPICS_TRIED = 50;
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
@@ -47,7 +49,8 @@ final class Failover {
     for (Target node : nodes) {
       Publisher publisher = new Publisher(node, owner);
       publisher.run(time, Duration.ZERO);
-      publisher.report();
+      publisher.consume();
+      publisher.report("");
     }
   }
 
@@ -68,6 +71,7 @@ final class Failover {
       List<Future<?>> runs = new ArrayList<>();
       publishers.forEach(
           each -> runs.add(threads.submit(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE))));
+      publishers.forEach(each -> runs.add(threads.submit(each::consume)));
       Thread.sleep(BEFORE_SIGNAL.toMillis());
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
@@ -80,7 +84,7 @@ final class Failover {
       threads.shutdownNow();
     }
     for (Publisher publisher : publishers) {
-      publisher.report();
+      publisher.report(", between deliveries %d ms".formatted(publisher.deliveryGap / 1_000_000));
     }
   }
 
@@ -90,7 +94,9 @@ final class Failover {
     private final Target owner;
     private final String topic;
     private final Histogram micros = new Histogram(2);
-    private int acknowledged;
+    private volatile boolean isDone;
+    private long deliveryGap;
+    private int acknowledged = 1; // number 0 has created the topic
     private int errors;
     private long longestGap;
     private double seconds;
@@ -100,7 +106,9 @@ final class Failover {
       this.owner = owner;
       for (int tried = 0; tried < TOPICS_TRIED; tried++) {
         String name = "bench-failover-" + System.nanoTime();
-        through.createChannel(name, "check");
+        try (NsqConnection connection = NsqConnection.open(through.tcp())) {
+          connection.pub(name, new byte[BODY_BYTES]); // a consumer's node would list it, too
+        }
         if (owner.runs(name)) {
           this.topic = name;
           return;
@@ -139,6 +147,7 @@ final class Failover {
         }
       }
       seconds = (last - begun) / 1e9;
+      isDone = true;
     }
 
     private byte[] command() {
@@ -147,34 +156,42 @@ final class Failover {
       return all.put(line).putInt(BODY_BYTES).putInt(acknowledged).array();
     }
 
-    void report() throws Exception {
-      BitSet missing = new BitSet();
-      missing.set(0, acknowledged);
+    /** Ends when it has everything that was acknowledged; fails if that does not come. */
+    Void consume() throws IOException {
+      BitSet received = new BitSet();
       try (NsqConnection connection = NsqConnection.open(through.tcp())) {
         connection.sub(topic, "check");
-        connection.rdy(2500);
-        while (!missing.isEmpty()) {
-          ReceivedMessage message =
-              connection
-                  .delivery(LIMIT)
-                  .orElseThrow(
-                      () ->
-                          new IllegalStateException(missing.cardinality() + " messages are lost"));
-          missing.clear(ByteBuffer.wrap(message.body()).getInt());
-          connection.fin(message.id());
+        connection.rdy(READY);
+        long last = System.nanoTime();
+        while (!isDone || received.nextClearBit(0) < acknowledged) {
+          Optional<ReceivedMessage> message = connection.delivery(BEFORE_SIGNAL);
+          long now = System.nanoTime();
+          if (message.isPresent()) {
+            received.set(ByteBuffer.wrap(message.get().body()).getInt());
+            connection.fin(message.get().id());
+            deliveryGap = Math.max(deliveryGap, now - last);
+            last = now;
+          } else if (now - last > LIMIT.toNanos()) {
+            throw new IllegalStateException("message " + received.nextClearBit(0) + " is missing");
+          }
         }
       }
+      return null;
+    }
+
+    void report(String more) throws Exception {
       through.deleteTopic(topic);
       System.out.printf(
           Locale.ROOT,
-          "topic on %s, through %s: %,.0f OK/s, p50 %.2f ms, p99 %.2f ms, longest gap %,d ms,"
+          "topic on %s, through %s: %,.0f OK/s, p50 %.2f ms, p99 %.2f ms, longest gap %,d ms%s,"
               + " %d errors, none missing%n",
           owner.name(),
           through.name(),
-          acknowledged / seconds,
+          micros.getTotalCount() / seconds,
           micros.getValueAtPercentile(50) / 1e3,
           micros.getValueAtPercentile(99) / 1e3,
           longestGap / 1_000_000,
+          more,
           errors);
     }
   }

@@ -17,7 +17,7 @@ public final class ClusterConfig {
   /** The role of nodes that run partitions; currently all nodes have it. */
   public static final String BROKER_ROLE = "broker";
 
-  private static final Duration HEARTBEAT_INTERVAL_MAX = Duration.ofMillis(500);
+  private static final Duration HEARTBEAT_INTERVAL_MAX = Duration.ofSeconds(1);
 
   /**
    * How long the set of unreachable nodes must stay the same if they keep copies of the store: the
@@ -49,7 +49,7 @@ public final class ClusterConfig {
     values.put("akka.remote.artery.bind.port", cluster.listenAddress().port());
     values.put("akka.cluster.roles", List.of(BROKER_ROLE));
     values.put("akka.cluster.app-version", HeraldVersion.HERALD_VERSION);
-    Duration heartbeat = heartbeatInterval(cluster.clusterFailureAfter());
+    Duration heartbeat = heartbeatInterval(cluster.clusterFailureAfter(), HEARTBEAT_INTERVAL_MAX);
     values.put("akka.cluster.failure-detector.heartbeat-interval", millis(heartbeat));
     values.put(
         "akka.cluster.failure-detector.implementation-class",
@@ -107,9 +107,9 @@ public final class ClusterConfig {
   }
 
   /** The interval between heartbeats. */
-  static Duration heartbeatInterval(Duration failureAfter) {
+  static Duration heartbeatInterval(Duration failureAfter, Duration max) {
     Duration third = failureAfter.dividedBy(HEARTBEATS_PER_FAILURE);
-    return third.compareTo(HEARTBEAT_INTERVAL_MAX) < 0 ? third : HEARTBEAT_INTERVAL_MAX;
+    return third.compareTo(max) < 0 ? third : max;
   }
 
   private static String millis(Duration duration) {

@@ -30,8 +30,8 @@ public final class PatientFailureDetector implements FailureDetector {
   /** However slow the machine is, a node that has gone is noticed. */
   private static final int PATIENCE_MAX = 5;
 
-  /** Heartbeats come at least twice a second ({@link ClusterConfig}). */
-  private static final long LATE_NANOS = Duration.ofMillis(700).toNanos();
+  /** Heartbeats come at least once a second ({@link ClusterConfig}). */
+  private static final long LATE_NANOS = Duration.ofMillis(1200).toNanos();
 
   /** Above this load per processor, the tolerated silence grows in proportion. */
   private static final double BUSY = 2;

@@ -56,6 +56,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How often to check for changes of the registry. */
   private static final Duration TICK = Duration.ofMillis(100);
 
+  private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
+
   /** A page ends with the part that exceeds this; a part has at most 256 KiB. */
   private static final int PAGE_BYTES = 128 << 10;
 
@@ -164,7 +166,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     this.agreement = ClusterAgreement.values(config);
     this.failureAfter = setup.settings().cluster().clusterFailureAfter();
     this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
-    this.greetingInterval = ClusterConfig.heartbeatInterval(failureAfter);
+    this.greetingInterval = ClusterConfig.heartbeatInterval(failureAfter, GREETING_INTERVAL_MAX);
     this.directory = setup.settings().node().dataPath();
     this.formerAddress = KnownMembers.moved(directory, setup.self().address());
     this.remembered = KnownMembers.read(directory);

@@ -39,7 +39,7 @@ class PatientFailureDetectorTest {
   void aNodeWhoseProcessHasDiedIsDeadUntilItIsHeardAgain() {
     hear(100, 1);
     assertThat(detector.isSilent()).isFalse();
-    assertThat(isAliveAfter(1)).isTrue();
+    assertThat(isAliveAfter(2)).isTrue();
     assertThat(detector.isSilent()).isTrue();
     detector.died();
     assertThat(isAliveAfter(0)).isFalse();
