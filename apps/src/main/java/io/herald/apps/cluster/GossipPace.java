@@ -56,14 +56,15 @@ final class GossipPace {
         event -> {
           long next = FIRST_MILLIS;
           if (event instanceof Tick tick) {
-            // A node that is down has a few ticks in which it tells the others of its side.
-            if (isSettled(cluster.state())
-                || cluster.selfMember().status() == MemberStatus.down()) {
+            if (isSettled(cluster.state())) {
               return Behaviors.same();
             }
             tell(cluster, InternalClusterAction.LeaderActionsTick$.MODULE$);
             tell(cluster, InternalClusterAction.GossipTick$.MODULE$);
             next = Math.min(LONGEST_MILLIS, tick.afterMillis() + FIRST_MILLIS / 2);
+          }
+          if (cluster.selfMember().status() == MemberStatus.down()) {
+            next = LONGEST_MILLIS; // it has only a few ticks to tell the others of its side
           }
           timers.startSingleTimer(Tick.class, new Tick(next), Duration.ofMillis(next));
           return Behaviors.same();

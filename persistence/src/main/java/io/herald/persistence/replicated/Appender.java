@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated;
 
 import java.io.IOException;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Semaphore;
@@ -10,12 +12,14 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppenderBase;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,8 +35,12 @@ final class Appender extends LogAppenderBase {
   /** The pause after a failure doubles so many times, from a millisecond on. */
   private static final int DOUBLINGS_MAX = 7;
 
+  /** A larger entry travels alone. */
+  private static final int REQUEST_BYTES = 4 << 20;
+
   private final RaftTransport transport;
   private final AtomicLong calls = new AtomicLong();
+  private boolean hasWarned;
 
   /** Ratis's own class loses a signal that arrives just before a thread waits for it. */
   private final Semaphore signals = new Semaphore(0);
@@ -63,6 +71,15 @@ final class Appender extends LogAppenderBase {
           var unused = send(true); // entries are not read for a follower that is gone
         }
         hasProgressed = mustCopy() ? askToCopy() : send(false);
+      } catch (RaftLogIOException unreadable) {
+        if (!hasWarned && isRunning()) { // an interrupt ends reads, too
+          hasWarned = true;
+          LOGGER.warn(
+              "Cannot send Raft's log to {}, because this node cannot read it ({}); retrying."
+                  + " Check its disk, and restart it so that another node leads",
+              Member.of(getFollower().getPeer()).node(),
+              unreadable.toString());
+        }
       } catch (IOException | RuntimeException e) {
         LOGGER.debug("{} cannot send", this, e);
       }
@@ -73,12 +90,15 @@ final class Appender extends LogAppenderBase {
   /** Sends the next entries, or a heartbeat; returns whether the follower has accepted that. */
   private boolean send(boolean isHeartbeat) throws IOException {
     resetHeartbeatTrigger(); // before the call has a number: see getCallId
-    AppendEntriesRequestProto request =
-        newAppendEntriesRequest(calls.getAndIncrement(), isHeartbeat || !hasAppendEntries());
-    if (request == null) {
-      return false;
-    }
     FollowerInfo follower = getFollower();
+    long next = follower.getNextIndex();
+    AppendEntriesRequestProto request =
+        getLeaderState()
+            .newAppendEntriesRequestProto(
+                follower,
+                isHeartbeat ? List.of() : entriesFrom(next),
+                entryBefore(next),
+                calls.getAndIncrement());
     boolean isEmpty = request.getEntriesCount() == 0;
     follower.updateLastRpcSendTime(isEmpty);
     AppendEntriesReplyProto reply = transport.appendEntries(request, this::sendHeartbeat);
@@ -98,6 +118,30 @@ final class Appender extends LogAppenderBase {
     return reply.getResult() == AppendResult.SUCCESS;
   }
 
+  private List<LogEntryProto> entriesFrom(long first) throws IOException {
+    List<LogEntryProto> entries = new ArrayList<>();
+    long bytes = 0;
+    for (long end = getRaftLog().getNextIndex(); first + entries.size() < end; ) {
+      LogEntryProto entry = getRaftLog().get(first + entries.size());
+      if (entry == null) {
+        throw new IOException("the entry has just been purged");
+      }
+      bytes += entry.getSerializedSize();
+      if (bytes > REQUEST_BYTES && !entries.isEmpty()) {
+        break;
+      }
+      entries.add(entry);
+    }
+    return entries;
+  }
+
+  /** Null if it is unknown. A follower accepts entries then only right behind its own snapshot. */
+  private TermIndex entryBefore(long index) {
+    TermIndex inLog = index > 0 ? getRaftLog().getTermIndex(index - 1) : null;
+    SnapshotInfo own = getServer().getStateMachine().getLatestSnapshot();
+    return inLog == null && own != null && own.getIndex() == index - 1 ? own.getTermIndex() : inLog;
+  }
+
   /**
    * Keeps the leadership while a slow disk or network delays a request. This heartbeat may overtake
    * entries, so it says nothing about the log.
@@ -114,16 +158,23 @@ final class Appender extends LogAppenderBase {
                   .setLeaderCommit(RaftLog.INVALID_LOG_INDEX)
                   .build()));
       return true;
-    } catch (IOException silent) {
-      return false;
+    } catch (IOException failure) {
+      return failure instanceof UnknownHostException; // DNS is away, not the follower
     }
   }
 
   private void onAnswered(AppendEntriesReplyProto reply) {
     getFollower().updateLastRpcResponseTime();
     if (reply.getResult() == AppendResult.NOT_LEADER) {
-      var unused = onFollowerTerm(reply.getTerm());
+      stepDown(reply.getTerm());
     }
+  }
+
+  /**
+   * Not by {@link #onFollowerTerm}, whose lock is held while Ratis waits for this thread to end.
+   */
+  private void stepDown(long term) {
+    var unused = isRunning() && getLeaderState().onFollowerTerm(getFollower(), term);
   }
 
   /** Whether the follower is new, or needs entries that the log no longer has. */
@@ -134,16 +185,12 @@ final class Appender extends LogAppenderBase {
       return true;
     }
     long next = follower.getNextIndex();
-    long start = getRaftLog().getStartIndex();
-    if (!hasAppendEntries() || (start != RaftLog.INVALID_LOG_INDEX && next > start)) {
+    if (!hasAppendEntries()) {
       return false;
     }
-    // A request has to name the entry before its first one, unless that is in a snapshot.
-    SnapshotInfo own = getServer().getStateMachine().getLatestSnapshot();
-    return next != start
-        || !(next == RaftLog.LEAST_VALID_LOG_INDEX
-            || next == follower.getSnapshotIndex() + 1
-            || (own != null && next == own.getIndex() + 1));
+    // A request has to name the entry before its first one.
+    return getRaftLog().getTermIndex(next) == null
+        || (next > 0 && next != follower.getSnapshotIndex() + 1 && entryBefore(next) == null);
   }
 
   /** Tells the follower to copy the store ({@link ReplicaMachine}); returns whether it has. */
@@ -165,7 +212,7 @@ final class Appender extends LogAppenderBase {
         return true;
       }
       case NOT_LEADER -> {
-        var unused = onFollowerTerm(reply.getTerm());
+        stepDown(reply.getTerm());
       }
       default -> {} // it is still copying
     }

@@ -89,7 +89,8 @@ final class RaftConnections implements AutoCloseable {
     ELECTION,
     READ_INDEX,
     REQUEST,
-    MEMBERS
+    MEMBERS,
+    SUCCESSION
   }
 
   /** Answers the calls of other nodes; may block. */
@@ -142,8 +143,8 @@ final class RaftConnections implements AutoCloseable {
       throws IOException {
     Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
     for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
-      Connection connection = old == null ? connect(node) : old;
       var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
+      Connection connection = old == null ? connect(node, call) : old;
       Frame answer;
       try {
         connection.endAfter(limit);
@@ -156,8 +157,12 @@ final class RaftConnections implements AutoCloseable {
         if (old != null && !connection.isGivenUp && !Thread.currentThread().isInterrupted()) {
           continue;
         }
+        if (System.nanoTime() - connection.deadline > 0) {
+          unused.forEach(Connection::close); // they may all lead nowhere
+        }
         throw new IOException(node + " does not answer", failure);
       }
+      refusing.remove(node);
       connection.call = null;
       connection.endAfter(IDLE_LIMIT);
       unused.addFirst(connection);
@@ -180,8 +185,8 @@ final class RaftConnections implements AutoCloseable {
             }
           },
           threads);
-    } catch (RejectedExecutionException closed) {
-      return CompletableFuture.failedFuture(closed);
+    } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+      return CompletableFuture.failedFuture(new IOException("cannot start a thread", noThread));
     }
   }
 
@@ -190,8 +195,18 @@ final class RaftConnections implements AutoCloseable {
     return refusing.contains(node);
   }
 
-  private Connection connect(Endpoint node) throws IOException {
-    Connection connection = reach(node);
+  /** Tries it now. */
+  boolean refuses(Endpoint node) {
+    try {
+      reach(node, null).close();
+      return false;
+    } catch (IOException failure) {
+      return failure instanceof ConnectException;
+    }
+  }
+
+  private Connection connect(Endpoint node, Call call) throws IOException {
+    Connection connection = reach(node, call);
     try {
       connection.endAfter(HANDSHAKE_LIMIT);
       Socket plain = connection.channel.socket();
@@ -204,12 +219,13 @@ final class RaftConnections implements AutoCloseable {
     }
   }
 
-  private Connection reach(Endpoint node) throws IOException {
+  private Connection reach(Endpoint node, Call call) throws IOException {
     InetSocketAddress address = Member.raftAddress(node).socketAddress();
     if (address.isUnresolved()) {
       throw new UnknownHostException(node.host());
     }
     var connection = new Connection(SocketChannel.open(), CONNECT_LIMIT);
+    connection.call = call;
     try {
       connection.channel.connect(address);
       refusing.remove(node);
@@ -300,12 +316,12 @@ final class RaftConnections implements AutoCloseable {
     }
     try {
       for (int probe = 0; probe < PROBES; probe++) {
-        reach(node).close();
+        if (refuses(node)) {
+          return true;
+        }
         LockSupport.parkNanos(PAUSE_NANOS);
       }
       return false;
-    } catch (IOException failure) {
-      return failure instanceof ConnectException;
     } finally {
       probed.remove(node);
     }

@@ -12,8 +12,14 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 
-/** Mutual TLS between the nodes that keep copies. */
-public final class RaftTls {
+/**
+ * Mutual TLS between the nodes that keep copies.
+ *
+ * @param shown is asked for the key in each handshake, so that it can change; likewise {@code
+ *     accepted}
+ * @param refused told why an incoming connection failed
+ */
+public record RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwable> refused) {
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
   /** Only Java's second compiler uses the processor's instructions for AES-GCM. */
@@ -22,28 +28,19 @@ public final class RaftTls {
           ? "TLS_CHACHA20_POLY1305_SHA256"
           : "TLS_AES_128_GCM_SHA256";
 
-  private final SSLSocketFactory sockets;
-  private final Consumer<Throwable> refused;
-
-  /**
-   * Uses keys that can change.
-   *
-   * @param shown is asked for the key in each handshake; likewise {@code accepted}
-   * @param refused told why an incoming connection failed
-   */
-  public RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwable> refused) {
-    this.refused = refused;
+  /** A context for each connection: a resumed session would skip the check of certificates. */
+  private SSLSocketFactory sockets() {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(new KeyManager[] {shown}, new TrustManager[] {accepted}, null);
-      this.sockets = context.getSocketFactory();
+      return context.getSocketFactory();
     } catch (GeneralSecurityException impossible) {
       throw new IllegalStateException(impossible);
     }
   }
 
   Socket connect(Socket plain, Endpoint other) throws IOException {
-    var socket = (SSLSocket) sockets.createSocket(plain, other.host(), other.port(), true);
+    var socket = (SSLSocket) sockets().createSocket(plain, other.host(), other.port(), true);
     socket.setEnabledProtocols(PROTOCOLS);
     socket.setEnabledCipherSuites(new String[] {CIPHER});
     socket.startHandshake();
@@ -51,7 +48,7 @@ public final class RaftTls {
   }
 
   Socket accept(Socket plain) throws IOException {
-    var socket = (SSLSocket) sockets.createSocket(plain, null, true);
+    var socket = (SSLSocket) sockets().createSocket(plain, null, true);
     socket.setEnabledProtocols(PROTOCOLS);
     socket.setNeedClientAuth(true);
     try {

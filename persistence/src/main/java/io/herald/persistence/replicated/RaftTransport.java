@@ -39,6 +39,7 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
@@ -77,7 +78,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A group handles one request at a time that depends on its log. Ratis appends on another
  *       thread than the one that has checked the request, so a vote or another leader's entries
  *       could come in between.
- *   <li>A vote is granted only once it is durable.
+ *   <li>A vote is granted, and an entry confirmed, only once it is durable. If the leader repeats
+ *       an entry whose write has failed, Ratis finds it in its cache and confirms it.
  * </ul>
  */
 final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsynchronousProtocol {
@@ -290,9 +292,10 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   /**
-   * Stands for election without waiting for a timeout, if a group's leader has ended. All members
-   * call this, and only the one with the longest log stands, so that no votes are split. A wrong
-   * guess costs time and nothing else, because the election itself is Raft's.
+   * Stands for election without waiting for a timeout, if most members find that a group's leader
+   * has ended. All members call this, and only the one with the longest log stands, so that no
+   * votes are split. A wrong guess costs time and nothing else, because the election itself is
+   * Raft's.
    */
   void succeed(RaftGroupId group, Endpoint gone) throws IOException {
     Division own = server.getDivision(group);
@@ -300,49 +303,50 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     if (leader == null || !gone.equals(nodes.get(leader))) {
       return;
     }
-    TermIndex last = inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
+    TermIndex last = lastEntry(own);
     if (last == null) {
       return;
     }
+    var request = StartLeaderElectionRequestProto.newBuilder().setLeaderLastEntry(last.toProto());
+    RaftGroupMemberId former = RaftGroupMemberId.valueOf(leader, group);
     Collection<RaftPeer> members = own.getRaftConf().getCurrentPeers();
-    int votes = 0;
+    int votes = 1;
     for (RaftPeer member : members) {
-      if (member.getId().equals(own.getId())) {
-        votes++;
-      } else if (!member.getId().equals(leader) && !isRefusing(member.getId())) {
-        int order = lastEntry(own, member.getId(), last).compareTo(last);
-        if (order > 0 || (order == 0 && compare(member.getId(), own.getId()) > 0)) {
+      RaftPeerId id = member.getId();
+      if (id.equals(own.getId()) || id.equals(leader)) {
+        continue;
+      }
+      request.setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(former, id));
+      try {
+        byte[] theirs = call(request.getServerRequest(), Kind.SUCCESSION, request.build());
+        int order = TermIndex.valueOf(TermIndexProto.parseFrom(theirs)).compareTo(last);
+        if (order > 0 || (order == 0 && id.toString().compareTo(own.getId().toString()) > 0)) {
           return;
         }
         votes++;
+      } catch (IOException e) {
+        LOG.debug("{} does not confirm that the leader has ended", id, e);
       }
     }
-    var request =
-        StartLeaderElectionRequestProto.newBuilder()
-            .setServerRequest(
-                ClientProtoUtils.toRaftRpcRequestProtoBuilder(
-                    RaftGroupMemberId.valueOf(leader, group), own.getId()))
-            .setLeaderLastEntry(last.toProto())
-            .build();
     if (2 * votes > members.size()) {
-      var unused = stand(request);
+      request.setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(former, own.getId()));
+      var unused = stand(request.build());
     }
   }
 
-  private static int compare(RaftPeerId one, RaftPeerId other) {
-    return one.toString().compareTo(other.toString());
+  /** Answers {@link #succeed} with the end of this node's log, if the leader has ended here too. */
+  private MessageLite confirmEnd(StartLeaderElectionRequestProto request) throws IOException {
+    Division own = division(request.getServerRequest());
+    Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
+    if (leader == null || !connections.refuses(leader)) {
+      throw new IOException("the leader does not refuse this node");
+    }
+    TermIndex last = lastEntry(own);
+    return last == null ? TermIndexProto.getDefaultInstance() : last.toProto();
   }
 
-  /** The answer to a pre-vote, which binds nobody, says where the voter's log ends. */
-  private TermIndex lastEntry(Division own, RaftPeerId member, TermIndex last) throws IOException {
-    RequestVoteRequestProto.Builder request =
-        RequestVoteRequestProto.newBuilder()
-            .setServerRequest(
-                ClientProtoUtils.toRaftRpcRequestProtoBuilder(own.getMemberId(), member))
-            .setCandidateTerm(own.getInfo().getCurrentTerm())
-            .setCandidateLastEntry(last.toProto())
-            .setPreVote(true);
-    return TermIndex.valueOf(requestVote(request.build()).getLastEntry());
+  private TermIndex lastEntry(Division own) throws IOException {
+    return inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
   }
 
   private MessageLite answer(Kind kind, byte[] request) throws IOException {
@@ -352,6 +356,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
+      case SUCCESSION -> confirmEnd(StartLeaderElectionRequestProto.parseFrom(request));
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
       case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
@@ -362,7 +367,12 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     Division own = division(request.getServerRequest());
     Blocking<CompletableFuture<AppendEntriesReplyProto>> append =
         () -> ((RaftServerAsynchronousProtocol) own).appendEntriesAsync(request);
-    return kind == Kind.ENTRIES ? inTurn(own, append) : await(append.run(), ANSWER_LIMIT);
+    AppendEntriesReplyProto reply =
+        kind == Kind.ENTRIES ? inTurn(own, append) : await(append.run(), ANSWER_LIMIT);
+    if (reply.getMatchIndex() > own.getRaftLog().getFlushIndex()) {
+      throw new IOException("the entries are not on this node's disk");
+    }
+    return reply;
   }
 
   private MessageLite vote(RequestVoteRequestProto request) throws IOException {

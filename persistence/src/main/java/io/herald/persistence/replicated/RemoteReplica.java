@@ -72,7 +72,9 @@ record RemoteReplica(ReplicaGroup group, Member member) {
         return question.run();
       } catch (IOException | RuntimeException failure) {
         boolean isLate = System.nanoTime() - begun > patienceNanos;
-        if (!isRetryable.test(failure) || (isLate && failure instanceof BehindException)) {
+        if (!isRetryable.test(failure)
+            || Thread.currentThread().isInterrupted()
+            || (isLate && failure instanceof BehindException)) {
           throw failure;
         } else if (isLate) {
           throw new IOException("cannot use another node's copy: " + failure.getMessage(), failure);
