@@ -66,13 +66,18 @@ interface CommitStage extends AutoCloseable {
     }
 
     private void write(Commit commit) {
+      EventLog log = commit.log();
       try {
-        EventLog log = commit.log();
+        if (log.wouldHideLoss(commit.batch())) {
+          commit.fail(new IOException("this node's copy lacks the events before these"));
+          return;
+        }
         EventLog.Mark mark = commitLog == null ? null : commitLog.offer(log, commit.batch());
         log.publish(mark == null ? log.append(commit.batch()) : mark);
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
-        monitor.failed("write to " + commit.log().directory(), e);
+        monitor.failed("write to " + log.directory(), e);
+        log.noteDamage(e); // before the next batch comes
         commit.fail(e);
       } catch (Throwable e) { // also an OutOfMemoryError, because a caller waits
         commit.fail(e);

@@ -50,9 +50,13 @@ final class DamagedLogs {
     }
   }
 
+  boolean contains(String persistenceId) {
+    return highest.containsKey(persistenceId);
+  }
+
   /** Fails if a log must not be read. */
   void check(String persistenceId) throws IOException {
-    if (highest.containsKey(persistenceId)) {
+    if (contains(persistenceId)) {
       throw new IOException(
           "this node's copy of " + persistenceId + " is damaged; copying it from another node");
     }

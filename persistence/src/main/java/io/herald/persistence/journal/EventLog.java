@@ -467,6 +467,15 @@ final class EventLog {
     }
   }
 
+  /**
+   * Whether a batch would leave a hole in a damaged copy. After a restart, the log would look
+   * complete, and Raft's log could not fill the hole.
+   */
+  boolean wouldHideLoss(LogRecord.Batch batch) {
+    return batch.firstSequenceNr() > view.highestSequenceNr() + 1
+        && context.damaged().contains(persistenceId);
+  }
+
   /** Fails if the log may lack events that other nodes have. */
   void checkIsWhole() throws IOException {
     if (isReplaced) {

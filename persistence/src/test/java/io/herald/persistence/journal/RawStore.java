@@ -32,9 +32,40 @@ final class RawStore implements AutoCloseable {
   }
 
   RawStore(EmbeddedStoreSettings settings, Storage storage, Executor executor) {
+    this(settings, storage, executor, Optional.empty());
+  }
+
+  /** One of several copies: it is changed by {@link #apply}, and asks nothing of other nodes. */
+  static RawStore copy(EmbeddedStoreSettings settings, Storage storage) {
+    var never =
+        new Replication() {
+          @Override
+          public CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change) {
+            return new CompletableFuture<>();
+          }
+
+          @Override
+          public List<String> allIds(List<String> here) {
+            return here;
+          }
+        };
+    return new RawStore(settings, storage, Runnable::run, Optional.of(never));
+  }
+
+  /** Writes an event as Raft does when it is committed. */
+  CompletableFuture<?> apply(String persistenceId, long sequenceNr) {
+    var events = List.of(List.of(record(sequenceNr, 0, new byte[100])));
+    return store.apply(StoreChange.write(new LogRecord.Batch(persistenceId, events)));
+  }
+
+  private RawStore(
+      EmbeddedStoreSettings settings,
+      Storage storage,
+      Executor executor,
+      Optional<Replication> replication) {
     this.data = DataDirectory.open(settings.directory());
     this.durability = settings.durability();
-    this.store = EmbeddedStore.open(data, settings, storage, Optional.empty(), executor);
+    this.store = EmbeddedStore.open(data, settings, storage, replication, executor);
   }
 
   /** Small files and chunks, so that little data meets every boundary. */

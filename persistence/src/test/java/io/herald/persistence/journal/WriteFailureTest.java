@@ -56,6 +56,26 @@ final class WriteFailureTest {
     }
   }
 
+  /** A nearly full disk takes some writes. Only the node's memory knows that others have failed. */
+  @Test
+  void aCopyThatIsRestartedBeforeItsRepairGetsWhatItMissedFromRaftsLog() {
+    EmbeddedStoreSettings settings = RawStore.settings(directory, Durability.PROCESS);
+    try (RawStore store = RawStore.copy(settings, disk)) {
+      store.apply("p", 1).join();
+      disk.fullAfter(0);
+      assertThat(store.apply("p", 2)).failsWithin(LIMIT);
+      disk.fullAfter(Long.MAX_VALUE);
+      store.apply("p", 3).exceptionally(refused -> null).join();
+      assertThat(store.store().damaged()).containsOnlyKeys("p");
+    }
+    try (RawStore store = RawStore.copy(settings, disk)) {
+      for (int event = 1; event <= 3; event++) {
+        store.apply("p", event).exceptionally(alreadyWritten -> null).join();
+      }
+      assertIsWhole(store, 3);
+    }
+  }
+
   /** The timer would never call {@code syncAll} again if that threw anything. */
   @Test
   void filesAreForcedAgainAfterAnOutOfMemoryError() {
