@@ -30,7 +30,7 @@ final class StoreMonitor implements AutoCloseable {
 
   private static final Duration STALL_LOG_INTERVAL = Duration.ofMinutes(1);
 
-  /** On a full disk, thousands of writes fail per second. */
+  /** On a full disk, thousands of writes fail per second, and some between them succeed. */
   private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
   private record Operation(String name, Path path, long begun) {}
@@ -43,7 +43,9 @@ final class StoreMonitor implements AutoCloseable {
   private volatile Operation stalled; // the oldest; null if the disk answers
   private long stallLoggedNanos;
   private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
-  private volatile Instant failureLogged = Instant.MIN;
+  private boolean isFailing; // as far as the log says
+  private long failedNanos;
+  private long failureLoggedNanos;
 
   StoreMonitor(Storage storage, Path directory) {
     this.storage = storage;
@@ -69,23 +71,23 @@ final class StoreMonitor implements AutoCloseable {
 
   void succeeded() {
     if (!lastWrite.isHealthy()) {
-      log.info("The store can write again");
       lastWrite = new StoreHealth(true, "OK", Instant.now());
     }
   }
 
-  void failed(String operation, Throwable cause) {
-    Instant now = Instant.now();
+  synchronized void failed(String operation, Throwable cause) {
+    failedNanos = System.nanoTime();
     StoreHealth before = lastWrite;
-    if (before.isHealthy() || now.isAfter(failureLogged.plus(FAILURE_LOG_INTERVAL))) {
-      failureLogged = now;
+    if (!isFailing || failedNanos - failureLoggedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
+      isFailing = true;
+      failureLoggedNanos = failedNanos;
       log.error(
           "The store cannot write: {} failed: {}; refusing publishes until a write succeeds",
           operation,
           FileTrouble.words(cause));
       log.debug("The failed write", cause);
     }
-    Instant since = before.isHealthy() ? now : before.since();
+    Instant since = before.isHealthy() ? Instant.now() : before.since();
     lastWrite = new StoreHealth(false, operation + ": " + FileTrouble.words(cause), since);
   }
 
@@ -95,11 +97,15 @@ final class StoreMonitor implements AutoCloseable {
   }
 
   /**
-   * Checks for operations that take too long.
+   * Checks for operations that take too long, and whether writes have stopped failing.
    *
    * @param now {@code System.nanoTime()}
    */
   synchronized void check(long now) {
+    if (isFailing && lastWrite.isHealthy() && now - failedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
+      isFailing = false;
+      log.info("The store in {} can write again", directory);
+    }
     Operation before = stalled;
     Operation oldest =
         running.values().stream()

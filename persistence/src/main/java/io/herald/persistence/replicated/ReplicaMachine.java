@@ -471,10 +471,10 @@ final class ReplicaMachine extends BaseStateMachine {
     var remote = new RemoteReplica(group, leader);
     CopyHead head = remote.copy();
     LOG.info(
-        "Copying {} MiB of Raft {} from its leader, {}, whose log no longer has the entries that"
-            + " this node lacks",
-        head.bytes() >> 20,
+        "Copying a part of the store (Raft {}, {} KiB) from {}, because this node is new or far"
+            + " behind",
         getGroupId(),
+        head.bytes() >> 10,
         leader.node());
     Path copying = mark.resolveSibling(COPYING);
     Files.write(copying, new byte[0]);

@@ -434,7 +434,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     members.forgetRemoved(placement);
     int copied = copyPercent();
-    if (!admitted.isDone() && copied >= loggedPercent + COPIED_STEP) {
+    boolean isCopying = groups.stream().anyMatch(group -> !group.isMember() && !isSpare(group));
+    if (isCopying && !admitted.isDone() && copied >= loggedPercent + COPIED_STEP) {
       loggedPercent = copied;
       LOG.info("Copying from the other nodes: {} % complete", copied);
     }
@@ -547,10 +548,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           group.machine().get().repair(group.others());
         }
       } catch (IOException e) {
-        failingSince = failingSince == 0 ? System.nanoTime() : failingSince;
-        LOG.warn(
-            "Cannot repair this node's copy, because its disk fails; retrying: {}", e.toString());
-        if (System.nanoTime() - failingSince > DISK_PATIENCE_NANOS) {
+        if (failingSince == 0) {
+          failingSince = System.nanoTime();
+          LOG.warn(
+              "Cannot repair this node's copy, because its disk fails ({}); retrying for a minute",
+              e.getMessage());
+        } else if (System.nanoTime() - failingSince > DISK_PATIENCE_NANOS) {
           diskHasFailed(e);
         }
       } catch (RuntimeException e) {
@@ -735,6 +738,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
             "the copies are kept by "
                 + Admission.names(members, " and ")
                 + ": name these nodes as --cluster-seed");
+  }
+
+  /** Why this node keeps no copies until it is restarted; empty if it does. */
+  public Optional<String> stopReason() {
+    return stopReason;
   }
 
   /** Why nothing can be stored; empty if it can. */
