@@ -195,6 +195,12 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
       }
     }
 
+    /** A line of the start screen. Herald's unit makes a warning of each line without a number. */
+    static String onScreen(String line) {
+      boolean isMarked = IS_READING && !line.matches(" *(warning|repaired) .*");
+      return isMarked ? prioritized(line, Level.INFO) : line;
+    }
+
     /** sd-daemon(3): 3 is an error, 4 a warning, 6 information, 7 for debugging. */
     static String prioritized(String lines, Level level) {
       int priority = 7;

@@ -252,7 +252,7 @@ final class Node {
     warnings.addAll(http.consoleWarnings());
     warnings.addAll(store.warnings());
     NsqdQueues.warning(settings.node().dataPath()).ifPresent(warnings::add);
-    HeapSize.warning().ifPresent(warnings::add);
+    HeapSize.warning(store instanceof ReplicatedNodeStore).ifPresent(warnings::add);
     int possible = OpenFileLimit.ofThisProcess().connectionsMax();
     if (possible < Math.min(CONNECTIONS_EXPECTED, settings.broker().maxConnections())) {
       warnings.add(

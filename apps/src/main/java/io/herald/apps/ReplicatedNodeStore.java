@@ -64,6 +64,8 @@ final class ReplicatedNodeStore implements NodeStore {
               + directory.path()
               + ". Run it again, or move the directory away, before you start this node");
     }
+    // The start screen comes too late for a node that is killed while it copies.
+    HeapSize.warning(true).ifPresent(LOG::warn);
     Endpoint own = settings.cluster().listenAddress();
     while (!own.isKnown()) {
       LOG.info(

@@ -160,7 +160,7 @@ final class StartCommand implements Callable<Integer> {
   private int serve(RunningServer server, StopSignals signals, boolean hasCopy)
       throws InterruptedException {
     signals.started();
-    server.screen().forEach(out::println);
+    server.screen().forEach(line -> out.println(LogFormat.Journal.onScreen(line)));
     out.flush();
     ServiceManager.send(ServiceManager.READY);
     server

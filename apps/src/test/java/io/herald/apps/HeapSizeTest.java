@@ -11,8 +11,8 @@ class HeapSizeTest {
 
   @Test
   void aHeapThatLeavesNoRoomForTheRestIsWarnedOf() {
-    assertThat(HeapSize.warning(1024 * MEBIBYTE, 1224 * MEBIBYTE)).isEmpty();
-    assertThat(HeapSize.warning(1024 * MEBIBYTE, 1024 * MEBIBYTE))
+    assertThat(HeapSize.warning(1024 * MEBIBYTE, 1224 * MEBIBYTE, false)).isEmpty();
+    assertThat(HeapSize.warning(1024 * MEBIBYTE, 1024 * MEBIBYTE, false))
         .hasValue(
             "the heap of 1024 MiB does not fit into the memory of 1024 MiB, and the kernel will"
                 + " kill the node when it is full; set HERALD_HEAP=824m, or give the node more"
@@ -21,13 +21,25 @@ class HeapSizeTest {
 
   @Test
   void halfOfLittleMemoryIsWhatTheStartScriptTakes() {
-    assertThat(HeapSize.warning(64 * MEBIBYTE, 128 * MEBIBYTE)).isEmpty();
-    assertThat(HeapSize.warning(256 * MEBIBYTE, 128 * MEBIBYTE).orElseThrow())
+    assertThat(HeapSize.warning(64 * MEBIBYTE, 128 * MEBIBYTE, false)).isEmpty();
+    assertThat(HeapSize.warning(256 * MEBIBYTE, 128 * MEBIBYTE, false).orElseThrow())
         .endsWith("; set HERALD_HEAP=64m, or give the node more memory");
   }
 
   @Test
+  void aNodeOfThreeCopiesNeedsMore() {
+    assertThat(HeapSize.warning(85 * MEBIBYTE, 256 * MEBIBYTE, true).orElseThrow())
+        .startsWith(
+            "this node has 256 MiB of memory, but a node of three copies needs at least 384");
+    assertThat(HeapSize.warning(128 * MEBIBYTE, 384 * MEBIBYTE, true)).isEmpty();
+    assertThat(HeapSize.warning(192 * MEBIBYTE, 512 * MEBIBYTE, true)).isEmpty();
+    assertThat(HeapSize.warning(256 * MEBIBYTE, 512 * MEBIBYTE, true).orElseThrow())
+        .contains("set HERALD_HEAP=212m");
+  }
+
+  @Test
   void aMachineThatDoesNotSayHowMuchItHasIsTrusted() {
-    assertThat(HeapSize.warning(1024 * MEBIBYTE, 0)).isEmpty();
+    assertThat(HeapSize.warning(1024 * MEBIBYTE, 0, false)).isEmpty();
+    assertThat(HeapSize.warning(1024 * MEBIBYTE, 0, true)).isEmpty();
   }
 }
