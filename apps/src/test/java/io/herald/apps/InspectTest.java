@@ -296,6 +296,10 @@ class InspectTest {
             "difference in t/0 on n2:4550: messages 70 to 99, events 7 to 9 of segment|t|1|0|1:"
                 + " missing",
             "not compared: n3:4550 does not answer");
+
+    String ofAll = "{\"answers\":{\"n1:4151\":" + answer + "},\"problems\":[]}";
+    assertThat(verify(ofAll, "--copies")).isEqualTo(1);
+    assertThat(out.toString(UTF_8)).contains("in t/0 on n2:4550").doesNotContain("n1:4151");
   }
 
   /** Runs the command against a node that gives this answer. */

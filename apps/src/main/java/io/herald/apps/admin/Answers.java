@@ -31,6 +31,7 @@ final class Answers {
   /** Adds the node's name to each object that describes a partition or a client. */
   private static JsonNode marked(JsonNode answer, String node) {
     if (answer instanceof ObjectNode fields
+        && !fields.hasNonNull("node") // a difference between copies may be on another node
         && (fields.has("partition") || fields.has("client_id"))) {
       fields.put("node", node);
     }
