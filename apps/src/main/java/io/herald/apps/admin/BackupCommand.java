@@ -12,6 +12,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -61,7 +62,7 @@ public final class BackupCommand implements Callable<Integer> {
     }
     try (InputStream backup = node.client().open(request)) {
       if (file.equals(STANDARD_OUTPUT)) {
-        Restore.copy(backup, out, progress("saved", err));
+        Restore.copy(backup, out, progress("saved", err, System::nanoTime));
         if (out.checkError()) {
           throw new IOException("standard output cannot be written");
         }
@@ -80,7 +81,7 @@ public final class BackupCommand implements Callable<Integer> {
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C
     try (var copy = new FileOutputStream(unfinished.toFile())) {
-      Restore.copy(backup, copy, progress("saved", err));
+      Restore.copy(backup, copy, progress("saved", err, System::nanoTime));
       copy.getFD().sync();
       Files.move(unfinished, target, StandardCopyOption.ATOMIC_MOVE);
     } finally {
@@ -89,14 +90,14 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   /** Prints every few seconds how far a command is. */
-  static Restore.Progress progress(String action, PrintStream err) {
+  static Restore.Progress progress(String action, PrintStream err, LongSupplier nanoTime) {
     return new Restore.Progress() {
-      private long printedNanos = System.nanoTime();
+      private long printedNanos = nanoTime.getAsLong();
 
       @Override
       public void read(long bytes, long total) {
-        if (System.nanoTime() - printedNanos > TimeUnit.SECONDS.toNanos(2)) {
-          printedNanos = System.nanoTime();
+        if (nanoTime.getAsLong() - printedNanos > TimeUnit.SECONDS.toNanos(2)) {
+          printedNanos = nanoTime.getAsLong();
           err.printf("%s %d of %d MiB%n", action, bytes >> 20, total >> 20);
         }
       }

@@ -45,7 +45,9 @@ public final class RestoreCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     try (InputStream backup = file.equals("-") ? in : Files.newInputStream(Path.of(file))) {
       Restore.run(
-          new BufferedInputStream(backup), dataPath, BackupCommand.progress("restored", err));
+          new BufferedInputStream(backup),
+          dataPath,
+          BackupCommand.progress("restored", err, System::nanoTime));
     } catch (IOException failure) {
       throw new NodeException("nothing was restored: " + FileTrouble.words(failure), failure);
     } catch (IllegalStateException | UncheckedIOException refusal) { // of the directory

@@ -13,7 +13,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Set;
@@ -49,7 +51,10 @@ class BackupTest {
 
   private Path restore(byte[] backup, String name) throws IOException {
     Path restored = directory.resolve(name);
-    Restore.run(new ByteArrayInputStream(backup), restored, (bytes, total) -> {});
+    List<Long> left = new ArrayList<>();
+    Restore.run(
+        new ByteArrayInputStream(backup), restored, (bytes, total) -> left.add(total - bytes));
+    assertThat(left).as("its progress").isSortedAccordingTo(Comparator.reverseOrder()).endsWith(0L);
     return restored;
   }
 
