@@ -124,13 +124,15 @@ final class ClusterKeys {
   void refused(Throwable failure) {
     String ending = incoming.ending(System.nanoTime());
     if (ending != null) {
-      LOG.warn(
-          "Refused a connection to the cluster port: {}. {}{}",
-          reason(failure),
+      String reason = reason(failure);
+      String advice =
           kind.isEmpty()
               ? "Both nodes need a certificate that is signed by a CA in the other's ca.pem"
-              : "All nodes of a cluster need the same --cluster-secret",
-          ending);
+              : "All nodes of a cluster need the same --cluster-secret";
+      if (reason.contains("timed out")) {
+        advice = "If the other side is a node, the network or one of the machines is overloaded";
+      }
+      LOG.warn("Refused a connection to the cluster port: {}. {}{}", reason, advice, ending);
     }
   }
 

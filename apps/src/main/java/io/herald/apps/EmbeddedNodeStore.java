@@ -69,7 +69,7 @@ final class EmbeddedNodeStore implements NodeStore {
           StoreHealth health = store.health();
           return health.isHealthy()
               ? replicas.flatMap(Replicas::trouble)
-              : Optional.of(health.reason());
+              : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
         });
   }
 

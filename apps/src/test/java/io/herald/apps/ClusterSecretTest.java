@@ -15,6 +15,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.apps.cluster.AkkaStartupLog;
+import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -53,6 +54,21 @@ class ClusterSecretTest {
   void stop() {
     seed.close();
     log.close();
+  }
+
+  @Test
+  void aSlowHandshakeIsNotBlamedOnTheSecret() {
+    String reason = "handshake timed out after 4711ms";
+    ClusterKeys keys = ClusterKeys.of(Settings.ofFlags("--cluster-open").cluster());
+    try (SeenLog seen = new SeenLog()) {
+      keys.refused(new IllegalStateException(reason));
+      assertThat(seen.lines())
+          .filteredOn(line -> line.contains(reason))
+          .singleElement()
+          .asString()
+          .contains("overloaded")
+          .doesNotContain("--cluster-secret");
+    }
   }
 
   @Test

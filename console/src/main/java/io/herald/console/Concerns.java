@@ -174,7 +174,8 @@ final class Concerns {
   private static void addNode(NodeRow node, String name, List<Concern> found) {
     String path = Paths.node(node.node());
     if (!node.health().equals("OK")) {
-      found.add(urgent(path, "Node %s is unhealthy: %s.", name, node.health()));
+      String reason = node.health().replace("NOK - ", "");
+      found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
     }
     long free = node.disk().freeBytes();
     long min = node.disk().minFreeBytes();

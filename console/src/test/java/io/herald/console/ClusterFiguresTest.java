@@ -189,6 +189,12 @@ class ClusterFiguresTest {
   }
 
   @Test
+  void anUnhealthyNodeIsNamedWithItsReason() {
+    assertThat(concerns(new NodeFigures("", "NOK - the disk is full", 0, null, null, null)).text())
+        .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
+  }
+
+  @Test
   void deadLettersLeadToTheChannelThatTheyCanGoBackTo() {
     ChannelFigures letters = channel("redrive", 5, 5, 0, 0);
     TopicFigures dead = topic("orders.ch.dead", 5, letters);

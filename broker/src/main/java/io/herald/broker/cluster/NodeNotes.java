@@ -265,7 +265,7 @@ public final class NodeNotes {
       if (!(response instanceof Replicator.UpdateSuccess<LWWMap<String, String>>)) {
         getContext()
             .getLog()
-            .warn("cannot replicate {} to the other nodes; retrying: {}", key.id(), response);
+            .debug("cannot replicate {} to the other nodes; retrying: {}", key.id(), response);
       }
     }
 
