@@ -122,6 +122,11 @@ public final class BrokerProcess implements AutoCloseable {
     return broker.traced();
   }
 
+  /** All of the output. */
+  public String log() {
+    return broker.output();
+  }
+
   /** The last lines of the output with the file's name, for failure messages. */
   public String logTail() {
     return broker.logTail();

@@ -114,12 +114,16 @@ public final class CassandraProcess implements AutoCloseable {
   }
 
   private CqlSessionBuilder builder() {
+    Duration limit = Await.patience(ANSWER_LIMIT);
     return CqlSession.builder()
         .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), port()))
         .withLocalDatacenter("datacenter1")
         .withConfigLoader(
             DriverConfigLoader.programmaticBuilder()
-                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, ANSWER_LIMIT)
+                .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, limit)
+                .withDuration(DefaultDriverOption.CONNECTION_CONNECT_TIMEOUT, limit)
+                .withDuration(DefaultDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, limit)
+                .withDuration(DefaultDriverOption.CONTROL_CONNECTION_TIMEOUT, limit)
                 .withDuration(DefaultDriverOption.RECONNECTION_BASE_DELAY, RECONNECT)
                 .withDuration(DefaultDriverOption.RECONNECTION_MAX_DELAY, RECONNECT)
                 .withInt(DefaultDriverOption.NETTY_IO_SHUTDOWN_QUIET_PERIOD, 0)

@@ -8,6 +8,7 @@ import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.RefusedException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -25,6 +26,7 @@ import java.util.function.Supplier;
 public final class OncePublisher {
   private static final int PIPELINED = 50;
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofMillis(50);
+  private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final Duration QUIET = Duration.ofSeconds(1);
 
   private final String topic;
@@ -93,7 +95,7 @@ public final class OncePublisher {
     try (NsqConnection consumer = NsqConnection.open(node)) {
       consumer.sub(topic, "all");
       consumer.rdy(200);
-      Optional<ReceivedMessage> delivery = consumer.delivery(Duration.ofSeconds(30));
+      Optional<ReceivedMessage> delivery = next(consumer, Await.patience(LIMIT));
       while (delivery.isPresent()) {
         consumer.fin(delivery.get().id());
         if (ids.add(delivery.get().id())) { // else it is delivered again, not stored twice
@@ -101,9 +103,21 @@ public final class OncePublisher {
           assertThat(bodies.add(body)).as("message %s is stored once", body).isTrue();
         }
         boolean isWhole = bodies.size() == messages;
-        delivery = consumer.delivery(isWhole ? QUIET : Duration.ofSeconds(30));
+        delivery = next(consumer, isWhole ? QUIET : Await.patience(LIMIT));
       }
     }
     assertThat(bodies).hasSize(messages);
+  }
+
+  /** A FIN is refused if its partition has moved meanwhile; the message comes again then. */
+  private static Optional<ReceivedMessage> next(NsqConnection consumer, Duration limit)
+      throws IOException {
+    while (true) {
+      try {
+        return consumer.delivery(limit);
+      } catch (RefusedException refused) {
+        assertThat(refused).hasMessageContaining("E_FIN_FAILED");
+      }
+    }
   }
 }

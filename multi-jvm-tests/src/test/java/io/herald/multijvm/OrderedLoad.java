@@ -99,6 +99,7 @@ public final class OrderedLoad implements AutoCloseable {
     int next = 0;
     while (next < messagesPerProducer) {
       try (NsqConnection connection = NsqConnection.open(node.apply(random))) {
+        connection.readTimeout(LIMIT); // what it gave up on could be stored behind later ones
         connection.identify("{\"client_id\":\"producer-" + producer + "\"}");
         while (next < messagesPerProducer) {
           connection.pub(TOPIC, producer + ":" + next);

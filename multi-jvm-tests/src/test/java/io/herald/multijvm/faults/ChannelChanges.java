@@ -10,18 +10,22 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Somebody who changes the channels of a topic of his own, one request after the other, while
  * things break. Nobody consumes them, so it is known what they must be like afterwards: what was
- * answered with 200 has been done, and anything else has been done or not.
+ * answered with 200 has been done, and anything else has been done or not. What has no answer, or
+ * one that leaves it open, may also be done after later requests, until the node starts again.
  */
 final class ChannelChanges implements AutoCloseable {
   /** Has all messages, so that none is deleted, and is never changed. */
@@ -33,9 +37,20 @@ final class ChannelChanges implements AutoCloseable {
   /** More unanswered requests would say little about the state. */
   private static final int POSSIBLE_MAX = 20;
 
+  private static final int OPEN_MAX = 8;
+
   private static final AtomicInteger TOPICS = new AtomicInteger();
 
   private record Channel(long depth, boolean isPaused) {}
+
+  /** What the channels may be like, and a bit for each open request that has not been done. */
+  private record State(Map<String, Channel> channels, int undone) {
+    State after(Consumer<Map<String, Channel>> effect, int stillUndone) {
+      Map<String, Channel> changed = new TreeMap<>(channels);
+      effect.accept(changed);
+      return new State(changed, stillUndone);
+    }
+  }
 
   private final String topic = "changes" + TOPICS.incrementAndGet();
   private final ClusterNode node;
@@ -43,8 +58,9 @@ final class ChannelChanges implements AutoCloseable {
   private final Random random;
   private final Thread thread = new Thread(this::run, topic);
 
-  /** What the channels may be like. */
-  private Set<Map<String, Channel>> possible = Set.of(Map.of());
+  private final List<Consumer<Map<String, Channel>>> open = new ArrayList<>();
+  private Set<State> states = Set.of(new State(Map.of(), 0));
+  private int life; // of the node that has the open requests
 
   private volatile boolean isStopped;
 
@@ -61,7 +77,7 @@ final class ChannelChanges implements AutoCloseable {
     for (String channel : new String[] {ALL, "a", "b"}) {
       changes.request("/channel/create", channel, "", channels -> put(channels, channel, 0, false));
     }
-    if (changes.possible.size() != 1) {
+    if (changes.possible().size() != 1) {
       throw new AssertionError(
           "cannot create " + changes.topic + ": see " + changes.history.path());
     }
@@ -76,7 +92,7 @@ final class ChannelChanges implements AutoCloseable {
 
   private void run() {
     try {
-      while (!isStopped && possible.size() < POSSIBLE_MAX) {
+      while (!isStopped && possible().size() < POSSIBLE_MAX && open.size() < OPEN_MAX) {
         changeAny();
         Await.pass(PAUSE);
       }
@@ -132,34 +148,64 @@ final class ChannelChanges implements AutoCloseable {
       String path, String channel, String more, Consumer<Map<String, Channel>> effect)
       throws InterruptedException {
     String full = path + "?topic=" + topic + (channel.isEmpty() ? "" : "&channel=" + channel);
+    if (life != node.starts()) {
+      life = node.starts();
+      open.clear();
+      states =
+          possible().stream().map(channels -> new State(channels, 0)).collect(Collectors.toSet());
+    }
     String answer;
-    boolean isDone = false;
+    int status = HttpURLConnection.HTTP_GATEWAY_TIMEOUT;
     try {
       var got = node.http().post(full + more, path.equals("/pub") ? "x" : "");
       answer = got.status() + " " + got.text();
-      isDone = got.status() == HttpURLConnection.HTTP_OK;
+      status = got.status();
     } catch (ConnectException isDown) {
       return;
     } catch (IOException e) {
       answer = e.toString();
     }
     history.note(full + more + ": " + answer);
-    Set<Map<String, Channel>> after = new HashSet<>(isDone ? Set.of() : possible);
-    for (Map<String, Channel> before : possible) {
-      Map<String, Channel> changed = new TreeMap<>(before);
-      effect.accept(changed);
-      after.add(changed);
+    answered(status, effect);
+  }
+
+  private void answered(int status, Consumer<Map<String, Channel>> effect) {
+    Set<State> after = new HashSet<>();
+    for (State before : states) {
+      add(before.after(effect, before.undone()), after);
     }
-    possible = after;
+    if (status == HttpURLConnection.HTTP_GATEWAY_TIMEOUT) {
+      int bit = 1 << open.size();
+      open.add(effect);
+      states.forEach(before -> add(new State(before.channels(), before.undone() | bit), after));
+    } else if (status != HttpURLConnection.HTTP_OK) {
+      after.addAll(states);
+    }
+    states = after;
+  }
+
+  /** Adds a state, and all that its open requests can make of it. */
+  private void add(State state, Set<State> all) {
+    if (all.add(state)) {
+      for (int i = 0; i < open.size(); i++) {
+        if ((state.undone() & (1 << i)) != 0) {
+          add(state.after(open.get(i), state.undone() ^ (1 << i)), all);
+        }
+      }
+    }
+  }
+
+  private Set<Map<String, Channel>> possible() {
+    return states.stream().map(State::channels).collect(Collectors.toSet());
   }
 
   /** Ends the changes, and compares the node with what was answered. */
   void check() throws Exception {
     close();
     thread.join();
-    if (!Await.isMetWithin(LIMIT, () -> possible.contains(seen()))) {
+    if (!Await.isMetWithin(LIMIT, () -> possible().contains(seen()))) {
       history.found(
-          I11_REMEMBERED, topic + " has " + seen() + "; after the answers possible: " + possible);
+          I11_REMEMBERED, topic + " has " + seen() + "; after the answers possible: " + possible());
     }
   }
 

@@ -58,7 +58,7 @@ class InspectFailoverTest {
 
   @BeforeAll
   void startNodes() throws Exception {
-    cluster = TestCluster.start(ClusterShape.TWO_SHARDED_MOVING, CASSANDRA);
+    cluster = TestCluster.start(ClusterShape.TWO_SHARDED, CASSANDRA);
   }
 
   /** Each of the two survives the death of the other: the victim is who has died less often. */
@@ -154,7 +154,8 @@ class InspectFailoverTest {
     String id = topic.search(survivor, "contains=order").get(0).path("id").asText();
     String client;
     try (NsqConnection consumer = NsqConnection.open(survivor.tcp())) {
-      consumer.identify("{\"client_id\":\"me\",\"msg_timeout\":1000}");
+      consumer.identify(
+          "{\"client_id\":\"me\",\"msg_timeout\":" + Await.shortTimeout().toMillis() + "}");
       client = "me at " + address(consumer);
       consumer.readTimeout(LIMIT);
       consumer.sub(topic.name(), "c");
@@ -265,15 +266,13 @@ class InspectFailoverTest {
         new PickyConsumer(survivor.tcp(), topic.name(), "c", good::contains)) {
       consumer.consume(deliveriesBeforeKill);
       victim.kill9();
-      Await.until(
-          "the partition has moved", LIMIT, () -> topic.isWhole(survivor), isWhole -> isWhole);
-      // Before it moves again: a good message that nobody reads is buried, too, after two of these.
       drain(consumer, topic, "c", List.of(survivor));
-      cluster.recover();
-      drain(consumer, topic, "c", cluster.nodes());
       assertThat(consumer.mostAttempts()).isEqualTo(ATTEMPTS);
       assertThat(new TreeSet<>(consumer.finished().values())).isEqualTo(good);
     }
+    cluster.recover(); // may take longer than a consumer may be silent
+    assertThat(drain(topic, "c")).isEmpty();
+
     PartedTopic letters = new PartedTopic(cluster, topic.name() + ".c.dead");
     for (ClusterNode asked : cluster.nodes()) {
       List<JsonNode> dead = topic.peek(asked, "c", "dead");

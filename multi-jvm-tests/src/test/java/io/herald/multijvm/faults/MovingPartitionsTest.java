@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,10 +90,12 @@ class MovingPartitionsTest {
 
   /**
    * Changes channels all the time, as a script would that does not repeat what fails. Only where a
-   * partition was away for so long that the answer says so, the change is made again at the end.
+   * partition or Cassandra was away for so long that the answer says so, the change is made again
+   * at the end.
    */
   private static final class Operator {
     static final String TOPIC = "operated";
+    private static final Pattern AWAY = Pattern.compile("no partition of the topic|Cassandra");
 
     private final TestCluster cluster;
     private final Random random;
@@ -116,12 +119,14 @@ class MovingPartitionsTest {
         String path = "/channel/" + step + channel;
         try {
           HttpProbe.Answer answer = node.http().post(path);
-          if (answer.status() == 504) {
-            unanswered.add(path);
-          } else if (answer.status() != 200) {
-            failed.add(node + " " + path + ": " + answer);
-          }
           done.incrementAndGet();
+          if (answer.status() == 504
+              || (answer.status() == 503 && AWAY.matcher(answer.text()).find())) {
+            unanswered.add(path);
+            return; // the channel may not exist
+          } else if (answer.status() != 200) {
+            failed.add(node + " " + path + ": " + answer.status() + " " + answer.text());
+          }
         } catch (IOException killed) {
           return; // this node, in the middle of the request
         } catch (InterruptedException ended) {

@@ -21,8 +21,8 @@ import java.util.Optional;
  */
 record PartedTopic(TestCluster cluster, String name) {
   static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Duration LISTED_WITHIN = Duration.ofSeconds(5);
-  private static final int NAMES_MAX = 10;
+  private static final Duration LISTED_WITHIN = Duration.ofMillis(500);
+  private static final int NAMES_MAX = 100;
   private static final int LIMIT_MAX = 1000;
 
   /**
@@ -38,19 +38,22 @@ record PartedTopic(TestCluster cluster, String name) {
       for (String channel : channels) {
         post(node, "/channel/create?topic=" + topic.name() + "&channel=" + channel);
       }
-      if (Await.isMetWithin(LISTED_WITHIN, () -> topic.producers().size() == 2)) {
+      if (Await.isMetWithin(LISTED_WITHIN, topic::isOnBoth)) {
         return topic;
       }
     }
     throw new AssertionError("one node gets both partitions of each topic");
   }
 
-  private List<Integer> producers() {
-    try {
-      return HttpProbe.producersOf(name, cluster.nodes().get(0).lookup().get("/nodes").json());
-    } catch (IOException | InterruptedException failure) {
-      throw new AssertionError(failure);
+  /** Each node is asked for itself, because the other one hears of it later. */
+  private boolean isOnBoth() throws IOException, InterruptedException {
+    for (ClusterNode node : cluster.nodes()) {
+      JsonNode nodes = node.lookup().get("/nodes").json();
+      if (!HttpProbe.producersOf(name, nodes).contains(node.tcp().getPort())) {
+        return false;
+      }
     }
+    return true;
   }
 
   /** A key whose messages go to this partition. */

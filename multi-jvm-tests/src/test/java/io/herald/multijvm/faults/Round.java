@@ -5,6 +5,7 @@ import static io.herald.multijvm.faults.history.Invariant.I13_COPIED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.FencingWatch;
+import io.herald.multijvm.faults.harness.LoggedTroubles;
 import io.herald.multijvm.faults.harness.Standstills;
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.faults.history.Books;
@@ -39,6 +40,7 @@ final class Round {
   /** Strikes at least so often, and until so many messages have been acknowledged. */
   RoundResult play(int strikes, long acknowledged) throws Exception {
     long begin = System.nanoTime();
+    long begunAt = System.currentTimeMillis();
     Random random = new Random(seed);
     String file = fault.name().replace(' ', '-') + "-" + seed + ".log";
     History history = new History(Path.of("target", "faults", file), System::currentTimeMillis);
@@ -65,9 +67,10 @@ final class Round {
       lookIntoLogs(history);
       fencing.end();
       standstills.end();
+      LoggedTroubles.tell(cluster, history, begunAt);
       cluster.copyDifferences().forEach(each -> history.found(I13_COPIED, each));
       fault.inspect(stage);
-      report = new Checker(fault.limits()).check(history, books);
+      report = new Checker(fault.limits().slowedBy(standstills.slowness())).check(history, books);
       workload.deleteTopics();
     } catch (Exception | AssertionError e) {
       throw new AssertionError(fault.name() + ", seed " + seed + ", " + history.path(), e);

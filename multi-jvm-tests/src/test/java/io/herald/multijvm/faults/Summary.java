@@ -49,9 +49,9 @@ final class Summary {
     return results.stream().mapToLong(result -> result.report().acknowledged()).sum();
   }
 
-  /** Of all deliveries of all rounds, those of messages for which FIN had been sent. */
+  /** Of all deliveries of all rounds, those of messages whose FIN had been heard. */
   synchronized double duplicateShare() {
-    long duplicates = results.stream().mapToLong(result -> result.report().duplicates()).sum();
+    long duplicates = results.stream().mapToLong(result -> result.report().forgotten()).sum();
     long consumed = results.stream().mapToLong(result -> result.report().consumed()).sum();
     return duplicates == 0 ? 0 : (double) duplicates / (consumed + duplicates);
   }

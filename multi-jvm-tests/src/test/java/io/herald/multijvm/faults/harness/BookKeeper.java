@@ -1,9 +1,11 @@
 package io.herald.multijvm.faults.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.history.Books;
 import io.herald.multijvm.faults.history.Books.Account;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -31,6 +33,25 @@ public final class BookKeeper {
       }
     }
     return new Books(accounts, cluster.starts() == startsBefore && !canMove());
+  }
+
+  /**
+   * False while a partition is on its way to another node or has unfinished messages. No node has
+   * it in its {@code /stats} then, so all partitions are asked.
+   */
+  public boolean isNothingOnItsWay(Set<String> topics) throws IOException, InterruptedException {
+    for (String topic : canMove() ? topics : Set.<String>of()) {
+      HttpProbe.Answer books = cluster.running().get(0).http().get("/verify?topic=" + topic);
+      if (books.status() != HttpURLConnection.HTTP_OK) {
+        return false;
+      }
+      for (String state : List.of("ready", "in_flight", "deferred")) {
+        if (books.json().findValues(state).stream().anyMatch(count -> count.asLong() > 0)) {
+          return false;
+        }
+      }
+    }
+    return true;
   }
 
   /** What moves to another node counts from 0 there, as what starts again does. */

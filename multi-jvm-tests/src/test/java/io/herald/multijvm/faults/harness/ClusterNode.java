@@ -14,14 +14,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
 
 /**
  * One node of a cluster over all its lives: the same name, addresses and data. Calls that change
  * its state come from one thread, the others from any.
  */
 public final class ClusterNode implements AutoCloseable {
-  private static final Duration END_LIMIT = Duration.ofSeconds(30);
+  private static final Duration END_LIMIT = Duration.ofMinutes(1);
 
   private final int index;
   private final NodeAddresses addresses;
@@ -32,7 +33,8 @@ public final class ClusterNode implements AutoCloseable {
   private final Optional<OwnClock> clock;
   private volatile BrokerProcess process;
   private volatile boolean isPaused;
-  private final AtomicInteger starts = new AtomicInteger();
+  private volatile boolean isLeaving;
+  private final List<BrokerProcess> lives = new CopyOnWriteArrayList<>();
 
   ClusterNode(
       int index,
@@ -143,6 +145,7 @@ public final class ClusterNode implements AutoCloseable {
 
   /** Asks it to leave, as an operator would, and waits for the end. */
   public void drain() throws Exception {
+    isLeaving = true;
     lookup().post("/cluster/drain");
     awaitPeace();
   }
@@ -150,12 +153,13 @@ public final class ClusterNode implements AutoCloseable {
   /** Starts it, and returns when it is ready. */
   public void start() throws Exception {
     process = BrokerProcess.start(options);
-    starts.incrementAndGet();
+    isLeaving = false;
+    lives.add(process);
   }
 
   /** How often it was started. */
   public int starts() {
-    return starts.get();
+    return lives.size();
   }
 
   /** SIGKILL. */
@@ -171,12 +175,13 @@ public final class ClusterNode implements AutoCloseable {
 
   /** SIGTERM, and waits for the end; fails unless it ends by itself and in peace. */
   public void stop() {
-    process.signalTerminate();
+    terminate();
     awaitPeace();
   }
 
   /** SIGTERM, without waiting for the end. */
   public void terminate() {
+    isLeaving = true;
     process.signalTerminate();
   }
 
@@ -210,6 +215,11 @@ public final class ClusterNode implements AutoCloseable {
     return current != null && current.isAlive() && !isPaused;
   }
 
+  /** True if it runs and has not been told to stop. */
+  public boolean isServing() {
+    return isRunning() && !isLeaving;
+  }
+
   /** Resident memory in bytes; 0 if it does not run. */
   public long residentBytes() {
     return isRunning() ? new ProcessUsage(process.pid()).residentBytes() : 0;
@@ -223,6 +233,10 @@ public final class ClusterNode implements AutoCloseable {
     List<String> failures = new ArrayList<>(process.logged("OutOfMemoryError"));
     failures.addAll(process.traced());
     return failures;
+  }
+
+  String logOfAllLives() {
+    return lives.stream().map(BrokerProcess::log).collect(Collectors.joining("\n"));
   }
 
   /** The end of the log of its present life. */

@@ -92,13 +92,16 @@ public record ClusterShape(
   public static final ClusterShape ONE_CASSANDRA =
       new ClusterShape("one node on Cassandra", 1, false, false, true, false, List.of());
 
-  /** Two nodes that keep everything in Cassandra, and no partition moves because of its load. */
+  /** Two nodes that keep everything in Cassandra; a partition moves only when its node ends. */
   public static final ClusterShape TWO_SHARDED =
-      new ClusterShape("two sharded nodes", 2, true, false, true, false, QUICK_DOWNING);
-
-  /** The same, and partitions move as with three. */
-  public static final ClusterShape TWO_SHARDED_MOVING =
-      new ClusterShape("two sharded nodes, moving", 2, true, false, true, false, QUICK_TAKEOVER);
+      new ClusterShape(
+          "two sharded nodes",
+          2,
+          true,
+          false,
+          true,
+          false,
+          List.of("--cluster-stable-after=3s", "--lease-duration=6s", "--rebalance-interval=1h"));
 
   /** Three nodes that keep everything in Cassandra: placement sharded. */
   public static final ClusterShape THREE_SHARDED =

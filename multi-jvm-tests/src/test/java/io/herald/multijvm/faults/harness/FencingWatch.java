@@ -5,11 +5,13 @@ import com.datastax.oss.driver.api.core.DriverException;
 import com.datastax.oss.driver.api.core.cql.Row;
 import io.herald.multijvm.faults.history.Fencing;
 import io.herald.multijvm.faults.history.History;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * Reads in Cassandra itself who has written and who has owned what: the ownerships again and again
@@ -42,16 +44,32 @@ public final class FencingWatch implements AutoCloseable {
 
   private void look() {
     while (session.isPresent() && !isOver) {
-      long lookedAt = System.currentTimeMillis();
-      try {
-        for (Row row :
-            session.get().execute("SELECT key, epoch FROM " + keyspace + ".ownerships")) {
-          fencing.owned(row.getString("key"), row.getLong("epoch"), lookedAt);
-        }
-      } catch (DriverException | IllegalStateException isAway) {
-        // Faults take Cassandra away, and a round that failed closes the session.
-      }
+      readOwnerships();
       LockSupport.parkNanos(LOOK.toNanos());
+    }
+  }
+
+  private void readOwnerships() {
+    long lookedAt = System.currentTimeMillis();
+    read(
+        "SELECT key, epoch FROM " + keyspace + ".ownerships",
+        row -> fencing.owned(row.getString("key"), row.getLong("epoch"), lookedAt));
+  }
+
+  private void stored(Row event) {
+    String id = event.getString("persistence_id");
+    if (id.startsWith(SEGMENT)) {
+      fencing.stored(id, event.getLong("sequence_nr"), event.getString("writer_uuid"));
+    }
+  }
+
+  /** Faults take Cassandra away, a busy one times out, and a failed round closes the session. */
+  private Optional<RuntimeException> read(String query, Consumer<Row> reader) {
+    try {
+      session.orElseThrow().execute(query).forEach(reader);
+      return Optional.empty();
+    } catch (DriverException | IllegalStateException isAway) {
+      return Optional.of(isAway);
     }
   }
 
@@ -62,13 +80,10 @@ public final class FencingWatch implements AutoCloseable {
     if (session.isEmpty()) {
       return;
     }
-    String events = "SELECT persistence_id, sequence_nr, writer_uuid FROM ";
-    for (Row row : session.get().execute(events + keyspace + ".messages")) {
-      String id = row.getString("persistence_id");
-      if (id.startsWith(SEGMENT)) {
-        fencing.stored(id, row.getLong("sequence_nr"), row.getString("writer_uuid"));
-      }
-    }
+    readOwnerships();
+    String events =
+        "SELECT persistence_id, sequence_nr, writer_uuid FROM " + keyspace + ".messages";
+    Await.until("all events are read", () -> read(events, this::stored), Optional::isEmpty);
     history.note("fencing: " + fencing);
   }
 

@@ -2,7 +2,9 @@ package io.herald.multijvm.faults.harness;
 
 import io.herald.multijvm.faults.history.FaultWindow;
 import io.herald.multijvm.faults.history.History;
+import io.herald.testkit.Await;
 import java.time.Duration;
+import java.util.DoubleSummaryStatistics;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
@@ -18,7 +20,11 @@ public final class Standstills implements AutoCloseable {
   /** After this time, nodes that took each other for dead have found each other again. */
   private static final Duration AFTERMATH = Duration.ofSeconds(20);
 
+  /** More would hide a channel that is stuck. */
+  private static final double SLOWNESS_MAX = 3;
+
   private final History history;
+  private final DoubleSummaryStatistics slowness = new DoubleSummaryStatistics();
   private final FutureTask<Void> watching = new FutureTask<>(this::watch, null);
   private volatile boolean isOver;
 
@@ -37,6 +43,7 @@ public final class Standstills implements AutoCloseable {
       long before = System.nanoTime();
       LockSupport.parkNanos(BEAT.toNanos());
       long now = System.nanoTime();
+      slowness.accept((double) Await.patience(BEAT).toMillis() / BEAT.toMillis());
       if (now - before > STANDSTILL.toNanos()) {
         last = now;
         window =
@@ -55,6 +62,11 @@ public final class Standstills implements AutoCloseable {
   public void end() throws InterruptedException, ExecutionException {
     isOver = true;
     watching.get();
+  }
+
+  /** After {@link #end}: how many times longer than on a free machine things took, from 1 to 3. */
+  public double slowness() {
+    return Math.max(1, Math.min(SLOWNESS_MAX, slowness.getAverage()));
   }
 
   @Override

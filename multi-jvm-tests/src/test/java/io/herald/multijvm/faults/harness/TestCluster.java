@@ -29,6 +29,10 @@ public final class TestCluster implements AutoCloseable {
   private static final Duration UP_LIMIT = Duration.ofMinutes(10);
   private static final int HEAP_MEBIBYTES = 256;
 
+  /** Limits of a node that a busy machine comes near: the harness has its own. */
+  private static final List<String> PATIENT =
+      List.of("--cluster-join-timeout=10m", "--drain-timeout=30s");
+
   /** Why a start fails that may work next time; the second one is a machine that stood still. */
   private static final Pattern PASSING =
       Pattern.compile("the cluster removed this node|cannot enqueue after timer shutdown");
@@ -108,6 +112,9 @@ public final class TestCluster implements AutoCloseable {
     }
     for (NodeAddresses seed : shape.isJoined() ? all : List.<NodeAddresses>of()) {
       options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.cluster()));
+    }
+    for (String flag : shape.isShared() ? PATIENT : List.<String>of()) {
+      options = options.with(flag);
     }
     for (String flag : shape.flags()) {
       options = options.with(flag);
@@ -278,7 +285,7 @@ public final class TestCluster implements AutoCloseable {
         () -> {
           try {
             startMissing();
-            return isUp();
+            return isUp() && running().size() == nodes.size();
           } catch (ExecutionException failedStart) {
             if (PASSING.matcher(String.valueOf(failedStart.getMessage())).find()) {
               return false; // a supervisor starts it again

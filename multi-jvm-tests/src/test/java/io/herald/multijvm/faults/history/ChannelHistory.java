@@ -10,6 +10,7 @@ final class ChannelHistory {
   private final ChannelKey key;
   private final Map<Long, List<Receipt>> receipts = new ConcurrentHashMap<>();
   private volatile long existsFrom = Long.MAX_VALUE;
+  private long consumedFrom = Long.MAX_VALUE;
 
   ChannelHistory(ChannelKey key) {
     this.key = key;
@@ -17,6 +18,15 @@ final class ChannelHistory {
 
   void existsFrom(long time) {
     existsFrom = Math.min(existsFrom, time);
+  }
+
+  synchronized void consumedFrom(long time) {
+    consumedFrom = Math.min(consumedFrom, time);
+  }
+
+  /** When its first consumer came. */
+  synchronized long consumedFrom() {
+    return consumedFrom;
   }
 
   void add(Receipt receipt) {

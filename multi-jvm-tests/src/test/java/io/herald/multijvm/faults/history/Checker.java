@@ -34,6 +34,7 @@ public final class Checker {
         messages(history, Outcome.UNKNOWN),
         history.channels().stream().mapToLong(ChannelHistory::size).sum(),
         redeliveries.duplicates(),
+        redeliveries.forgotten(),
         longestGap(history),
         history.residentMax(),
         violations.texts());

@@ -154,7 +154,7 @@ class CheckerTest {
   @Test
   void aFaultDoesNotExcuseWhatWasFinishedLongBefore() {
     Receipt finished = finish(receive(publish()));
-    now += 10_000;
+    now += 10_001;
     kill();
     session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
     finish(receive(finished.id(), finished.messageId(), 2));
@@ -162,13 +162,91 @@ class CheckerTest {
   }
 
   @Test
+  void aFaultDoesNotExcuseAFinThatWorkingNodesHadTimeToStore() {
+    Receipt finished = finish(receive(publish()));
+    work(1600);
+    kill();
+    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
+    finish(receive(finished.id(), finished.messageId(), 2));
+
+    assertViolation("I3_SETTLED: came again after FIN");
+  }
+
+  @Test
+  void finsThatNodesStoodStillOverUntilTheyWereKilledAreNeitherSettledNorTooMany() {
+    List<Receipt> received = List.of(receive(publish()), receive(publish()), receive(publish()));
+    received.forEach(this::finish);
+    now += 3000;
+    kill();
+    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
+    received.forEach(before -> finish(receive(before.id(), before.messageId(), 2)));
+
+    assertThat(check().violations()).isEmpty();
+    assertThat(check().duplicates()).isEqualTo(3);
+  }
+
+  @Test
+  void aFinMayCrossATimeoutUnlessItHasBeenHeard() {
+    session = history.opened(CHANNEL, Duration.ofSeconds(1));
+    Send slow = publish();
+    now += 1000;
+    Receipt crossing = finish(receive(slow));
+    finish(receive(crossing.id(), crossing.messageId(), 2));
+    assertThat(check().violations()).isEmpty();
+
+    work(10);
+    finish(receive(crossing.id(), crossing.messageId(), 3));
+    assertViolation("I3_SETTLED: came again after FIN");
+  }
+
+  @Test
+  void aFinMayCrossAMoveUnlessItHasBeenHeard() {
+    Receipt heard = finish(receive(publish()));
+    work(10);
+    Receipt crossing = finish(receive(publish()));
+    history.moved(now, now + 100);
+    finish(receive(crossing.id(), crossing.messageId(), 2));
+    assertThat(check().violations()).isEmpty();
+
+    finish(receive(heard.id(), heard.messageId(), 2));
+    assertViolation("I3_SETTLED: came again after FIN");
+  }
+
+  @Test
+  void troubleThatNobodyPlannedExcusesADuplicateButNoLateMessage() {
+    Send deferred = publish(1, now + 1000);
+    Receipt finished = finish(receive(publish()));
+    history.troubled(now, now + 20_000, "lease expired");
+    now += 20_000;
+    finish(receive(finished.id(), finished.messageId(), 2));
+    finish(receive(deferred));
+
+    assertThat(check().violations()).singleElement().asString().contains("ms late");
+  }
+
+  @Test
+  void aDeferredMessageIsNotLateBeforeItsChannelHasAConsumer() {
+    ChannelKey unread = new ChannelKey("topic", "unread");
+    now++;
+    history.channelExists(unread);
+    Send deferred = publish(1, now);
+    finish(receive(deferred));
+    now += 60_000;
+    session = history.opened(unread, MESSAGE_TIMEOUT);
+    finish(receive(deferred));
+
+    assertThat(check().violations()).isEmpty();
+  }
+
+  @Test
   void tooManyDuplicatesAreFoundEvenInAFault() {
     List<Receipt> finished =
         List.of(finish(receive(publish())), finish(receive(publish())), finish(receive(publish())));
+    work(10);
     kill();
     session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
     finished.forEach(before -> finish(receive(before.id(), before.messageId(), 2)));
-    assertViolation("I3_SETTLED: 3 of 206");
+    assertViolation("I3_SETTLED: 3 of 208");
   }
 
   @Test
@@ -342,6 +420,14 @@ class CheckerTest {
   private Receipt finish(Receipt receipt) {
     history.finished(receipt);
     return receipt;
+  }
+
+  /** A message is published and consumed every 5 ms. */
+  private void work(int millis) {
+    for (int passed = 0; passed < millis; passed += 5) {
+      now += 3;
+      finish(receive(publish()));
+    }
   }
 
   private void kill() {

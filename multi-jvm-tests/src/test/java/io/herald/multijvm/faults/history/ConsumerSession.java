@@ -17,8 +17,8 @@ public final class ConsumerSession {
     this.openedAt = openedAt;
   }
 
-  void close(long now) {
-    closedAt = now;
+  synchronized void close(long now) {
+    closedAt = Math.min(closedAt, now);
   }
 
   public int number() {

@@ -24,6 +24,8 @@ import java.util.function.LongSupplier;
 public final class History implements AutoCloseable {
   private record HandOver(String topic, long from, long to) {}
 
+  private record Trouble(long from, long to) {}
+
   private final LongSupplier clock;
   private final HistoryFile file;
   private final Map<Long, Send> sendOf = new ConcurrentHashMap<>();
@@ -31,6 +33,7 @@ public final class History implements AutoCloseable {
   private final Map<ChannelKey, ChannelHistory> channels = new ConcurrentHashMap<>();
   private final Queue<FaultWindow> windows = new ConcurrentLinkedQueue<>();
   private final Queue<HandOver> handOvers = new ConcurrentLinkedQueue<>();
+  private final Queue<Trouble> troubles = new ConcurrentLinkedQueue<>();
   private final Queue<String> strangers = new ConcurrentLinkedQueue<>();
   private final Queue<String> errorFrames = new ConcurrentLinkedQueue<>();
   private final Queue<Finding> findings = new ConcurrentLinkedQueue<>();
@@ -90,11 +93,12 @@ public final class History implements AutoCloseable {
   public ConsumerSession opened(ChannelKey channel, Duration messageTimeout) {
     ConsumerSession session =
         new ConsumerSession(sessions.incrementAndGet(), channel, messageTimeout, now());
+    channel(channel).consumedFrom(session.openedAt());
     file.add(session.openedAt(), "consumer " + session.number(), channel);
     return session;
   }
 
-  /** A consumer's connection has ended, by itself or by the broker. */
+  /** A consumer's connection has been ended by the broker, or is about to be by itself. */
   public void closed(ConsumerSession session, String why) {
     session.close(now());
     file.add(session.closedAt(), "end of consumer " + session.number(), why);
@@ -178,6 +182,21 @@ public final class History implements AutoCloseable {
     file.add(handOver.to(), "handed over", topic);
   }
 
+  /** Partitions of any topic may have gone to other nodes in this time, ms since 1970. */
+  public void moved(long from, long to) {
+    channels.keySet().forEach(key -> handOvers.add(new HandOver(key.topic(), from, to)));
+    file.add(from, "moved until", to);
+  }
+
+  /**
+   * Nodes lost each other or their store in this time, although no fault was meant to be there.
+   * That explains messages that come again, and nothing else.
+   */
+  public void troubled(long from, long to, String how) {
+    troubles.add(new Trouble(from, to));
+    file.add(from, "trouble until " + to, how);
+  }
+
   /** A node's resident memory in bytes. */
   public void resident(long bytes) {
     residentMax.accumulateAndGet(bytes, Math::max);
@@ -238,8 +257,12 @@ public final class History implements AutoCloseable {
   }
 
   /** True if a fault was there at any time from one instant to another. */
-  boolean isFaulty(long from, long to) {
+  public boolean isFaulty(long from, long to) {
     return windows.stream().anyMatch(window -> window.touches(from, to));
+  }
+
+  boolean isTroubled(long from, long to) {
+    return troubles.stream().anyMatch(each -> each.from() <= to && from <= each.to());
   }
 
   /** True if a partition of this topic may have had two owners from one instant to another. */

@@ -35,6 +35,13 @@ public record Limits(
           1L << 30,
           Duration.ZERO);
 
+  /** The limits of a free machine, for one on which everything took so many times longer. */
+  public Limits slowedBy(double factor) {
+    Duration later = Duration.ofMillis((long) (late.toMillis() * factor));
+    Duration slower = Duration.ofMillis((long) (recovery.toMillis() * factor));
+    return new Limits(settle, later, slower, duplicateShare, residentBytes, clocksApart);
+  }
+
   /** How much earlier than due something may happen. */
   long inexactMillis() {
     return CLOCK_GRAIN_MILLIS + clocksApart.toMillis();

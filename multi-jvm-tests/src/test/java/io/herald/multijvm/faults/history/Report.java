@@ -11,6 +11,7 @@ import java.util.List;
  * @param unknown messages whose publish got no answer
  * @param consumed different messages received, summed over channels
  * @param duplicates deliveries of messages for which FIN had been sent
+ * @param forgotten those of them whose FIN the channel had heard
  * @param longestGap longest time between two OKs of a topic
  * @param residentBytes most memory of a node
  * @param violations what must not be, each with the number of its invariant
@@ -21,6 +22,7 @@ public record Report(
     long unknown,
     long consumed,
     long duplicates,
+    long forgotten,
     Duration longestGap,
     long residentBytes,
     List<String> violations) {

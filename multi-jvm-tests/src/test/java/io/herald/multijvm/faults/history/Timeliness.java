@@ -29,7 +29,7 @@ final class Timeliness {
     if (early > limits.inexactMillis()) {
       violations.add(I6_TIMELY, early + " ms early: " + first + "; " + send);
     }
-    if (channel.isOwed(send) && first.receivedAt() > latest(send, first.receivedAt())) {
+    if (channel.isOwed(send) && first.receivedAt() > latest(send, channel, first.receivedAt())) {
       violations.add(I6_TIMELY, -early + " ms late: " + first + "; " + send);
     }
   }
@@ -38,8 +38,8 @@ final class Timeliness {
    * When a message that came at {@code receivedAt} should have come at the latest; also what is due
    * soon after a fault waits for what the fault has held up.
    */
-  private long latest(Send send, long receivedAt) {
-    long due = Math.max(send.dueAt(), send.invokedAt());
+  private long latest(Send send, ChannelHistory channel, long receivedAt) {
+    long due = Math.max(Math.max(send.dueAt(), send.invokedAt()), channel.consumedFrom());
     long latest = due + limits.late().plus(limits.clocksApart()).toMillis();
     long recovery = limits.recovery().toMillis();
     for (FaultWindow window : history.windows()) {

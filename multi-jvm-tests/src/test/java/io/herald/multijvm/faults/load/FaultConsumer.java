@@ -10,7 +10,7 @@ import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
@@ -30,7 +30,7 @@ final class FaultConsumer implements Runnable {
   private final Random random;
 
   /** The newest receipts by message id, to find the one that a refusal is about. */
-  private final Map<String, Receipt> open = new HashMap<>();
+  private final Map<String, Receipt> open = new LinkedHashMap<>();
 
   private ConsumerSession session;
   private volatile NsqConnection connection;
@@ -57,6 +57,7 @@ final class FaultConsumer implements Runnable {
   void reset() {
     NsqConnection current = connection;
     if (current != null) {
+      history.closed(session, "reset");
       try {
         current.reset();
       } catch (IOException e) {
@@ -67,29 +68,34 @@ final class FaultConsumer implements Runnable {
 
   @Override
   public void run() {
-    String end = "stopped";
     try (NsqConnection opened = NsqConnection.open(address)) {
-      connection = opened;
       Duration timeout = DEFAULT_MESSAGE_TIMEOUT;
       if (manner.messageTimeout().isPresent()) {
         timeout = manner.messageTimeout().get();
         opened.identify("{\"msg_timeout\":" + timeout.toMillis() + "}");
       }
       session = history.opened(channel, timeout);
-      opened.sub(channel.topic(), channel.channel());
-      opened.rdy(READY);
+      connection = opened;
+      history.closed(session, consume()); // first: then others may get what it holds
+    } catch (IOException e) {
+      // Its subscription tries again.
+    }
+  }
+
+  /** Returns why it has ended. */
+  private String consume() {
+    try {
+      connection.sub(channel.topic(), channel.channel());
+      connection.rdy(READY);
       while (!stopped) {
-        Optional<Frame> frame = opened.poll(POLL);
+        Optional<Frame> frame = connection.poll(POLL);
         if (frame.isPresent()) {
           handle(frame.get());
         }
       }
+      return "stopped";
     } catch (IOException e) {
-      end = e.toString();
-    } finally {
-      if (session != null) {
-        history.closed(session, end);
-      }
+      return e.toString();
     }
   }
 
@@ -141,8 +147,9 @@ final class FaultConsumer implements Runnable {
 
   private void remember(Receipt receipt) {
     if (open.size() > OPEN_RECEIPTS_MAX) {
-      open.clear();
+      open.remove(open.keySet().iterator().next());
     }
+    open.remove(receipt.messageId()); // so that it is the newest
     open.put(receipt.messageId(), receipt);
   }
 }

@@ -26,6 +26,9 @@ final class FaultPublisher implements Runnable {
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(10);
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofMillis(20);
 
+  /** The pause grows with each failure: what has to start again needs the processor. */
+  private static final int PAUSES_MAX = 15;
+
   private final Supplier<List<ClusterNode>> nodes;
   private final Composer composer;
   private final History history;
@@ -75,18 +78,20 @@ final class FaultPublisher implements Runnable {
       } catch (IOException e) {
         failuresInARow++;
         mostFailuresInARow = Math.max(mostFailuresInARow, failuresInARow);
-        LockSupport.parkNanos(PAUSE_AFTER_FAILURE.toNanos());
+        LockSupport.parkNanos(PAUSE_AFTER_FAILURE.toNanos() * Math.min(failuresInARow, PAUSES_MAX));
       }
     }
   }
 
-  /** Any node but the last one, if there are several. */
+  /** Any node but the last one, if there are several; after a failure, one that is not away. */
   private ClusterNode another() {
     List<ClusterNode> others = new ArrayList<>(nodes.get());
     if (others.size() > 1) {
       others.remove(node);
     }
-    return others.get(random.nextInt(others.size()));
+    List<ClusterNode> serving = others.stream().filter(ClusterNode::isServing).toList();
+    List<ClusterNode> choice = failuresInARow > 0 && !serving.isEmpty() ? serving : others;
+    return choice.get(random.nextInt(choice.size()));
   }
 
   private void publishWindow(NsqConnection connection) throws IOException {

@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class Subscription implements Runnable {
   private static final Duration LOOK = Duration.ofMillis(200);
+  private static final int LOOKS_LEFT_OUT = 4;
 
   private final TestCluster cluster;
   private final ChannelKey channel;
@@ -65,21 +66,31 @@ final class Subscription implements Runnable {
       while (!stopped) {
         Set<InetSocketAddress> producers = cluster.producers(channel.topic(), random);
         producers.forEach(this::connect);
-        LockSupport.parkNanos(LOOK.toNanos());
+        pause();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
+  /** Short if a connection is missing; as long as all hold, lookup is asked once a second. */
+  private void pause() {
+    int before = connections.size();
+    int leftOut = 0;
+    do {
+      LockSupport.parkNanos(LOOK.toNanos());
+    } while (leftOut++ < LOOKS_LEFT_OUT && !stopped && before > 0 && connections.size() == before);
+  }
+
   private void connect(InetSocketAddress producer) {
     if (stopped || connections.containsKey(producer)) {
       return;
     }
+    Manner given = manner;
     FaultConsumer consumer =
-        new FaultConsumer(producer, channel, history, manner, new Random(random.nextLong()));
+        new FaultConsumer(producer, channel, history, given, new Random(random.nextLong()));
     connections.put(producer, consumer);
-    if (stopped) {
+    if (stopped || !manner.equals(given)) {
       consumer.stop();
     }
     threads.execute(

@@ -6,6 +6,7 @@ import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.faults.history.Books;
 import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.history.History;
+import io.herald.multijvm.faults.history.Invariant;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
@@ -49,6 +50,7 @@ public final class Workload implements AutoCloseable {
   private final ExecutorService consuming = Executors.newCachedThreadPool();
   private final AtomicInteger composers = new AtomicInteger();
   private long emptySince; // ns; 0 while there are messages
+  private Books books; // as they were read last
 
   /**
    * How much there is to do.
@@ -129,12 +131,14 @@ public final class Workload implements AutoCloseable {
    */
   private void createEverywhere(ChannelKey key) throws Exception {
     for (ClusterNode node : cluster.nodes()) {
-      node.http().post("/topic/create?topic=" + key.topic());
       String path = "/channel/create?topic=" + key.topic() + "&channel=" + key.channel();
       Await.until(
           node + " has " + key,
           END_LIMIT,
-          () -> node.http().post(path).status(),
+          () -> {
+            node.http().post("/topic/create?topic=" + key.topic());
+            return node.http().post(path).status();
+          },
           code -> code == 200);
     }
     history.channelExists(key);
@@ -204,11 +208,12 @@ public final class Workload implements AutoCloseable {
     unread.forEach(this::subscribe);
     subscriptions.forEach(subscription -> subscription.behave(Manner.DRAINING));
     if (!Await.isMetWithin(DRAIN_LIMIT, this::isDrained)) {
-      history.note("not drained within " + DRAIN_LIMIT);
+      history.found(Invariant.I7_BALANCED, "not drained within " + DRAIN_LIMIT);
+      books = bookKeeper.read(topics);
     }
     subscriptions.forEach(Subscription::stop);
     end(consuming);
-    return bookKeeper.read(topics);
+    return books;
   }
 
   private void stopPublishing() {
@@ -216,10 +221,14 @@ public final class Workload implements AutoCloseable {
     keyedPublishers.forEach(KeyedPublisher::stop);
   }
 
-  /** Nothing is left. What has not come some time after that is lost. */
+  /**
+   * Nothing is left, at two looks in a row: counters are read one after the other. What has not
+   * come some time after that is lost.
+   */
   private boolean isDrained() throws InterruptedException {
     try {
-      if (bookKeeper.read(topics).left() > 0) {
+      books = bookKeeper.read(topics);
+      if (books.left() > 0 || !bookKeeper.isNothingOnItsWay(topics)) {
         emptySince = 0;
         return false;
       }
@@ -227,7 +236,10 @@ public final class Workload implements AutoCloseable {
       return false;
     }
     long now = System.nanoTime();
-    emptySince = emptySince == 0 ? now : emptySince;
+    if (emptySince == 0) {
+      emptySince = now;
+      return false;
+    }
     return history.isAllReceived() || now - emptySince > LOST_AFTER.toNanos();
   }
 
@@ -242,7 +254,7 @@ public final class Workload implements AutoCloseable {
 
   private static void end(ExecutorService threads) throws InterruptedException {
     threads.shutdown();
-    if (!threads.awaitTermination(END_LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
+    if (!threads.awaitTermination(Await.patience(END_LIMIT).toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError("a client still runs after " + END_LIMIT);
     }
   }
