@@ -43,7 +43,7 @@ final class ClassArchive {
     return options;
   }
 
-  /** The same for a node that stores in Cassandra. */
+  /** The same for a node that stores in Cassandra, or keeps copies: both need Akka's cluster. */
   static List<String> optionsOnCassandra() throws Exception {
     List<String> own = optionsOnCassandra;
     return own == null ? options() : own;

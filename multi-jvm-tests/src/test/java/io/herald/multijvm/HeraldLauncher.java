@@ -50,8 +50,9 @@ final class HeraldLauncher {
     command.addAll(List.of("--add-opens", "java.base/java.nio=ALL-UNNAMED"));
     command.add("-Duser.language=fa"); // its digits and letters must not change anything
     command.addAll(options.javaOptions());
-    boolean isOnCassandra = options.heraldFlags().contains("--cassandra");
-    command.addAll(isOnCassandra ? ClassArchive.optionsOnCassandra() : ClassArchive.options());
+    String flags = String.join("=", options.heraldFlags()) + options.flags();
+    boolean isSharded = flags.contains("--cassandra") || flags.contains("--store=replicated");
+    command.addAll(isSharded ? ClassArchive.optionsOnCassandra() : ClassArchive.options());
     command.addAll(List.of("io.herald.apps.Main", "start"));
     for (String address : List.of("tcp", "http", "https", "lookup-tcp", "lookup-http", "console")) {
       addUnlessGiven(command, options, "--" + address + "-address", FREE_PORT);
