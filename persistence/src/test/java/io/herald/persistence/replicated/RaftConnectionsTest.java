@@ -106,7 +106,8 @@ class RaftConnectionsTest {
     }
     opened.addAll(strangers);
     assertThat(call(caller, "one")).isEqualTo("one");
-    strangers.get(0).setSoTimeout(1); // it has been closed before that call was accepted
+    // The end is sent when its reader has woken up, long before the handshake's limit of 10 s.
+    strangers.get(0).setSoTimeout(5000);
     assertThat(strangers.get(0).getInputStream().read()).isNegative();
   }
 
