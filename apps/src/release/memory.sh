@@ -61,10 +61,11 @@ start_copy() {
     --cluster-seed="$(host 384)" --cluster-seed="$(host 512)" --cluster-seed="$(host 1024)"
 }
 
-# Ends a node with a signal, and says the most that it has had in memory, with the files that it shares.
+# Ends a node with a signal, and says what it has in memory beside files, and the most that it has had with them.
 end() {
   pid=$(cat "$work/$1.pid")
-  echo "  of $1 MiB: $(awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status") MiB" >&2
+  awk -v of="$1" '{ is[$1] = $2 / 1024 }
+    END { printf "  of %d MiB: %d, with files up to %d\n", of, is["RssAnon:"], is["VmHWM:"] }' "/proc/$pid/status" >&2
   rm "$work/$1.pid"
   kill -"$2" "$pid"
   wait "$pid" 2>/dev/null || [ "$2" = KILL ] || fail "the node with $1 MiB does not stop cleanly"
@@ -140,9 +141,14 @@ for size in $ALONE; do
   end "$size" TERM
 done
 
+echo "A node of three copies says at once that 256 MiB are too little" >&2
+mv "$work/256" "$work/384"
+start_copy 256
+await grep 'WARN: .*needs at least 384 MiB' "$work/256.log"
+end 256 KILL
+
 echo "The first one gets 384 MiB and two others, which copy its store" >&2
 rm -r "$work/512" "$work/1024"
-mv "$work/256" "$work/384"
 for size in $COPIES; do
   start_copy "$size"
   await test -d "$work/$size/raft"
@@ -152,16 +158,14 @@ for size in $COPIES; do
 done
 await has_copies 384
 
-for pair in 384:512 512:1024 1024:384; do
-  burnt=${pair%:*} other=${pair#*:}
-  echo "The node with $burnt MiB loses its disk, and copies while the others are under load" >&2
-  end "$burnt" KILL
-  rm -r "${work:?}/$burnt"
-  start_copy "$burnt"
-  load "$other" 20
-  await is_ready "$burnt"
-  await has_copies "$burnt"
-done
+echo "The smallest node loses its disk, and copies while the others are under load; then it takes load" >&2
+end 384 KILL
+rm -r "$work/384"
+start_copy 384
+load 512 20
+await is_ready 384
+load 384 20
+await has_copies 384
 for size in $COPIES; do
   end "$size" KILL
 done

@@ -4,28 +4,74 @@ touch /booted
 
 fail() {
   echo "FAILED: $*"
-  journalctl --no-pager --unit=herald
+  tail -n 30 /tmp/*.log || true
+  journalctl --no-pager --unit=herald --lines=100
   exit 1
+}
+
+# Repeats a command until it succeeds.
+await() {
+  deadline=$((SECONDS + 300))
+  until "$@" >/tmp/await.log 2>&1; do
+    [ $SECONDS -lt $deadline ] || fail "not within five minutes: $*"
+    sleep 0.3
+  done
 }
 
 publish() {
   herald message publish orders "$1" >/dev/null || fail "the node does not take '$1'"
 }
 
+is_next() {
+  [ "$(timeout 60 herald tail orders --channel=billing -n 1 2>/dev/null)" = "$1" ]
+}
+
 consume() {
-  [ "$(herald tail orders --channel=billing -n 1 2>/dev/null)" = "$1" ] || fail "there is no '$1'"
+  is_next "$1" || fail "there is no '$1'"
 }
 
 process() {
   systemctl show --property=MainPID --value herald
 }
 
-# Waits until systemd has started another process than $1, and the node can be used.
-await_other() {
-  until [ "$(process)" != "$1" ] && systemctl --quiet is-active herald; do
-    sleep 0.2
-  done
+# Whether systemd has started another process than $1, and the service is in the state $2.
+is_other() {
+  [[ $(process) != @(0|"$1") && $(systemctl is-active herald) = "$2" ]]
 }
+
+# Whether the node that runs now has logged this, with further options of journalctl.
+has_logged() {
+  journalctl --quiet _PID="$(process)" --grep="$@"
+}
+
+# Kills the preparation of an archive of classes when it has begun to write.
+interrupt_preparation() {
+  rm /usr/lib/herald/classes-*
+  setsid herald version >/dev/null 2>&1 &
+  await compgen -G '/usr/lib/herald/classes-*.data'
+  kill -9 -- -$!
+  wait $! 2>/dev/null || true
+}
+
+# Installs the package again under a node that is not ready, which must give way to another one.
+upgrade_unready() {
+  old=$(process)
+  dpkg --force-confold -i /old.deb >/tmp/dpkg.log 2>&1 || fail "dpkg"
+  await is_other "$old" activating
+  ! journalctl --quiet _PID="$old" --grep='^READY|NoClassDefFound|ZipException' || fail "the old node"
+}
+
+others() {
+  nsenter --net=/run/netns/others "$@"
+}
+
+has_copied_some() {
+  [ "$(du -sm /var/lib/herald/journal | cut -f 1)" -gt 2 ]
+}
+
+has_three_copies() {
+  printf 'GET /metrics HTTP/1.0\r\n\r\n' >&0 && grep '^herald_complete_copies 3'
+} <>/dev/tcp/127.0.0.1/4151
 
 echo "The service: install, start"
 dpkg -i /old.deb >/dev/null
@@ -34,39 +80,119 @@ herald topic create orders
 herald channel create orders billing
 publish 'order 1'
 
+echo "Stop: a consumer that keeps its message has more than half of the 8 s of --drain-timeout"
+exec 3<>/dev/tcp/127.0.0.1/4150
+printf '  V2SUB orders billing\nRDY 1\n' >&3
+head -c 51 <&3 | grep -aq 'order 1' || fail "the consumer gets nothing"
+begun=$SECONDS
+systemctl stop --no-block herald
+cat <&3 >/dev/null
+[ $((SECONDS - begun)) -ge 5 ] || fail "the consumer had $((SECONDS - begun)) s"
+exec 3<&-
+
+echo "The journal: -p warning shows what is wrong, and nothing else"
+echo 'HERALD_MSG_TIMEOUT=never' >>/etc/default/herald
+! systemctl restart herald 2>/dev/null || fail "the node starts with an invalid setting"
+await journalctl --quiet --priority=warning --grep=never
+sed -i '$d' /etc/default/herald
+systemctl start herald
+await has_logged '^READY'
+! journalctl --quiet --priority=warning --unit=herald --grep='^READY| INFO: ' || fail "news are warnings"
+
 echo "Kill the node"
 killed=$(process)
 kill -9 "$killed"
-await_other "$killed"
+await is_other "$killed" active
 consume 'order 1'
 
 echo "Upgrade, with another herald.conf on both sides: the node runs while dpkg asks"
 echo 'herald.msg-timeout = 7s' >>/etc/herald/herald.conf
 old=$(process)
 mkfifo /answers
-dpkg -i /new.deb <>/answers >/questions 2>&1 &
-until grep -q 'default=N' /questions; do
-  kill -0 $! || fail "dpkg does not ask: $(cat /questions)"
-  sleep 0.2
-done
+dpkg -i /new.deb <>/answers >/tmp/dpkg.log 2>&1 &
+await grep 'default=N' /tmp/dpkg.log
 publish 'order 2'
 consume 'order 2'
 publish 'order 3'
 [ "$(process)" = "$old" ] || fail "the node was restarted too early"
 echo >/answers
-wait $! || fail "dpkg: $(cat /questions)"
-[ -s "$(echo /usr/lib/herald/classes-*.jsa)" ] || fail "there is no archive of classes"
-await_other "$old"
+wait $! || fail "dpkg"
+await is_other "$old" active
 consume 'order 3'
 [ "$(herald version | cut -d ' ' -f 2)" = "v$1" ] || fail "this is not the new version"
 herald config show --config=/etc/herald/herald.conf | grep -q 'msg-timeout  *7s' || fail "the setting is gone"
 
-echo "Remove while the node starts, purge"
+echo "Three copies: upgrade after an interrupted preparation, while the node starts and waits for the others"
+publish 'order 4'
+seq -f %099999g 300 | herald publish ballast >/dev/null 2>&1
+ip netns add others
+ip link add here type veth peer name there netns others
+ip address add 10.0.0.1/24 dev here
+ip link set here up
+others ip -batch - <<END
+address add 10.0.0.2/24 dev there
+address add 10.0.0.3/24 dev there
+link set there up
+link set lo up
+END
+cat >>/etc/herald/herald.conf <<END
+herald.store = replicated
+herald.cluster-seed = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+herald.cluster-secret = only-for-this-test
+END
+echo 'HERALD_BROADCAST_ADDRESS=10.0.0.1' >>/etc/default/herald
+systemctl restart --no-block herald
+await test -d /var/lib/herald/raft
+interrupt_preparation
+upgrade_unready
+[ -s "$(echo /usr/lib/herald/classes-*)" ] || fail "there is not just one archive of classes"
+cp -a /usr/lib/herald /tmp/others
+for at in 10.0.0.2 10.0.0.3; do
+  HERALD_HEAP=256m HERALD_JAVA_OPTS=-XX:TieredStopAtLevel=1 others /tmp/others/herald start \
+    --config=/etc/herald/herald.conf --data-path=/tmp/$at --node-name=$at --broadcast-address=$at \
+    --cluster-address=$at:4550 --tcp-address=$at:4150 --http-address=$at:4151 --lookup-tcp-address=$at:4160 \
+    --lookup-http-address=$at:4161 --console-address=$at:4171 >/tmp/$at.log 2>&1 &
+done
+await grep '^READY' /tmp/10.0.0.2.log
+await grep '^READY' /tmp/10.0.0.3.log
+await has_three_copies
+await is_next 'order 4'
+
+echo "Cut the network: the others go on, the node warns, and comes back without systemd's help"
+old=$(process)
+cut=$(date +%s)
+others ip link set there down
+await others herald message publish orders 'order 5' --http=10.0.0.2:4151
+await has_logged ' WARN: ' --priority=warning --since="@$cut"
+others ip link set there up
+await is_next 'order 5'
+[ "$(process)" = "$old" ] || fail "the node has ended"
+await has_three_copies
+
+echo "Lose the disk, and upgrade while the node copies, through a network that is too slow to finish"
+await herald message publish orders 'order 6'
+systemctl stop herald
+rm -r /var/lib/herald/*
+others tc qdisc add dev there root tbf rate 16mbit burst 64kb latency 50ms
+systemctl start --no-block herald
+await has_copied_some
+others tc qdisc change dev there root tbf rate 1mbit burst 64kb latency 50ms
+upgrade_unready
+others tc qdisc delete dev there root
+await has_three_copies
+await herald verify --copies
+await is_next 'order 6'
+
+echo "Remove after an interrupted preparation while the node starts, purge"
 for file in /etc/herald/herald.conf /etc/default/herald /var/lib/herald/journal; do
   ! setpriv --reuid=games --regid=games --clear-groups test -r $file || fail "everybody can read $file"
 done
+interrupt_preparation
+old=$(process)
 systemctl restart --no-block herald
+await is_other "$old" activating
 dpkg -r herald >/dev/null
+[ "$(process)" = 0 ] || fail "the node still runs"
 [ ! -e /usr/bin/herald ] || fail "there is still a herald"
 [ -n "$(ls /var/lib/herald)" ] || fail "the messages are gone"
 dpkg -P herald >/dev/null

@@ -5,10 +5,11 @@ test_release() {
   [ "$(id -u)" = 0 ] || fail "--test needs root, because it makes a root directory of its own"
   command -v debootstrap >/dev/null || fail "--test needs debootstrap: apt-get install debootstrap"
   debian=$home/apps/target/debian
-  if [ ! -e "$debian/sbin/init" ]; then
-    rm -rf "$debian"
-    debootstrap --variant=minbase --include=systemd-sysv bookworm "$debian.new" >"$log" 2>&1 ||
+  if [ ! -e "$debian/usr/sbin/tc" ]; then
+    rm -rf "$debian" "$debian.new"
+    debootstrap --variant=minbase --include=systemd-sysv,iproute2 bookworm "$debian.new" >"$log" 2>&1 ||
       fail "debootstrap failed; see $log"
+    rm -f "$debian.new"/var/cache/apt/archives/*.deb
     mv "$debian.new" "$debian"
   fi
   root=$work/root
@@ -42,7 +43,7 @@ SuccessAction=exit-force
 FailureAction=exit-force
 [Service]
 Type=oneshot
-ExecStart=/bin/sh -eu /service.sh $number
+ExecStart=/bin/bash -eu /service.sh $number
 StandardOutput=tty
 END
   alone=
