@@ -35,6 +35,8 @@ final class Appender extends LogAppenderBase {
   /** The pause after a failure doubles so many times, from a millisecond on. */
   private static final int DOUBLINGS_MAX = 7;
 
+  private static final long HEARTBEAT_MILLIS_MAX = 500;
+
   /** A larger entry travels alone. */
   private static final int REQUEST_BYTES = 4 << 20;
 
@@ -228,6 +230,13 @@ final class Appender extends LogAppenderBase {
     long next = calls.get();
     triggerHeartbeat();
     return next;
+  }
+
+  /** Heartbeats also say what is committed, however long a leader may be silent. */
+  @Override
+  public long getHeartbeatWaitTimeMs() {
+    long silent = getFollower().getLastRpcResponseTime().elapsedTimeMs();
+    return Math.min(super.getHeartbeatWaitTimeMs(), HEARTBEAT_MILLIS_MAX - silent);
   }
 
   @Override

@@ -13,6 +13,7 @@ import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -85,6 +86,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** How often calls are checked within {@link ReplicaSettings#failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
 
+  private static final long USUAL_SILENCE_MILLIS = 3000;
   private static final int SUCCESSION_ATTEMPTS = 4;
   private static final long SUCCESSION_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -127,7 +129,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     this.settings = settings;
     this.connections =
         new RaftConnections(
-            settings.self(), settings.tls(), settings.failureAfter().dividedBy(TICKS_PER_FAILURE));
+            settings.self(),
+            settings.tls(),
+            Duration.ofMillis(usualSilenceMillis() / TICKS_PER_FAILURE));
     this.transport =
         new RaftTransport(
             settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
@@ -375,6 +379,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     // the other nodes expire, because these are renewed through Raft, and last as long as silence.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence / 3));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence / 2));
+    long first = usualSilenceMillis(); // a node that starts knows no leader
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));
     // A node that was suspended for long is none that has failed.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1000, TimeUnit.DAYS));
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
@@ -404,6 +411,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     return properties;
+  }
+
+  /** For what need not take longer if nodes may be silent for long. */
+  private long usualSilenceMillis() {
+    return Math.min(USUAL_SILENCE_MILLIS, settings.failureAfter().toMillis());
   }
 
   private static TimeDuration millis(long count) {

@@ -48,6 +48,17 @@ final class Machine implements AutoCloseable {
 
   Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax, long logBytes)
       throws IOException {
+    this(directory, self, members, changeBytesMax, logBytes, Duration.ofSeconds(3));
+  }
+
+  Machine(
+      Path directory,
+      Endpoint self,
+      List<Endpoint> members,
+      int changeBytesMax,
+      long logBytes,
+      Duration failureAfter)
+      throws IOException {
     this(
         directory,
         new Replicas(
@@ -57,7 +68,7 @@ final class Machine implements AutoCloseable {
                 self,
                 members,
                 directory.resolve("raft"),
-                Duration.ofSeconds(3),
+                failureAfter,
                 changeBytesMax,
                 logBytes,
                 Optional.empty())));

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -192,6 +193,29 @@ class ReplicasTest extends ThreeMachines {
           .containsExactly(members.get(lacking) + " " + ID + " 1 to 2: missing");
       awaitAllOrNothing(machines[lacking], "one", "two");
     }
+  }
+
+  /** Silence would have to last for hours. */
+  @Test
+  void aLeaderThatHasEndedIsReplacedWithoutWaitingForSilence() throws Exception {
+    stopAll();
+    for (int i = 0; i < machines.length; i++) {
+      Path data = directory.resolve("node" + i);
+      machines[i] =
+          new Machine(
+              data, members.get(i), members, changeBytesMax, Machine.LOG_BYTES, Duration.ofDays(1));
+    }
+    awaitAll();
+    int leader = home(ID);
+    store(leader, 1, "one");
+    for (Machine machine : machines) {
+      awaitEvents(machine, "one");
+    }
+
+    stop(leader);
+    int next = (leader + 1) % machines.length;
+    store(next, 2, "two");
+    awaitEvents(machines[next], "one", "two");
   }
 
   @Test
