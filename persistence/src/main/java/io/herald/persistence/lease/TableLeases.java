@@ -436,7 +436,8 @@ public final class TableLeases implements Leases {
     if (isClosed) {
       return; // the node is stopping, and nobody waits for the result
     }
-    time.after(lease.dividedBy(RETRIES_PER_LEASE), () -> tryAcquire(key, acquired));
+    time.after(lease.dividedBy(acquired.retriesPerLease), () -> tryAcquire(key, acquired));
+    acquired.retriesPerLease = Math.max(RETRIES_PER_LEASE, acquired.retriesPerLease / 2);
   }
 
   private void take(String key, Optional<LeaseTable.Owner> from, Acquisition acquired) {
@@ -554,6 +555,9 @@ public final class TableLeases implements Leases {
      * before the first.
      */
     HeldLease maybeTaken;
+
+    /** The first retries are quick: an owner that hands over is just releasing the lease. */
+    int retriesPerLease = 16 * RETRIES_PER_LEASE;
 
     /** The new epoch must be higher than this. */
     long above;

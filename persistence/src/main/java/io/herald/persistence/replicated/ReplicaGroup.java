@@ -60,7 +60,7 @@ final class ReplicaGroup {
 
   private static final long RECOVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Executor AFTER_PAUSE =
-      CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS);
+      CompletableFuture.delayedExecutor(25, TimeUnit.MILLISECONDS);
 
   private final RaftGroupId id;
   private volatile int entryBytesMax;
