@@ -4,6 +4,9 @@ import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
+import io.herald.multijvm.faults.harness.LoggedTroubles;
+import io.herald.multijvm.faults.load.Workload;
+import java.util.List;
 
 /**
  * All nodes, one after the other, are stopped in peace and started again. A publisher whose node
@@ -26,10 +29,18 @@ record RollingStop(ClusterShape shape) implements Fault {
           });
       stage.go(300, 1500);
     }
-    int failures = stage.workload().mostFailuresInARow();
-    if (stage.cluster().nodes().size() > 1 && failures > 1) {
-      stage.history().found(I9_RECOVERED, "a publisher failed " + failures + " times in a row");
+    List<Long> failures = shape.nodeCount() > 1 ? stage.workload().failedRetries() : List.of();
+    for (long at : failures) {
+      if (!LoggedTroubles.wasCassandraAway(stage.cluster(), at)) {
+        stage.history().found(I9_RECOVERED, "a publisher failed again at " + at);
+      }
     }
+  }
+
+  /** Nodes that share take long to start, and much longer if the load takes their processor. */
+  @Override
+  public Workload.Plan plan() {
+    return shape.isShared() ? Workload.Plan.LIGHT : Workload.Plan.DEFAULT;
   }
 
   /** By SIGTERM, or by the operator's request. */

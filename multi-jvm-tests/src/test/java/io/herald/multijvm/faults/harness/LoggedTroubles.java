@@ -4,6 +4,7 @@ import io.herald.multijvm.faults.history.History;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -28,6 +29,20 @@ public final class LoggedTroubles {
 
   private LoggedTroubles() {}
 
+  private static long time(MatchResult line) {
+    LocalDateTime time = LocalDateTime.parse(line.group(1), TIME);
+    return time.atZone(ZoneId.systemDefault()).toInstant().toEpochMilli();
+  }
+
+  /** True if a node had no answer from Cassandra at about this time, ms since 1970. */
+  public static boolean wasCassandraAway(TestCluster cluster, long at) {
+    return cluster.nodes().stream()
+        .flatMap(node -> LINE.matcher(node.logOfAllLives()).results())
+        .filter(line -> line.group(2).equals("WARN: CassandraHealth"))
+        .map(LoggedTroubles::time)
+        .anyMatch(logged -> logged - NOTICED_MILLIS <= at && at <= logged + AFTERMATH_MILLIS);
+  }
+
   /** Tells the history of what was logged from this time on, ms since 1970. */
   public static void tell(TestCluster cluster, History history, long from) {
     if (!cluster.shape().isShared()) {
@@ -36,8 +51,7 @@ public final class LoggedTroubles {
     for (ClusterNode node : cluster.nodes()) {
       Matcher line = LINE.matcher(node.logOfAllLives());
       while (line.find()) {
-        LocalDateTime time = LocalDateTime.parse(line.group(1), TIME);
-        long at = time.atZone(ZoneId.systemDefault()).toInstant().toEpochMilli();
+        long at = time(line);
         if (line.group(2).equals(MOVE) && cluster.shape().keepsCopies()) {
           history.moved(at, at + AFTERMATH_MILLIS);
         } else if (at >= from

@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
@@ -36,7 +38,7 @@ final class FaultPublisher implements Runnable {
   private final Random random;
   private ClusterNode node;
   private int failuresInARow;
-  private volatile int mostFailuresInARow;
+  private final Queue<Long> failedRetries = new ConcurrentLinkedQueue<>();
   private volatile boolean stopped;
 
   /**
@@ -60,9 +62,9 @@ final class FaultPublisher implements Runnable {
     stopped = true;
   }
 
-  /** How many attempts to connect or to publish have failed with no success between them. */
-  int mostFailuresInARow() {
-    return mostFailuresInARow;
+  /** When attempts failed that followed a failure, ms since 1970. */
+  List<Long> failedRetries() {
+    return List.copyOf(failedRetries);
   }
 
   @Override
@@ -77,7 +79,9 @@ final class FaultPublisher implements Runnable {
         }
       } catch (IOException e) {
         failuresInARow++;
-        mostFailuresInARow = Math.max(mostFailuresInARow, failuresInARow);
+        if (failuresInARow > 1) {
+          failedRetries.add(System.currentTimeMillis());
+        }
         LockSupport.parkNanos(PAUSE_AFTER_FAILURE.toNanos() * Math.min(failuresInARow, PAUSES_MAX));
       }
     }

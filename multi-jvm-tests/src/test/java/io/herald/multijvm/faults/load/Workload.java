@@ -67,6 +67,7 @@ public final class Workload implements AutoCloseable {
   public record Plan(
       int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {
     public static final Plan DEFAULT = new Plan(2, 2, Volume.of(1000, 2500), 200, false);
+    public static final Plan LIGHT = new Plan(2, 2, Volume.of(400, 2500), 200, false);
   }
 
   public Workload(TestCluster cluster, History history, Plan plan, Random random) {
@@ -196,9 +197,9 @@ public final class Workload implements AutoCloseable {
     subscriptions.forEach(subscription -> subscription.behave(Manner.UNRELIABLE));
   }
 
-  /** Of one publisher, how often it failed with no success between. */
-  public int mostFailuresInARow() {
-    return publishers.stream().mapToInt(FaultPublisher::mostFailuresInARow).max().orElse(0);
+  /** When a publisher failed again with no success between, ms since 1970. */
+  public List<Long> failedRetries() {
+    return publishers.stream().flatMap(publisher -> publisher.failedRetries().stream()).toList();
   }
 
   /** Ends publishing, consumes what is left, and returns what the nodes say then. */
