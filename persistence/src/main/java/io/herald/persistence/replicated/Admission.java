@@ -90,7 +90,9 @@ final class Admission {
               || parts(cluster, others.values())
                   .anyMatch(part -> part.leads() && part.number() == 0)
           ? Entry.into(cluster)
-          : Entry.waiting("Waiting until the cluster that " + node + " belongs to has a leader");
+          : Entry.waiting(
+              "This node joins when the cluster that %s belongs to has a leader. %s"
+                  .formatted(node, whyNoLeader(own.self(), List.of(), seeds, others)));
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }

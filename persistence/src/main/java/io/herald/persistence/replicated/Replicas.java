@@ -336,7 +336,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     Map<Endpoint, NodeStatus> peers = peers(answers);
     limitChanges(peers);
     members.update(peers);
-    obstacle = members.obstacle(peers);
+    obstacle = members.obstacle(answers); // a new disk is no peer yet
     return peers.isEmpty() // else they go on, whoever else answers at a seed's address
         ? Admission.otherCluster(settings.cluster(), identity.cluster(), answers)
             .map(Admission.Entry::reason)
@@ -574,7 +574,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
-  void diskHasFailed(Throwable cause) {
+  void diskHasFailed(Throwable failure) {
+    Throwable cause = failure;
+    while (cause.getCause() != null) { // Ratis names only the task that has failed
+      cause = cause.getCause();
+    }
     stopReplication(
         "its disk fails (" + cause.getMessage() + ")",
         "Make room or replace the disk, then restart this node");

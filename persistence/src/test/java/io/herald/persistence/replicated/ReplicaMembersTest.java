@@ -230,6 +230,23 @@ class ReplicaMembersTest extends ThreeMachines {
     assertAlone(2, "one");
   }
 
+  /** Two of three are there, so somebody might delete the directory of the third. */
+  @Test
+  void aNewDiskAndAnOldOneSayThatTheyNeedTheThird() throws Exception {
+    store(2, 1, "one");
+    for (int i = 0; i < machines.length; i++) {
+      stop(i);
+    }
+    delete("node0");
+    start(0);
+    start(1);
+    String awaited = "Waiting for " + members.get(2) + ", which may have data";
+    for (Machine machine : List.of(machines[0], machines[1])) {
+      Await.until(
+          "it names the third one", machine.replicas()::obstacle, said -> said.contains(awaited));
+    }
+  }
+
   /** The others count on what it had confirmed since. */
   @Test
   void aDiskThatWasRestoredFromABackupIsAnotherOne() throws Exception {

@@ -146,7 +146,7 @@ class ReplicasTest extends ThreeMachines {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     lead(0);
     Replicas broken = machines[0].replicas();
-    broken.diskHasFailed(new IOException("no disk"));
+    broken.diskHasFailed(new IOException("Log already failed", new IOException("no disk")));
     assertThat(broken.trouble()).get().asString().contains("its disk fails (no disk)");
 
     int part = broken.partOf(ID);
