@@ -43,13 +43,14 @@ host() {
   echo "127.0.0.$(($1 / 256 + 1))"
 }
 
-# Starts a node with further flags. As in a container, the script sees the node's cgroup as the root.
+# Starts a node with further flags. As in a container, the script and Java see no cgroup but the node's.
 start() {
   name=$1 at=$(host "$1")
   shift
   : >"$work/$name.log"
-  unshare --mount sh -euc 'echo $$ >"$1/cgroup.procs"; mount --bind "$1" "$2"; shift 2; exec "$@"' \
-    sh "$groups-$name" $shown "$herald" start --data-path="$work/$name" --node-name="node$name" \
+  unshare --mount sh -euc 'echo $$ >"$1/cgroup.procs"
+    mount --bind "$1" "$0"; umount --lazy "$2"; mount --move "$0" "$2"; shift 2; exec "$@"' \
+    "$work/cgroup" "$groups-$name" $shown "$herald" start --data-path="$work/$name" --node-name="node$name" \
     --tcp-address="$at:4150" --http-address="$at:4151" --lookup-tcp-address="$at:4160" \
     --lookup-http-address="$at:4161" --console-address="$at:4171" --broadcast-address="$at" \
     "$@" >>"$work/$name.log" 2>&1 &
@@ -123,6 +124,7 @@ load() {
   clients=
 }
 
+mkdir "$work/cgroup"
 seq -f %099g 10000 >"$work/lines"
 "$herald" version >/dev/null # makes the archive of classes, as a package has it
 for size in 256 $COPIES; do
