@@ -1,6 +1,5 @@
 package io.herald.multijvm;
 
-
 /** A node that was killed after it had flushed its cursors. */
 @HeraldOnly("keeps messages in memory and loses them")
 class RestartAfterKillTest extends RestartScenario {

@@ -90,7 +90,12 @@ final class RaftConnections implements AutoCloseable {
     READ_INDEX,
     REQUEST,
     MEMBERS,
-    SUCCESSION
+    SUCCESSION;
+
+    @SuppressWarnings("EnumOrdinal") // as said above
+    int code() {
+      return ordinal();
+    }
   }
 
   /** Answers the calls of other nodes; may block. */
@@ -149,7 +154,7 @@ final class RaftConnections implements AutoCloseable {
       try {
         connection.endAfter(limit);
         connection.call = call;
-        connection.write(kind.ordinal(), request);
+        connection.write(kind.code(), request);
         answer = connection.read(messageBytesMax);
       } catch (IOException | RuntimeException failure) {
         connection.close();
@@ -211,7 +216,7 @@ final class RaftConnections implements AutoCloseable {
       connection.endAfter(HANDSHAKE_LIMIT);
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().connect(plain, Member.raftAddress(node)));
-      connection.write(Kind.HELLO.ordinal(), StringValue.of(self.toString()));
+      connection.write(Kind.HELLO.code(), StringValue.of(self.toString()));
       return connection;
     } catch (IOException | RuntimeException failure) {
       connection.close();

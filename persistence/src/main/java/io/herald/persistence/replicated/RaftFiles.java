@@ -23,8 +23,6 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
 import org.apache.ratis.statemachine.StateMachine;
 import org.apache.ratis.util.ProtoUtils;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Makes the log and the votes of a group survive a power cut. Ratis forces to the disk what it
@@ -33,7 +31,6 @@ import org.slf4j.LoggerFactory;
  * also takes for durable whatever it can read.
  */
 final class RaftFiles implements StateMachine.DataApi {
-  private static final Logger LOG = LoggerFactory.getLogger(RaftFiles.class);
   private static final Pattern NAME = Pattern.compile("log_(?:inprogress_(\\d+)|(\\d+)-(\\d+))");
   private static final int CHUNK_BYTES = 1 << 20;
   private static final int SEGMENT_HEADER_BYTES = 8;
