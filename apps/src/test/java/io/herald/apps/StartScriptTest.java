@@ -160,7 +160,7 @@ echo "$@"
     for (List<String> asked : List.of(List.of("bench", "--help"), List.of("help", "bench"))) {
       assertThat(run(script, asked.toArray(String[]::new)))
           .first()
-          .isEqualTo("Usage: herald bench [OPTIONS] BROKER [BROKER]");
+          .isEqualTo("Usage: herald bench [OPTIONS] BROKER...");
     }
     assertThat(run(script, "--help"))
         .contains("  ./herald build              rebuild, after a change of the sources")

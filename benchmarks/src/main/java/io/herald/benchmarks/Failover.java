@@ -2,6 +2,7 @@ package io.herald.benchmarks;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
@@ -72,7 +73,7 @@ final class Failover {
       publishers.forEach(
           each -> runs.add(threads.submit(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE))));
       publishers.forEach(each -> runs.add(threads.submit(each::consume)));
-      Thread.sleep(BEFORE_SIGNAL.toMillis());
+      Await.pass(BEFORE_SIGNAL);
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
         throw new IllegalArgumentException(kill + " has failed");

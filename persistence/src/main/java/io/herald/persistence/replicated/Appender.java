@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -61,7 +62,11 @@ final class Appender extends LogAppenderBase {
   public void run() throws InterruptedException {
     for (int failures = 0; isRunning(); ) {
       if (failures > 0) {
-        Thread.sleep(1L << failures); // new entries are no reason to try earlier
+        // New entries are no reason to try earlier.
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1L << failures));
+        if (!isRunning()) {
+          return;
+        }
       } else if (!shouldSendAppendEntries()) {
         var unused = signals.tryAcquire(getHeartbeatWaitTimeMs(), TimeUnit.MILLISECONDS);
         signals.drainPermits();
