@@ -15,6 +15,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import scala.collection.immutable.IndexedSeq;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.CollectionConverters;
@@ -26,6 +28,8 @@ import scala.jdk.javaapi.FutureConverters;
  * has been on another node.
  */
 final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
+  private static final Logger LOG = LoggerFactory.getLogger(HomeAllocation.class);
+
   /**
    * How long a shard must be away from home before it moves. A dead node loses its parts of the
    * store some seconds before the cluster notices its death. Moving its shards in this time would
@@ -94,6 +98,9 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
     misplaced.removeIf(
         shard ->
             inProgress.contains(shard) || now - misplacedSince.get(shard) < MISPLACED_NANOS_MIN);
+    if (!misplaced.isEmpty()) {
+      LOG.info("Moving the topics of Raft groups {} to the nodes that lead them", misplaced);
+    }
     return misplaced;
   }
 

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 /**
  * What nodes that share a store have gone through without a fault, as their logs say. On a busy
  * machine they lose leases and each other; and with copies, only the log tells of partitions that
- * move because of their load.
+ * move to the leader of their group.
  */
 public final class LoggedTroubles {
   private static final Pattern LINE =
@@ -19,7 +19,7 @@ public final class LoggedTroubles {
   private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
   private static final Pattern TROUBLE =
       Pattern.compile("WARN: (TableLeases|LeasedEntity|MemberLog|StoreTrouble|CassandraHealth)");
-  private static final String MOVE = "INFO: LoadAllocation";
+  private static final String MOVE = "INFO: HomeAllocation";
 
   /** A trouble is logged when a lease has run out, at the latest. */
   private static final long NOTICED_MILLIS = 8_000;
