@@ -17,7 +17,7 @@ final class HeapSize {
    */
   private static final long BESIDE_HEAP = 200 * MEBIBYTE;
 
-  /** The same for a node of three copies, which also runs Raft, gRPC and Akka's cluster. */
+  /** The same for a node of three copies, which also runs Raft and Akka's cluster. */
   private static final long BESIDE_HEAP_WITH_COPIES = 300 * MEBIBYTE;
 
   private static final long MEMORY_WITH_COPIES_MIN = 384 * MEBIBYTE;
