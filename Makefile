@@ -1,8 +1,12 @@
-.PHONY: fast check run bench house path pictures site
+.PHONY: fast lint check run bench house path pictures site
 
 # The rules: every test without actors, sockets or waiting
 fast:
-	./mvnw -q -Plaunch -Dspotless.check.skip -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -pl apps,tools,console -am test
+	./mvnw -q -Plaunch -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -pl apps,tools,console -am test
+
+# Format and Error Prone, which looks at what is compiled; so everything is compiled again
+lint:
+	./mvnw -q -Plint clean test-compile
 
 check:
 	./mvnw --batch-mode verify

@@ -563,8 +563,8 @@
                 junit.jupiter.execution.parallel.mode.default = same_thread
                 junit.jupiter.execution.parallel.mode.classes.default = concurrent
                 junit.jupiter.execution.parallel.config.strategy = fixed
-                junit.jupiter.execution.parallel.config.fixed.parallelism = 4
-                junit.jupiter.execution.parallel.config.fixed.max-pool-size = 4
+                junit.jupiter.execution.parallel.config.fixed.parallelism = 6
+                junit.jupiter.execution.parallel.config.fixed.max-pool-size = 6
                 junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
               </configurationParameters>
             </properties>
@@ -587,22 +587,13 @@
           <version>3.13.0</version>
           <configuration>
             <showWarnings>true</showWarnings>
+            <proc>none</proc>
             <compilerArgs>
               <arg>-parameters</arg>
               <arg>-XDstringConcat=inline</arg>
               <arg>-Xlint:all,-processing,-serial,-classfile</arg>
               <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-sources/.* -Xep:Varifier:OFF</arg>
             </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
         </plugin>
         <plugin>
@@ -616,15 +607,6 @@
               </googleJavaFormat>
             </java>
           </configuration>
-          <executions>
-            <execution>
-              <id>format-is-checked</id>
-              <phase>process-sources</phase>
-              <goals>
-                <goal>check</goal>
-              </goals>
-            </execution>
-          </executions>
         </plugin>
       </plugins>
     </pluginManagement>
@@ -637,6 +619,47 @@
       <properties>
         <tests.left.out/>
       </properties>
+    </profile>
+    <!-- With the formatter and Error Prone, which take longer than the compiler: make lint, and CI. -->
+    <profile>
+      <id>lint</id>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>com.diffplug.spotless</groupId>
+              <artifactId>spotless-maven-plugin</artifactId>
+              <executions>
+                <execution>
+                  <id>format-is-checked</id>
+                  <phase>process-sources</phase>
+                  <goals>
+                    <goal>check</goal>
+                  </goals>
+                </execution>
+              </executions>
+            </plugin>
+            <plugin>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <proc>full</proc>
+                <compilerArgs combine.children="append">
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-sources/.* -Xep:Varifier:OFF</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
     </profile>
     <!-- Makes what Maven Central asks for beside the jars. -->
     <profile>
@@ -686,15 +709,12 @@
         </plugins>
       </build>
     </profile>
-    <!-- For ./herald, and for JDKs that Error Prone and the formatter do not know: compiles only. -->
+    <!-- For ./herald, and for newer JDKs: their new warnings stop no build. -->
     <profile>
       <id>launch</id>
       <activation>
         <jdk>[22,)</jdk>
       </activation>
-      <properties>
-        <spotless.check.skip>true</spotless.check.skip>
-      </properties>
       <build>
         <pluginManagement>
           <plugins>
@@ -703,12 +723,10 @@
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
                 <showWarnings>false</showWarnings>
-                <proc>none</proc>
                 <compilerArgs combine.self="override">
                   <arg>-parameters</arg>
                   <arg>-XDstringConcat=inline</arg>
                 </compilerArgs>
-                <annotationProcessorPaths combine.self="override"/>
               </configuration>
             </plugin>
           </plugins>

@@ -10,6 +10,7 @@ import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.http.server.RequestFramingTest;
 import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -35,7 +36,7 @@ class FastPathTest {
   /** Without it, it would depend on the moment whether the answer before is the last. */
   private static final String LAST = "GET /ping HTTP/1.1\r\n" + HOST + "Connection: close\r\n\r\n";
 
-  private static final int RANDOM_REQUESTS = 3000;
+  private static final int RANDOM_REQUESTS = Volume.of(1000, 10_000);
 
   @RegisterExtension
   static final TestNode node = TestNode.start("--max-msg-size=1000", "--max-body-size=3000");

@@ -12,10 +12,11 @@ import org.junit.platform.engine.support.hierarchical.ParallelExecutionConfigura
  */
 public final class SideBySide implements ParallelExecutionConfigurationStrategy {
   /**
-   * Classes wait some of the time, but each has several processes. With 3 on 2 cores, the build was
-   * hardly faster, and nodes and databases missed their deadlines now and then.
+   * Classes wait some of the time. But the long ones have many processes each: with 3 of them on 2
+   * cores, nodes and databases missed their deadlines now and then.
    */
-  private static final int CLASSES_PER_CORE = 1;
+  private static final double CLASSES_PER_CORE =
+      "long".equals(System.getProperty("herald.tests.left.out")) ? 1.5 : 1;
 
   /** Three nodes and a Cassandra. */
   private static final long BYTES_PER_CLASS = 3L << 29;
@@ -24,7 +25,7 @@ public final class SideBySide implements ParallelExecutionConfigurationStrategy 
   public ParallelExecutionConfiguration createConfiguration(ConfigurationParameters parameters) {
     OperatingSystemMXBean system =
         (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-    int served = CLASSES_PER_CORE * Runtime.getRuntime().availableProcessors();
+    int served = (int) (CLASSES_PER_CORE * Runtime.getRuntime().availableProcessors());
     long held = system.getTotalMemorySize() / BYTES_PER_CLASS;
     int count = (int) Math.max(1, Math.min(served, held));
     return new Configuration(Integer.getInteger("herald.tests.beside", count));

@@ -36,6 +36,7 @@ import org.junit.jupiter.api.TestInfo;
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class ThreeCopiesTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final String BULK = "bulk";
   private static final int NODES = 3;
   private static final int MESSAGES = 30;
   private static final int HEAP_MEBIBYTES = 256;
@@ -47,7 +48,7 @@ class ThreeCopiesTest {
   private final Set<String> acknowledged = new TreeSet<>();
   private Path files;
 
-  private boolean isLong;
+  private boolean isBulk;
 
   private static String seed() {
     return "127.0.0.1:" + FreePort.pairOnLoopback().getPort();
@@ -55,7 +56,7 @@ class ThreeCopiesTest {
 
   @BeforeEach
   void startAll(TestInfo test) throws Exception {
-    isLong = test.getTags().contains("long");
+    isBulk = test.getTags().contains(BULK);
     files = WorkDirectory.create();
     storeOnOneMachine();
     List<CompletableFuture<Void>> starts = new ArrayList<>();
@@ -81,15 +82,14 @@ class ThreeCopiesTest {
   }
 
   /**
-   * In a short test, no disk has as much free space as the nodes want, so they delete what they
-   * can. A long one sends gigabytes through TLS, for which only Java's second compiler has fast
-   * code.
+   * No disk has as much free space as the nodes want, so they delete what they can. Except in the
+   * bulk test: it sends gigabytes through TLS, for which only Java's second compiler has fast code.
    */
   private LaunchOptions options(int node) {
     return LaunchOptions.defaults()
-        .withJavaOption("-XX:TieredStopAtLevel=" + (isLong ? 4 : 1))
+        .withJavaOption("-XX:TieredStopAtLevel=" + (isBulk ? 4 : 1))
         .withMaxHeapMebibytes(HEAP_MEBIBYTES)
-        .withHerald("--min-free-space", isLong ? "0" : "1048576GiB")
+        .withHerald("--min-free-space", isBulk ? "0" : "1048576GiB")
         .withDataPath(files.resolve("node" + node));
   }
 
@@ -132,7 +132,7 @@ class ThreeCopiesTest {
   }
 
   @Test
-  void messagesSurviveOneMachineAfterTheOther() throws Exception {
+  void messagesSurviveAKilledMachine() throws Exception {
     publish(0, "all are there");
     HttpProbe first = new HttpProbe(nodes[0].http());
     await(nodes[0], () -> first.get("/metrics").text().contains("\nherald_complete_copies 3"));
@@ -142,6 +142,17 @@ class ThreeCopiesTest {
     }
     assertThat(MonitoringTest.missing(metrics.toString())).isEmpty();
 
+    nodes[0].kill9();
+    publish(1, "the first machine is gone");
+    assertAllArrive(2);
+    assertSoundCopy(0);
+  }
+
+  @Test
+  @Tag("long")
+  void messagesSurviveOneMachineAfterTheOther() throws Exception {
+    publish(0, "all are there");
+    await(nodes[1], () -> completeCopies() == NODES);
     nodes[0].kill9();
     WorkDirectory.delete(nodes[0].dataPath());
     publish(1, "the first machine has burnt");
@@ -166,18 +177,27 @@ class ThreeCopiesTest {
     nodes[0].kill9();
     publish(NODES, "the first machine is switched off");
 
-    try (ClusterConsumer consumer = new ClusterConsumer(nodes[NODES], "t", "c", MESSAGES)) {
+    assertAllArrive(NODES);
+    await(nodes[1], () -> completeCopies() == NODES);
+    assertSoundCopy(0);
+  }
+
+  private void assertAllArrive(int through) throws Exception {
+    try (ClusterConsumer consumer = new ClusterConsumer(nodes[through], "t", "c", MESSAGES)) {
       assertThat(consumer.finishUntil(acknowledged, ReceivedMessage::text)).isEqualTo(acknowledged);
     }
-    await(nodes[1], () -> completeCopies() == NODES);
+  }
+
+  private void assertSoundCopy(int stopped) throws Exception {
     HeraldTool.Result verified =
-        HeraldTool.result("verify", "--data-path", nodes[0].dataPath().toString());
+        HeraldTool.result("verify", "--data-path", nodes[stopped].dataPath().toString());
     assertThat(verified.exitCode()).as(verified.output()).isZero();
   }
 
   /** Everything that Raft and the store keep in memory has to follow the heap. */
   @Test
   @Tag("long")
+  @Tag(BULK)
   void tenTimesTheHeapPassesThroughThem() throws Exception {
     byte[] small = "%099d\n".formatted(0).repeat(9000).getBytes(US_ASCII);
     byte[] largest = new byte[1 << 20];

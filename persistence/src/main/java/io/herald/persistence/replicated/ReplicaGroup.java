@@ -327,7 +327,7 @@ final class ReplicaGroup {
   }
 
   private synchronized void proposeLater() {
-    if (server != null && !isClosed) {
+    if (server != null && !isClosed && !waiting.isEmpty()) {
       proposer.execute(this::propose);
     }
   }
