@@ -141,6 +141,11 @@ class ThreeCopiesTest {
       metrics.append(new HttpProbe(nodes[node].http()).get("/metrics").text());
     }
     assertThat(MonitoringTest.missing(metrics.toString())).isEmpty();
+    for (int node = 0; node < NODES; node++) {
+      HttpProbe http = new HttpProbe(nodes[node].http());
+      await(nodes[node], () -> http.post("/channel/create?topic=t&channel=c").status() == 200);
+    }
+    await(nodes[0], () -> nodesThatListTheTopic() == 1);
 
     nodes[0].kill9();
     publish(1, "the first machine is gone");
@@ -251,6 +256,15 @@ class ThreeCopiesTest {
             return false;
           }
         });
+  }
+
+  private int nodesThatListTheTopic() throws Exception {
+    int count = 0;
+    for (int node = 0; node < NODES; node++) {
+      count +=
+          new HttpProbe(nodes[node].http()).get("/stats?format=json").json().path("topics").size();
+    }
+    return count;
   }
 
   private long completeCopies() throws Exception {

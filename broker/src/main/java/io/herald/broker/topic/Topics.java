@@ -447,7 +447,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     boolean isNewChannel =
         command instanceof Topic.Ask ask
             && ask.request() instanceof CreateChannel create
-            && !shared.stats().topic(name).channels().containsKey(create.channel());
+            && !runsHere(name, create.channel());
     return isNewChannel ? heapRefusal(name, topic.partitions() * TopicHeap.CHANNEL_BYTES) : null;
   }
 
@@ -510,10 +510,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
    * partition may be on a node that has died. Partitions make ephemeral channels by themselves.
    */
   private boolean isKnown(Subscribe subscribe) {
-    TopicStats topic = shared.stats().topics().get(subscribe.topic());
     return isShared
-        && (subscribe.channel().isEphemeral()
-            || (topic != null && topic.channels().containsKey(subscribe.channel())));
+        && (subscribe.channel().isEphemeral() || runsHere(subscribe.topic(), subscribe.channel()));
+  }
+
+  private boolean runsHere(TopicName name, ChannelName channel) {
+    TopicStats topic = shared.stats().topics().get(name);
+    return topic != null && topic.channels().containsKey(channel);
   }
 
   /**
