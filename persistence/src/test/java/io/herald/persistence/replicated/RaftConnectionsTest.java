@@ -8,9 +8,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.config.Endpoint;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.tls.KeyKind;
+import io.herald.testkit.tls.TestCertificates;
+import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,6 +23,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.X509TrustManager;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -96,6 +104,60 @@ class RaftConnectionsTest {
     Await.until("the call ends", call::isCompletedExceptionally);
   }
 
+  /** A suspended leader accepts connections. Leases would expire within the handshake's limit. */
+  @Test
+  void aCallIsGivenUpDuringItsHandshake() throws Exception {
+    RaftConnections caller = start(first, Optional.of(tls(new AtomicInteger())));
+    opened.add(new ServerSocket(second.port() + 1));
+    var asked = new AtomicInteger();
+    StringValue one = StringValue.of("one");
+    assertThatThrownBy(
+            () -> caller.call(second, STATUS, one, FOR_EVER, () -> asked.incrementAndGet() < 0))
+        .isInstanceOf(IOException.class);
+    assertThat(asked).hasPositiveValue();
+  }
+
+  /** A resumed session would let a node in whose certificate is no longer accepted. */
+  @Test
+  void eachConnectionShowsItsCertificate() throws Exception {
+    var checks = new AtomicInteger();
+    start(second, Optional.of(tls(checks)));
+    Optional<RaftTls> same = Optional.of(tls(new AtomicInteger()));
+    for (int connections = 1; connections <= 2; connections++) {
+      try (RaftConnections caller = start(first, same)) {
+        assertThat(call(caller, "one")).isEqualTo("one");
+      }
+      assertThat(checks).hasValue(connections);
+    }
+  }
+
+  /** Accepts everybody, and counts the callers' certificates. */
+  private static RaftTls tls(AtomicInteger checks) throws Exception {
+    TestIdentity own = TestCertificates.create("ca").issue("127.0.0.1", KeyKind.EC_P256);
+    KeyStore store = KeyStore.getInstance("JKS");
+    store.load(null, null);
+    store.setKeyEntry(
+        "own", own.privateKey(), new char[0], own.chain().toArray(X509Certificate[]::new));
+    KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    keys.init(store, new char[0]);
+    var anybody =
+        new X509TrustManager() {
+          @Override
+          public void checkClientTrusted(X509Certificate[] chain, String type) {
+            checks.incrementAndGet();
+          }
+
+          @Override
+          public void checkServerTrusted(X509Certificate[] chain, String type) {}
+
+          @Override
+          public X509Certificate[] getAcceptedIssuers() {
+            return new X509Certificate[0];
+          }
+        };
+    return new RaftTls(keys.getKeyManagers()[0], anybody, refused -> {});
+  }
+
   @Test
   void silentStrangersMakeRoomForOthers() throws Exception {
     RaftConnections caller = start(first);
@@ -115,9 +177,13 @@ class RaftConnectionsTest {
     return new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort());
   }
 
-  /** A node that repeats what it is told. */
   private RaftConnections start(Endpoint self) throws IOException {
-    var node = new RaftConnections(self, Optional.empty(), Duration.ofMillis(20));
+    return start(self, Optional.empty());
+  }
+
+  /** A node that repeats what it is told. */
+  private RaftConnections start(Endpoint self, Optional<RaftTls> tls) throws IOException {
+    var node = new RaftConnections(self, tls, Duration.ofMillis(20));
     opened.add(node);
     node.listen(
         self,
