@@ -21,6 +21,7 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -69,6 +70,7 @@ class ClusterTlsTest {
   }
 
   @Test
+  @Tag("long")
   void aNodeWithASelfSignedCertificateIsRefused() throws Exception {
     Path files = Files.createDirectories(directory.resolve("selfmade"));
     ca.writeCa(files.resolve("ca.pem"));
@@ -79,6 +81,7 @@ class ClusterTlsTest {
   }
 
   @Test
+  @Tag("long")
   void aNodeWithoutCertificatesIsRefusedAndLearnsWhy() {
     try (ClusterNode node = ClusterNode.start()) {
       expectRefusal(node, "the other side does not accept this node's key");
@@ -88,6 +91,7 @@ class ClusterTlsTest {
   }
 
   @Test
+  @Tag("long")
   void aNodeDoesNotTrustASeedOfAnotherCa() throws Exception {
     Path files = files("other", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.PKCS8);
     otherCa.writeCa(files.resolve("ca.pem"));
@@ -110,6 +114,7 @@ class ClusterTlsTest {
   }
 
   @Test
+  @Tag("long")
   void changedFilesAreUsedForNewConnectionsAndBrokenOnesAreNot() throws Exception {
     TestIdentity renewed = otherCa.issue("renewed", KeyKind.EC_P256);
     renewed.writeTo(seedFiles);

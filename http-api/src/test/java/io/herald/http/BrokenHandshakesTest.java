@@ -25,6 +25,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -32,6 +33,7 @@ import org.slf4j.LoggerFactory;
 
 /** Handshakes that are noise, cut or changed: closed, with nothing left but a line a second. */
 @Isolated("reads the whole log")
+@Tag("long")
 class BrokenHandshakesTest {
   private static final long SEED = 20261123;
   private static final int CLIENTS = 4;

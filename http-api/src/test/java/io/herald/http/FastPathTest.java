@@ -23,10 +23,12 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Plain publishes take a short way, and clients cannot tell but by the time it takes. */
+@Order(1)
 class FastPathTest {
   private static final String HOST = "Host: x\r\n";
   private static final String PUB = "POST /pub?topic=t HTTP/1.1\r\n" + HOST;

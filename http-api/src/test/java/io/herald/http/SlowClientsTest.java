@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -74,6 +75,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aClientThatHasAskedOnceMayPause() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
@@ -85,6 +87,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void anIdleConnectionIsClosedAfterAWhile() throws IOException {
     try (TestNode node =
             TestNode.configured("herald.http.server.idle-timeout = " + timeoutMillis + "ms");
@@ -149,6 +152,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aBodyThatIsSlowButFastEnoughIsPublished() throws IOException {
     try (TestNode node = TestNode.configured("herald.http.body-rate-min = 1", impatient);
         Socket socket = node.probe().connect()) {
@@ -227,6 +231,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aClientThatIsServedKeepsItsPlace() throws IOException {
     try (TestNode node = TestNode.start("--http-max-connections=3")) {
       HttpProbe port = new HttpProbe(boundWithStream(node));

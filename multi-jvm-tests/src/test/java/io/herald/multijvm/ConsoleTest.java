@@ -25,6 +25,7 @@ import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -214,6 +215,7 @@ class ConsoleTest {
   }
 
   @Test
+  @Tag("long")
   void aSearchIsInTheAddressAndHasAnEnd() throws Exception {
     String topic = finished(3);
 
@@ -260,6 +262,7 @@ class ConsoleTest {
   }
 
   @Test
+  @Tag("long")
   void howFarGraphsGoBackIsInTheUrl() throws Exception {
     Page page = open("topics/" + finished(1));
     link(page, "two weeks").click();
@@ -339,6 +342,7 @@ class ConsoleTest {
 
   /** New figures come every two seconds, and used to wipe the answer away. */
   @Test
+  @Tag("long")
   void whyAChangeWasRefusedStaysOnThePage() throws Exception {
     String topic = finished(1);
 
@@ -358,6 +362,7 @@ class ConsoleTest {
   }
 
   @Test
+  @Tag("long")
   void theKeyboardReachesThePageAndKeepsItsPlace() throws Exception {
     String topic = finished(1);
 
@@ -378,6 +383,7 @@ class ConsoleTest {
   }
 
   @Test
+  @Tag("long")
   void aMessageIdIsFoundFromEverywhere() throws Exception {
     String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
@@ -437,6 +443,7 @@ class ConsoleTest {
   }
 
   @Test
+  @Tag("long")
   void aReaderLogsInAndIsOfferedNoChange(@TempDir Path directory) throws Exception {
     String token = BearerToken.random();
     String limited = BearerToken.random();

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Test;
  * -Dherald.lease.seed=N} plays it again.
  */
 @Tag("fast")
+@Order(1)
 class TableLeasesTest {
   private static final Duration LEASE = Duration.ofSeconds(8);
   private static final long SECOND = 1_000_000_000L;

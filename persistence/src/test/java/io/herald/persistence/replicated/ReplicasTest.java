@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What is stored on one machine is on all of them, whatever happens to one. */
@@ -69,6 +70,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
+  @Tag("long")
   void whatIsDamagedOnOneMachineIsCopiedBeforeAnybodyReadsIt() throws Exception {
     String[] all =
         IntStream.rangeClosed(1, 50).mapToObj(i -> i + "x".repeat(100)).toArray(String[]::new);
@@ -274,6 +276,7 @@ class ReplicasTest extends ThreeMachines {
 
   /** It has deleted what it had by then, and the next leader's log goes on where it was. */
   @Test
+  @Tag("long")
   void aMachineLacksNothingAfterItHasCopiedHalfOfTheStore() throws Exception {
     String rest = "segment|orders|1|0|2";
     stop(1);
@@ -339,6 +342,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
+  @Tag("long")
   void nobodyKnowsWithoutALeaderWhetherACopyIsComplete() throws Exception {
     store(0, 1, "one");
     Await.until("all is there", () -> machines[2].replicas().copyPercent() == 100);
@@ -434,6 +438,7 @@ class ReplicasTest extends ThreeMachines {
 
   /** Raft could not read them, and cut them off. */
   @Test
+  @Tag("long")
   void largeEventsStayWhenTheLimitIsSmallerAfterARestart() throws Exception {
     for (int limit : new int[] {12 << 20, 1 << 20}) {
       for (int i = 0; i < machines.length; i++) {
