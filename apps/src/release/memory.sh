@@ -47,10 +47,11 @@ host() {
 start() {
   name=$1 at=$(host "$1")
   shift
+  if [ "$name" -lt 512 ]; then program=$work/own/herald; else program=$herald; fi
   : >"$work/$name.log"
   unshare --mount sh -euc 'echo $$ >"$1/cgroup.procs"
     mount --bind "$1" "$0"; umount --lazy "$2"; mount --move "$0" "$2"; shift 2; exec "$@"' \
-    "$work/cgroup" "$groups-$name" $shown "$herald" start --data-path="$work/$name" --node-name="node$name" \
+    "$work/cgroup" "$groups-$name" $shown "$program" start --data-path="$work/$name" --node-name="node$name" \
     --tcp-address="$at:4150" --http-address="$at:4151" --lookup-tcp-address="$at:4160" \
     --lookup-http-address="$at:4161" --console-address="$at:4171" --broadcast-address="$at" \
     "$@" >>"$work/$name.log" 2>&1 &
@@ -127,6 +128,18 @@ load() {
 mkdir "$work/cgroup"
 seq -f %099g 10000 >"$work/lines"
 "$herald" version >/dev/null # makes the archive of classes, as a package has it
+# A file in memory counts for the cgroup that reads it first. So the smallest nodes get files that nobody
+# else reads: with shared ones, three copies seemed to fit into 256 MiB.
+home=$(dirname "$(readlink -f "$herald")")
+lib=$home/lib java=$home/java
+[ -d "$lib" ] || lib=$home/apps/target/herald/lib
+[ -d "$java" ] || java=${JAVA_HOME:-$(readlink -f "$(command -v java)" | sed 's|/bin/java$||')}
+mkdir "$work/own"
+cp -R "$home/herald" "$lib" "$work/own"
+cp -RL "$java" "$work/own/java" 2>/dev/null || true # Debian's has a link to sources that are not installed
+"$work/own/herald" version >/dev/null
+sync
+find "$work/own" -type f -exec dd if={} iflag=nocache count=0 status=none \;
 for size in 256 $COPIES; do
   mkdir "$groups-$size"
   echo $((size << 20)) >"$groups-$size/$limit"
