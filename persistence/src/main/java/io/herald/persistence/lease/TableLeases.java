@@ -499,11 +499,12 @@ public final class TableLeases implements Leases {
         () -> table.end(owner.session(), renewals),
         (ended, failure) -> {
           if (failure == null && ended) {
-            LOG.warn(
-                "Lease {} has expired: its node has not renewed it in time. Ended it, so that"
-                    + " other nodes take over its topics and partitions",
-                owner.session());
-            watches.remove(owner.session());
+            if (watches.remove(owner.session()) != null) { // once, however many keys wait
+              LOG.warn(
+                  "Lease {} has expired: its node has not renewed it in time. Ended it, so that"
+                      + " other nodes take over its topics and partitions",
+                  owner.session());
+            }
             take(key, Optional.of(owner), acquired);
           } else {
             retryLater(key, acquired);
