@@ -96,7 +96,10 @@ final class Failover {
     private final String topic;
     private final Histogram micros = new Histogram(2);
     private volatile boolean isDone;
+    private final BitSet received = new BitSet();
+    private long lastDelivery;
     private long deliveryGap;
+    private int disconnections; // of the consumer
     private int acknowledged = 1; // number 0 has created the topic
     private int errors;
     private long longestGap;
@@ -158,26 +161,36 @@ final class Failover {
     }
 
     /** Ends when it has everything that was acknowledged; fails if that does not come. */
-    Void consume() throws IOException {
-      BitSet received = new BitSet();
-      try (NsqConnection connection = NsqConnection.open(through.tcp())) {
-        connection.sub(topic, "check");
-        connection.rdy(READY);
-        long last = System.nanoTime();
-        while (!isDone || received.nextClearBit(0) < acknowledged) {
-          Optional<ReceivedMessage> message = connection.delivery(BEFORE_SIGNAL);
-          long now = System.nanoTime();
-          if (message.isPresent()) {
-            received.set(ByteBuffer.wrap(message.get().body()).getInt());
-            connection.fin(message.get().id());
-            deliveryGap = Math.max(deliveryGap, now - last);
-            last = now;
-          } else if (now - last > LIMIT.toNanos()) {
-            throw new IllegalStateException("message " + received.nextClearBit(0) + " is missing");
+    Void consume() {
+      lastDelivery = System.nanoTime();
+      while (expectsMore()) {
+        try (NsqConnection connection = NsqConnection.open(through.tcp())) {
+          connection.sub(topic, "check");
+          connection.rdy(READY);
+          while (expectsMore()) {
+            Optional<ReceivedMessage> message = connection.delivery(BEFORE_SIGNAL);
+            if (message.isPresent()) {
+              received.set(ByteBuffer.wrap(message.get().body()).getInt());
+              long now = System.nanoTime();
+              deliveryGap = Math.max(deliveryGap, now - lastDelivery);
+              lastDelivery = now;
+              connection.fin(message.get().id());
+            }
           }
+        } catch (IOException closed) { // as NSQ's clients do, it connects again
+          disconnections++;
+          LockSupport.parkNanos(PAUSE.toNanos());
         }
       }
       return null;
+    }
+
+    private boolean expectsMore() {
+      boolean isComplete = isDone && received.nextClearBit(0) >= acknowledged;
+      if (!isComplete && System.nanoTime() - lastDelivery > LIMIT.toNanos()) {
+        throw new IllegalStateException("message " + received.nextClearBit(0) + " is missing");
+      }
+      return !isComplete;
     }
 
     void report(String more) throws Exception {
@@ -185,7 +198,7 @@ final class Failover {
       System.out.printf(
           Locale.ROOT,
           "topic on %s, through %s: %,.0f OK/s, p50 %.2f ms, p99 %.2f ms, longest gap %,d ms%s,"
-              + " %d errors, none missing%n",
+              + " %d errors, %d disconnections, none missing%n",
           owner.name(),
           through.name(),
           micros.getTotalCount() / seconds,
@@ -193,7 +206,8 @@ final class Failover {
           micros.getValueAtPercentile(99) / 1e3,
           longestGap / 1_000_000,
           more,
-          errors);
+          errors,
+          disconnections);
     }
   }
 }
