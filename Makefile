@@ -1,8 +1,14 @@
 .PHONY: fast lint check run bench house path pictures site
 
-# The rules: every test without actors, sockets or waiting
+# The rules: every test without actors, sockets or waiting. Only in the modules with uncommitted
+# changes, if these have such tests; make fast IN= takes all modules nevertheless.
+IN = $(shell git status --porcelain | cut -c4- | sed -n 's|/src/.*||p' | sort -u)
+fast-in = $(shell git grep --untracked -l '@Tag("fast")' -- $(foreach module,$(1),'$(module)/src/test/*'))
+FAST = $(or $(if $(IN),$(call fast-in,$(IN))),$(call fast-in,*))
+list = $(shell printf '%s\n' $(FAST) | sed '$(1)' | sort -u | paste -sd, -)
 fast:
-	./mvnw -q -Plaunch -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -pl apps,tools,console -am test
+	./mvnw -q -Plaunch -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -am -pl $(call list,s|/src/.*||) \
+	  -Dtest='$(call list,s|.*/herald/\([a-z]*\)/.*|io/herald/\1/**/*Test|)' test
 
 # Format and Error Prone, which looks at what is compiled; so everything is compiled again
 lint:
