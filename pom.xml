@@ -709,12 +709,15 @@
         </plugins>
       </build>
     </profile>
-    <!-- For ./herald, and for newer JDKs: their new warnings stop no build. -->
+    <!-- For ./herald, and for JDKs that Error Prone and the formatter do not know: compiles only. -->
     <profile>
       <id>launch</id>
       <activation>
         <jdk>[22,)</jdk>
       </activation>
+      <properties>
+        <spotless.check.skip>true</spotless.check.skip>
+      </properties>
       <build>
         <pluginManagement>
           <plugins>

@@ -47,7 +47,12 @@ host() {
 start() {
   name=$1 at=$(host "$1")
   shift
-  if [ "$name" -lt 512 ]; then program=$work/own/herald; else program=$herald; fi
+  program=$herald
+  if [ "$name" -lt 512 ]; then # it has to read its files itself
+    program=$work/own/herald
+    sync
+    find "$work/own" -type f -exec dd if={} iflag=nocache count=0 status=none \;
+  fi
   : >"$work/$name.log"
   unshare --mount sh -euc 'echo $$ >"$1/cgroup.procs"
     mount --bind "$1" "$0"; umount --lazy "$2"; mount --move "$0" "$2"; shift 2; exec "$@"' \
@@ -137,9 +142,8 @@ lib=$home/lib java=$home/java
 mkdir "$work/own"
 cp -R "$home/herald" "$lib" "$work/own"
 cp -RL "$java" "$work/own/java" 2>/dev/null || true # Debian's has a link to sources that are not installed
+test -x "$work/own/java/bin/java"
 "$work/own/herald" version >/dev/null
-sync
-find "$work/own" -type f -exec dd if={} iflag=nocache count=0 status=none \;
 for size in 256 $COPIES; do
   mkdir "$groups-$size"
   echo $((size << 20)) >"$groups-$size/$limit"

@@ -9,6 +9,8 @@ import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -178,7 +180,11 @@ final class Failover {
             }
           }
         } catch (IOException closed) { // as NSQ's clients do, it connects again
-          disconnections++;
+          if (disconnections++ == 0) {
+            System.err.printf(
+                "%tT the consumer of %s's topic: %s%n",
+                LocalTime.now(ZoneId.systemDefault()), owner.name(), closed);
+          }
           LockSupport.parkNanos(PAUSE.toNanos());
         }
       }

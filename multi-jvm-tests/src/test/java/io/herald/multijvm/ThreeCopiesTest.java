@@ -145,7 +145,8 @@ class ThreeCopiesTest {
       HttpProbe http = new HttpProbe(nodes[node].http());
       await(nodes[node], () -> http.post("/channel/create?topic=t&channel=c").status() == 200);
     }
-    await(nodes[0], () -> nodesThatListTheTopic() == 1);
+    Await.until(
+        "only its node lists the topic", LIMIT, this::nodesThatListTheTopic, count -> count == 1);
 
     nodes[0].kill9();
     publish(1, "the first machine is gone");
@@ -261,8 +262,16 @@ class ThreeCopiesTest {
   private int nodesThatListTheTopic() throws Exception {
     int count = 0;
     for (int node = 0; node < NODES; node++) {
-      count +=
-          new HttpProbe(nodes[node].http()).get("/stats?format=json").json().path("topics").size();
+      try {
+        count +=
+            new HttpProbe(nodes[node].http())
+                .get("/stats?format=json")
+                .json()
+                .path("topics")
+                .size();
+      } catch (IOException restarting) {
+        return -1;
+      }
     }
     return count;
   }

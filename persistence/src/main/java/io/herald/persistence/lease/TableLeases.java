@@ -495,11 +495,14 @@ public final class TableLeases implements Leases {
   }
 
   private void endOther(String key, LeaseTable.Owner owner, long renewals, Acquisition acquired) {
+    SessionWatch silent = watchOf(owner.session());
     send(
         () -> table.end(owner.session(), renewals),
         (ended, failure) -> {
           if (failure == null && ended) {
-            if (watches.remove(owner.session()) != null) { // once, however many keys wait
+            watches.remove(owner.session());
+            if (!silent.isLogged) { // once, however many keys wait
+              silent.isLogged = true;
               LOG.warn(
                   "Lease {} has expired: its node has not renewed it in time. Ended it, so that"
                       + " other nodes take over its topics and partitions",
@@ -595,6 +598,7 @@ public final class TableLeases implements Leases {
     private long renewals = -1;
     private long since;
     private long checkedAt;
+    private boolean isLogged; // that the session has expired
 
     SessionWatch(Duration lease) {
       this.patienceNanos = lease.toNanos() + lease.toNanos() / 10;
