@@ -74,8 +74,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   public interface Command {}
 
-  /** Subscribes a connection, and replies to it. */
-  public record Subscribe(Subscriber consumer) implements Command {}
+  /** Subscribes a connection, and replies to it, also if the channel has stopped. */
+  public record Subscribe(int partition, Subscriber consumer) implements Command {}
 
   /** Removes a closed connection and requeues its messages in flight. */
   public record Unsubscribe(long consumer) implements Command, NodeMessage {}
@@ -173,7 +173,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     /** The node is stopping; messages in flight can still be finished. */
     DRAINING,
     /** The channel is moving to another node, and its consumers will follow. */
-    MOVING
+    MOVING,
+    DELETED
   }
 
   /** Akka's timers are limited to 248 days. A channel that wakes up early sets the timer again. */
@@ -304,7 +305,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     @Override
     public Behavior<Command> onSignal(Signal signal) {
       if (signal == PostStop.instance()) {
-        refuseWaiting(Disconnect.INSTANCE);
+        refuseWaiting(afterFailure(parts));
       }
       return Behaviors.unhandled();
     }
@@ -326,9 +327,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     @Override
     public Behavior<Command> onMessage(Command command) {
       if (command == Close.INSTANCE) {
+        refuseWaiting(Disconnect.INSTANCE);
         return Behaviors.stopped();
       } else if (command instanceof Move move) {
-        refuseWaiting(new ChannelMoved(spec.partition().index(), getContext().getSelf()));
+        refuseWaiting(hasMoved(parts));
         move.replyTo().tell(Done.getInstance());
         return Behaviors.stopped();
       } else if (command instanceof ChannelCursor.Answered answered) {
@@ -396,10 +398,22 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
   }
 
+  private static ConnectionMessage hasMoved(ChannelContext parts) {
+    return new ChannelMoved(parts.spec().partition().index(), parts.actor().getSelf());
+  }
+
+  /**
+   * For the consumers of a channel that stops without being deleted or moved. With a shared store,
+   * its partition starts again by itself, here or on another node, and they stay connected.
+   */
+  private static ConnectionMessage afterFailure(ChannelContext parts) {
+    return parts.shared().store().store().isShared() ? hasMoved(parts) : Disconnect.INSTANCE;
+  }
+
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
-      delivery.disconnectAll();
+      delivery.end(phase == Phase.DELETED ? Disconnect.INSTANCE : afterFailure(parts));
       delivery.batches.clear();
       asked.stream()
           .filter(ask -> !ask.asker().isAnswered())
@@ -411,6 +425,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command == Close.INSTANCE) {
+      phase = Phase.DELETED;
       return Behaviors.stopped();
     } else if (command == CloseIfDeserted.INSTANCE) {
       if (ledger.consumerCount() == 0) {
@@ -543,7 +558,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   private void onSubscribe(Subscriber consumer) {
     int index = spec.partition().index();
     if (phase == Phase.MOVING) {
-      consumer.connection().tell(new ChannelMoved(index, getContext().getSelf()));
+      consumer.connection().tell(hasMoved(parts));
       return;
     }
     boolean isNew = delivery.consumer(consumer.id()) == null;
@@ -620,9 +635,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   private Behavior<Command> moved(ActorRef<Done> replyTo) {
     for (Subscriber consumer : delivery.consumers()) {
       remove(consumer.id());
-      consumer
-          .connection()
-          .tell(new ChannelMoved(spec.partition().index(), getContext().getSelf()));
+      consumer.connection().tell(hasMoved(parts));
     }
     replyTo.tell(Done.getInstance());
     return Behaviors.stopped();

@@ -6,7 +6,6 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.Failure;
 import io.herald.broker.connection.ConnectionMessage.MoreWaits;
 import io.herald.broker.connection.ConnectionMessage.ReadySet;
@@ -210,9 +209,10 @@ final class Delivery {
         : new Channel.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
   }
 
-  void disconnectAll() {
+  /** Sends all consumers a last message. */
+  void end(ConnectionMessage last) {
     for (Outbox outbox : outboxes.values()) {
-      outbox.connection.tell(Disconnect.INSTANCE);
+      outbox.connection.tell(last);
     }
     countedBytes = ClientMemory.ofThisProcess().recount(countedBytes, 0);
   }

@@ -2,7 +2,10 @@ package io.herald.broker.cluster;
 
 import akka.actor.ActorRef;
 import akka.actor.Address;
+import akka.actor.typed.ActorSystem;
 import akka.cluster.sharding.ShardCoordinator;
+import akka.cluster.sharding.typed.ClusterShardingSettings;
+import com.typesafe.config.ConfigFactory;
 import io.herald.persistence.lease.StoreParts;
 import java.util.Collection;
 import java.util.HashMap;
@@ -12,6 +15,7 @@ import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -31,21 +35,28 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   private static final Logger LOG = LoggerFactory.getLogger(HomeAllocation.class);
 
   /**
-   * How long a shard must be away from home before it moves. A dead node loses its parts of the
-   * store some seconds before the cluster notices its death. Moving its shards in this time would
-   * wait for an answer of the dead node.
+   * How long a shard may stay away from home. After an election on a busy machine, the preferred
+   * leader is back within 20 s, and its topics need not move twice.
    */
-  private static final long MISPLACED_NANOS_MIN = TimeUnit.SECONDS.toNanos(15);
+  private static final long MISPLACED_NANOS_MAX = TimeUnit.SECONDS.toNanos(25);
 
   private final Address self;
   private final StoreParts parts;
   private final LongSupplier nanoTime;
   private final Map<String, Long> misplacedSince = new HashMap<>(); // shards
+  private CompletionStage<Set<String>> round = CompletableFuture.completedFuture(Set.of());
 
   HomeAllocation(Address self, StoreParts parts, LongSupplier nanoTime) {
     this.self = self;
     this.parts = parts;
     this.nanoTime = nanoTime;
+  }
+
+  /** Checks each second, whatever {@code --rebalance-interval} says. */
+  static ClusterShardingSettings settings(ActorSystem<?> system) {
+    return ClusterShardingSettings.fromConfig(
+        ConfigFactory.parseString("rebalance-interval = 1s")
+            .withFallback(system.settings().config().getConfig("akka.cluster.sharding")));
   }
 
   /** Fails if no node that can use the shard has started yet; the requester asks again. */
@@ -69,19 +80,35 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
         .findFirst();
   }
 
+  /** One round at a time: a late answer would move a shard that has arrived at home meanwhile. */
   @Override
-  public Future<Set<String>> rebalance(
+  public synchronized Future<Set<String>> rebalance(
       Map<ActorRef, IndexedSeq<String>> current, Set<String> inProgress) {
+    if (!round.toCompletableFuture().isDone()) {
+      return Future.successful(Set.of());
+    }
     Map<String, Collection<String>> shards = new HashMap<>();
     current.forEach(
         (region, hosted) -> shards.put(node(region), CollectionConverters.asJava(hosted)));
-    return LivingRegions.ifAllLive(current.keySet(), () -> shardsToMove(shards, inProgress));
+    round =
+        shardsToMove(shards, inProgress)
+            .thenCompose(
+                due ->
+                    due.isEmpty()
+                        ? CompletableFuture.completedFuture(due)
+                        : LivingRegions.ifAllLive(current.keySet(), () -> logged(due)));
+    return FutureConverters.asScala(round);
   }
 
-  /** Returns the shards to move home. */
-  synchronized Set<String> shardsToMove(
+  private static Set<String> logged(Set<String> shards) {
+    LOG.info("Moving the topics of Raft groups {} to the nodes that lead them", shards);
+    return shards;
+  }
+
+  /** The shards that have been away from home for long, or are on a node that is not fit. */
+  synchronized CompletionStage<Set<String>> shardsToMove(
       Map<String, ? extends Collection<String>> shards, Set<String> inProgress) {
-    Set<String> misplaced = new HashSet<>();
+    Map<String, String> misplaced = new HashMap<>(); // with their nodes
     shards.forEach(
         (node, hosted) ->
             hosted.stream()
@@ -91,17 +118,27 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
                             .home(Integer.parseInt(shard))
                             .filter(home -> !home.equals(node) && shards.containsKey(home))
                             .isPresent())
-                .forEach(misplaced::add));
+                .forEach(shard -> misplaced.put(shard, node)));
+    misplaced.keySet().removeAll(inProgress);
+    misplacedSince.keySet().retainAll(misplaced.keySet());
     long now = nanoTime.getAsLong();
-    misplacedSince.keySet().retainAll(misplaced);
-    misplaced.forEach(shard -> misplacedSince.putIfAbsent(shard, now));
-    misplaced.removeIf(
-        shard ->
-            inProgress.contains(shard) || now - misplacedSince.get(shard) < MISPLACED_NANOS_MIN);
-    if (!misplaced.isEmpty()) {
-      LOG.info("Moving the topics of Raft groups {} to the nodes that lead them", misplaced);
+    CompletionStage<Set<String>> due = CompletableFuture.completedFuture(new HashSet<>());
+    for (String shard : misplaced.keySet()) {
+      CompletionStage<Boolean> mayStay =
+          now - misplacedSince.computeIfAbsent(shard, first -> now) < MISPLACED_NANOS_MAX
+              ? parts.isFit(misplaced.get(shard), Integer.parseInt(shard))
+              : CompletableFuture.completedFuture(false);
+      due =
+          due.thenCombine(
+              mayStay,
+              (all, stays) -> {
+                if (!stays) {
+                  all.add(shard);
+                }
+                return all;
+              });
     }
-    return misplaced;
+    return due;
   }
 
   private String node(ActorRef region) {

@@ -13,6 +13,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.sharding.typed.javadsl.ClusterSharding;
 import io.herald.broker.keeper.LeaseLostException;
+import io.herald.broker.stats.LogLimit;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.Ownership;
 import java.time.Duration;
@@ -37,11 +38,11 @@ import org.slf4j.LoggerFactory;
  *     └────────────┘
  * </pre>
  *
- * <p>The lease keeper logs lost leases, and Akka logs other failures of a child, so this class logs
- * neither.
+ * <p>The lease keeper logs leases that are lost for good, and Akka logs other failures of a child.
  */
 final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedEntity.class);
+  private static final LogLimit EXPIRED_LOG = new LogLimit(Duration.ofSeconds(10)); // all at once
   private static final int WAITING_MAX = 10_000;
 
   /**
@@ -224,8 +225,14 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
   }
 
   private Behavior<Object> onChildFailed(Throwable cause) {
-    if (cause instanceof LeaseLostException) {
-      LOG.debug("restarting {}: {}", key, cause.getMessage());
+    String ending =
+        cause instanceof LeaseLostException ? EXPIRED_LOG.ending(System.nanoTime()) : null;
+    if (ending != null) {
+      LOG.warn(
+          "{} starts again from the store, because this node could not renew its lease in time."
+              + " Messages in flight are delivered again{}",
+          key,
+          ending);
     }
     return onChildEnded();
   }

@@ -10,8 +10,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import scala.concurrent.Future;
-import scala.jdk.javaapi.FutureConverters;
 
 /**
  * Moves shards only between nodes that have just answered. A shard that is to leave a node which
@@ -24,12 +22,13 @@ final class LivingRegions {
   private LivingRegions() {}
 
   /** Completes with the shards to be moved; with none if a region does not answer. */
-  static Future<Set<String>> ifAllLive(Collection<ActorRef> regions, Supplier<Set<String>> moves) {
+  static CompletionStage<Set<String>> ifAllLive(
+      Collection<ActorRef> regions, Supplier<Set<String>> moves) {
     CompletionStage<Boolean> allLive = CompletableFuture.completedFuture(true);
     for (ActorRef region : regions) {
       allLive = allLive.thenCombine(isLive(region), Boolean::logicalAnd);
     }
-    return FutureConverters.asScala(allLive.thenApply(live -> live ? moves.get() : Set.of()));
+    return allLive.thenApply(live -> live ? moves.get() : Set.of());
   }
 
   private static CompletionStage<Boolean> isLive(ActorRef region) {

@@ -29,6 +29,7 @@ import org.slf4j.LoggerFactory;
 import scala.collection.immutable.IndexedSeq;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.CollectionConverters;
+import scala.jdk.javaapi.FutureConverters;
 
 /**
  * Selects nodes for shards, for the shard coordinator on the oldest node. Answers without waiting:
@@ -91,7 +92,8 @@ final class LoadAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   @Override
   public Future<Set<String>> rebalance(
       Map<ActorRef, IndexedSeq<String>> current, Set<String> inProgress) {
-    return LivingRegions.ifAllLive(current.keySet(), () -> moves(current, inProgress));
+    return FutureConverters.asScala(
+        LivingRegions.ifAllLive(current.keySet(), () -> moves(current, inProgress)));
   }
 
   private synchronized Set<String> moves(

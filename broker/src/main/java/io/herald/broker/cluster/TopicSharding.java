@@ -10,6 +10,7 @@ import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ClusterEvent.CurrentClusterState;
+import akka.cluster.ClusterEvent.MemberRemoved;
 import akka.cluster.Member;
 import akka.cluster.sharding.ShardCoordinator.ShardAllocationStrategy;
 import akka.cluster.sharding.ShardRegion;
@@ -24,6 +25,7 @@ import akka.cluster.sharding.typed.javadsl.EntityTypeKey;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.ClusterSingleton;
 import akka.cluster.typed.SingletonActor;
+import akka.cluster.typed.Subscribe;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import io.herald.broker.placement.LoadMeter;
 import io.herald.broker.request.PartitionReply;
@@ -70,6 +72,12 @@ public final class TopicSharding implements Topics.ClusterTopics {
   record WhatRuns(TopicName topic, ActorRef<TopicGateway.Hosted> replyTo) implements NodeMessage {}
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+  private static final String COORDINATORS = "/system/sharding/*Coordinator/singleton/coordinator";
+  private static final String INITIALIZED =
+      "akka.cluster.sharding.ShardCoordinator$Internal$StateInitialized$"; // Java cannot name it
+  private static final Duration HURRY_INTERVAL = Duration.ofMillis(20);
+  private static final int HURRY_TICKS = 50;
 
   private final ActorSystem<?> system;
   private final TopicContext shared;
@@ -132,6 +140,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
         started::partitionEntity,
         PartitionEntity.Leave.INSTANCE,
         atHome.get().or(() -> Optional.of(started.placement.strategy())));
+    NodeActors.start(system, hurryCoordinators(), "herald-coordinator-pace", Props.empty());
     NodeActors.start(
         system,
         Behaviors.<WhatRuns>receiveMessage(
@@ -142,6 +151,32 @@ public final class TopicSharding implements Topics.ClusterTopics {
         HOSTED,
         Props.empty());
     return started;
+  }
+
+  /**
+   * When the oldest node has gone, Akka starts the coordinators that place entities on the next
+   * one, where they wait half a second for news of ended regions. The removal of the node is that
+   * news, so this actor ends the wait. The message is internal to Akka, and ignored at all other
+   * times.
+   */
+  private static Behavior<Object> hurryCoordinators() {
+    return Behaviors.setup(
+        context -> {
+          ActorSystem<?> system = context.getSystem();
+          Object initialized = Class.forName(INITIALIZED).getField("MODULE$").get(null);
+          Cluster.get(system)
+              .subscriptions()
+              .tell(Subscribe.create(context.getSelf().narrow(), MemberRemoved.class));
+          return Behaviors.receiveMessage(
+              message -> {
+                int left = message instanceof Integer ticks ? ticks : HURRY_TICKS;
+                system.classicSystem().actorSelection(COORDINATORS).tell(initialized, null);
+                if (left > 0) {
+                  context.scheduleOnce(HURRY_INTERVAL, context.getSelf(), left - 1);
+                }
+                return Behaviors.same();
+              });
+        });
   }
 
   private Behavior<Topic.Command> topicEntity(EntityContext<Topic.Command> entity) {
@@ -377,6 +412,9 @@ public final class TopicSharding implements Topics.ClusterTopics {
         Optional<ShardAllocationStrategy> placement) {
       Entity<C, ShardingEnvelope<C>> accepted =
           Entity.of(type, entity::apply).withStopMessage(stopMessage).withMessageExtractor(shards);
+      if (placement.filter(HomeAllocation.class::isInstance).isPresent()) {
+        accepted = accepted.withSettings(HomeAllocation.settings(system));
+      }
       region =
           ClusterSharding.get(system)
               .init(placement.map(accepted::withAllocationStrategy).orElse(accepted));

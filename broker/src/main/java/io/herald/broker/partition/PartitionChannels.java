@@ -353,7 +353,7 @@ final class PartitionChannels {
         () -> {
           channel.unused.used(NodeClock.millis());
           if (channel.hasActor()) {
-            channel.tell(new Channel.Subscribe(consumer));
+            channel.tell(new Channel.Subscribe(id.index(), consumer));
           } else {
             refuse(consumer, "the partition is moving");
           }

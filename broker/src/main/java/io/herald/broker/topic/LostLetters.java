@@ -5,7 +5,6 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
@@ -94,7 +93,7 @@ public final class LostLetters {
     } else if (message instanceof Topic.Subscribe subscribe) {
       subscribe.consumer().connection().tell(refusal(subscribe.partition()));
     } else if (message instanceof Channel.Subscribe subscribe) {
-      subscribe.consumer().connection().tell(Disconnect.INSTANCE);
+      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
     }
   }
 

@@ -42,7 +42,7 @@ class BatchSourceTest {
           channel(world, world.kit.<TopicPartition.Command>createTestProbe());
       channel.tell(new Channel.ReadableTo(0, 0, List.of()));
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-      channel.tell(new Channel.Subscribe(consumer.consumer()));
+      channel.tell(new Channel.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
       for (int n = 0; n < 5; n++) {
@@ -61,7 +61,7 @@ class BatchSourceTest {
       channel.tell(new Channel.ReadableTo(0, 0, List.of()));
       channel.tell(new Channel.TailAdvanced(batch(0, "message"), 1));
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-      channel.tell(new Channel.Subscribe(consumer.consumer()));
+      channel.tell(new Channel.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
       partition.fishForMessage(

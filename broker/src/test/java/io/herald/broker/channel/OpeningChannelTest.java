@@ -93,7 +93,7 @@ class OpeningChannelTest {
     ask(1);
     expectRefusals(1, "channel c is starting and has too many requests");
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
-    channel.tell(new Channel.Subscribe(consumer.consumer()));
+    channel.tell(new Channel.Subscribe(0, consumer.consumer()));
     consumer.connection.expectMessage(PATIENCE, Disconnect.INSTANCE);
     channel.tell(Channel.Close.INSTANCE);
     expectRefusals(WAITING_MAX, "channel c has stopped before it was open");
@@ -102,7 +102,7 @@ class OpeningChannelTest {
   @Test
   void aChannelThatOpensWhileItsNodeIsStoppingTakesNoConsumers() {
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
-    channel.tell(new Channel.Subscribe(consumer.consumer()));
+    channel.tell(new Channel.Subscribe(0, consumer.consumer()));
     drain();
     channel.tell(new Channel.ReadableTo(0, 0, List.of()));
     consumer.connection.expectMessage(PATIENCE, new SubscribeFailed(0, "exiting"));

@@ -79,7 +79,7 @@ class TimelineRecorderTest {
       timeline.expectMessage(PATIENCE, List.of());
 
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-      channel.tell(new Channel.Subscribe(consumer.consumer()));
+      channel.tell(new Channel.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
     }
   }

@@ -18,6 +18,7 @@ class HomeAllocationTest {
   private static final String SHARD = "0";
 
   private long now;
+  private String unfit = "";
   private final HomeAllocation homes =
       new HomeAllocation(new Address("akka", "herald"), new AtHomeOnA(), () -> now);
 
@@ -30,17 +31,29 @@ class HomeAllocationTest {
 
   @Test
   void aShardGoesHomeWhenItHasBeenAwayForLong() {
-    Map<String, Set<String>> shards = Map.of("a:1", Set.of(), "b:1", Set.of(SHARD));
-    assertThat(homes.shardsToMove(shards, Set.of())).isEmpty();
-    now += TimeUnit.SECONDS.toNanos(14);
-    assertThat(homes.shardsToMove(shards, Set.of())).isEmpty();
+    assertThat(toMove()).isEmpty();
+    now += TimeUnit.SECONDS.toNanos(24);
+    assertThat(toMove()).isEmpty();
     now += TimeUnit.SECONDS.toNanos(1);
-    assertThat(homes.shardsToMove(shards, Set.of(SHARD))).isEmpty();
-    assertThat(homes.shardsToMove(shards, Set.of())).containsExactly(SHARD);
+    assertThat(toMove()).containsExactly(SHARD);
+    assertThat(toMove(SHARD)).isEmpty();
+  }
+
+  @Test
+  void aShardLeavesANodeThatIsNotFitAtOnce() {
+    unfit = "a:1";
+    assertThat(toMove()).isEmpty();
+    unfit = "b:1";
+    assertThat(toMove()).containsExactly(SHARD);
+  }
+
+  private Set<String> toMove(String... inProgress) {
+    Map<String, Set<String>> shards = Map.of("a:1", Set.of(), "b:1", Set.of(SHARD));
+    return homes.shardsToMove(shards, Set.of(inProgress)).toCompletableFuture().join();
   }
 
   /** The first node is the home of everything; the second one can use it, too. */
-  private static final class AtHomeOnA implements StoreParts {
+  private final class AtHomeOnA implements StoreParts {
     @Override
     public int partOf(String leaseKey) {
       return 0;
@@ -54,6 +67,11 @@ class HomeAllocationTest {
     @Override
     public List<String> users(int part) {
       return List.of("a:1", "b:1");
+    }
+
+    @Override
+    public CompletionStage<Boolean> isFit(String node, int part) {
+      return CompletableFuture.completedFuture(!node.equals(unfit));
     }
 
     @Override

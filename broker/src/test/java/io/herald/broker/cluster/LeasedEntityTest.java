@@ -135,7 +135,7 @@ class LeasedEntityTest {
   }
 
   @Test
-  void oneThatFindsItsLeaseRunOutBeginsAnewAndNothingIsLoggedForIt() {
+  void oneThatFindsItsLeaseRunOutBeginsAnewWithoutAnError() {
     PlayedOwnership ownership = new PlayedOwnership(1);
     acquired.complete(ownership);
     TestProbe<String> works = kit.createTestProbe();
@@ -151,7 +151,7 @@ class LeasedEntityTest {
     acquisitions.expectMessage(PATIENCE, "key");
     ownership.valid(false);
     LoggingTestKit.empty()
-        .withCustom(event -> event.level().toInt() >= Level.WARN.toInt())
+        .withCustom(event -> event.level().toInt() >= Level.ERROR.toInt())
         .withOccurrences(0)
         .expect(
             kit.system(),

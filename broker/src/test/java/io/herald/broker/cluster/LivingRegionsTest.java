@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
-import scala.jdk.javaapi.FutureConverters;
 
 class LivingRegionsTest {
   private static final ActorTestKit KIT = ActorTestKit.create();
@@ -28,7 +27,7 @@ class LivingRegionsTest {
   }
 
   private static Set<String> moves(ActorRef... regions) {
-    return FutureConverters.asJava(LivingRegions.ifAllLive(List.of(regions), () -> Set.of("7")))
+    return LivingRegions.ifAllLive(List.of(regions), () -> Set.of("7"))
         .toCompletableFuture()
         .join();
   }

@@ -1,8 +1,12 @@
 package io.herald.broker.partition;
 
+import static io.herald.broker.partition.PartitionWorld.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
@@ -22,13 +26,27 @@ class ChannelLeaseTest {
 
   private final PlayedOwnership ownership = new PlayedOwnership(7);
 
-  private PartitionWorld world() {
-    return PartitionWorld.embedded(directory, "leased", Limits.WIDE).ownedBy(ownership);
+  private PartitionWorld world(String... flags) {
+    return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(ownership);
   }
 
   private static void expectRefusal(PartitionReply reply) {
     assertThat(reply).isInstanceOf(PartitionReply.Refused.class);
     assertThat(((PartitionReply.Refused) reply).reason()).hasMessageContaining("may not own");
+  }
+
+  @Test
+  void consumersStayConnectedWhenAPartitionOfASharedStoreFindsItsLeaseRunOut() {
+    try (PartitionWorld world = world("--store=cassandra")) {
+      world.start(false, "c", "deleted");
+      TestConsumer stays = world.subscribe("c", LONG);
+      TestConsumer goes = world.subscribe("deleted", LONG);
+      world.apply(new DeleteChannel(new ChannelName("deleted")));
+      goes.connection.expectMessage(PATIENCE, Disconnect.INSTANCE);
+      ownership.valid(false);
+      world.append(0, List.of("late"));
+      stays.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+    }
   }
 
   @Test

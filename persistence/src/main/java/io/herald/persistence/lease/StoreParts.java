@@ -22,6 +22,14 @@ public interface StoreParts {
    */
   List<String> users(int part);
 
+  /**
+   * Asks a node whether it can go on running the topics of a part for a while. It cannot if its
+   * disk is slow or full, if its copy is damaged or gone, or if it does not answer.
+   *
+   * @param node its cluster address
+   */
+  CompletionStage<Boolean> isFit(String node, int part);
+
   /** Transfers the leadership of all parts to other nodes, because this one is about to stop. */
   CompletionStage<Done> leave();
 

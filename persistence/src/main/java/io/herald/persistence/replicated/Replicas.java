@@ -801,6 +801,19 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   @Override
+  public CompletionStage<Boolean> isFit(String node, int part) {
+    Membership group = groups.get(part);
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            return new RemoteReplica(group.group(), group.member(Endpoint.parse(node))).mayLead();
+          } catch (IOException | NoSuchElementException noAnswer) {
+            return false;
+          }
+        });
+  }
+
+  @Override
   public List<String> allIds(List<String> here) throws IOException {
     return members.allIds(here);
   }

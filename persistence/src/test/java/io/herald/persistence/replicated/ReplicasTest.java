@@ -129,10 +129,18 @@ class ReplicasTest extends ThreeMachines {
         () -> full.home(full.partOf(ID)),
         home -> home.isPresent() && !home.get().equals(members.get(0).toString()));
     assertThat(trouble(full)).get().asString().contains("damaged");
+    assertThat(isFit(1, 0)).isFalse();
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
     Await.until("it has no trouble any more", full::trouble, Optional::isEmpty);
+    Await.until("it is fit again", () -> isFit(1, 0) && isFit(0, 0));
+  }
+
+  private boolean isFit(int asker, int machine) {
+    Replicas replicas = machines[asker].replicas();
+    String node = members.get(machine).toString();
+    return replicas.isFit(node, replicas.partOf(ID)).toCompletableFuture().join();
   }
 
   /** Its trouble apart from elections, which a busy machine may cause at any time. */
@@ -163,6 +171,8 @@ class ReplicasTest extends ThreeMachines {
         () -> broken.users(part),
         users -> users.size() == 2 && !users.contains(self));
     store(1, 2, "two");
+    assertThat(isFit(1, 0)).isFalse();
+    assertThat(isFit(0, 0)).isFalse();
   }
 
   /** Ratis empties the file with the vote on a full disk. */
