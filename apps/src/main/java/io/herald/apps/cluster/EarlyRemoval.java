@@ -21,13 +21,14 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.Socket;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 
 /**
  * Removes a dead node from the cluster once the store has a quorum without it. Akka's split brain
  * resolver, which decides all other cases, would wait up to two seconds more, in which nobody takes
- * over the node's topics. A node that is only slow has these two seconds: its operating system
- * still accepts connections for it.
+ * over the node's topics. A node that is only slow has these two seconds: it still answers Raft.
  *
  * <p>If a node's operating system refuses connections, its process has died, and nobody waits for
  * {@code --cluster-failure-after}.
@@ -41,6 +42,12 @@ public final class EarlyRemoval {
 
   private static final int CONNECT_MILLIS = 300;
 
+  /**
+   * For a node whose machine accepts connections. If all nodes have stood still together, some
+   * answer a moment later than others.
+   */
+  private static final long GRACE_NANOS = Duration.ofMillis(400).toNanos();
+
   private enum Message {
     CHECK,
     TRIED
@@ -50,6 +57,7 @@ public final class EarlyRemoval {
   private final TimerScheduler<Object> timers;
   private final Cluster cluster;
   private final Replicas replicas;
+  private final Map<Member, Long> lostSince = new HashMap<>();
   private boolean isRemoving;
 
   private EarlyRemoval(
@@ -90,6 +98,7 @@ public final class EarlyRemoval {
     }
     boolean isCalm = message == Message.CHECK && cluster.state().getUnreachable().isEmpty();
     timers.startSingleTimer(Message.CHECK, isCalm ? INTERVAL : SOON); // first: a check may fail
+    lostSince.keySet().retainAll(cluster.state().getUnreachable());
     for (Member member : cluster.state().getMembers()) {
       Endpoint node = Endpoint.parse(ClusterView.endpoint(member.address()));
       if (cluster.state().getUnreachable().contains(member)) {
@@ -114,13 +123,16 @@ public final class EarlyRemoval {
   /** One node at most finds that the store has a quorum without the other one. */
   private void removeIfLost(Member member, Endpoint node) {
     if (isRemoving || member.status() == MemberStatus.down() || !replicas.hasQuorumWithout(node)) {
+      lostSince.remove(member);
       return;
     }
+    long now = System.nanoTime();
+    boolean isOverdue = now - lostSince.computeIfAbsent(member, first -> now) > GRACE_NANOS;
     Optional<IOException> failure = connect(node);
     if (hasDied(failure)) {
       ClusterLease.endSession(context.getSystem(), member);
     }
-    if (failure.isPresent()) {
+    if (failure.isPresent() || isOverdue) {
       context.pipeToSelf(
           ClusterLease.remove(context.getSystem(), member), (isRemoved, unclear) -> Message.TRIED);
       isRemoving = true;
