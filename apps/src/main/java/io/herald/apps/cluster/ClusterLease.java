@@ -23,6 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -115,9 +116,11 @@ public final class ClusterLease extends Lease {
    * Removes an unreachable node at once, if this side is the one that survives. Without the lease,
    * the other side could take it as soon as it reaches the store again, and both would go on.
    *
+   * @param isStillLost asked when the lease has been taken, which may take seconds
    * @return whether the node has been removed; not if it can be reached again
    */
-  static CompletionStage<Boolean> remove(akka.actor.typed.ActorSystem<?> system, Member node) {
+  static CompletionStage<Boolean> remove(
+      akka.actor.typed.ActorSystem<?> system, Member node, BooleanSupplier isStillLost) {
     Cluster cluster = Cluster.get(system);
     var lease =
         (ClusterLease)
@@ -131,7 +134,10 @@ public final class ClusterLease extends Lease {
                     .scheduler()
                     .scheduleOnce(lease.kept, lease::release, system.executionContext());
               }
-              boolean isDue = isTaken && cluster.state().getUnreachable().contains(node);
+              boolean isDue =
+                  isTaken
+                      && cluster.state().getUnreachable().contains(node)
+                      && isStillLost.getAsBoolean();
               if (isDue) {
                 cluster.down(node.address());
               }

@@ -134,7 +134,8 @@ public final class EarlyRemoval {
     }
     if (failure.isPresent() || isOverdue) {
       context.pipeToSelf(
-          ClusterLease.remove(context.getSystem(), member), (isRemoved, unclear) -> Message.TRIED);
+          ClusterLease.remove(context.getSystem(), member, () -> replicas.hasQuorumWithout(node)),
+          (isRemoved, unclear) -> Message.TRIED);
       isRemoving = true;
     }
   }

@@ -176,7 +176,7 @@ final class SharedStoreCluster implements ClusterView {
   }
 
   private CompletionStage<Forgotten> remove(Member member) {
-    return ClusterLease.remove(system, member)
+    return ClusterLease.remove(system, member, () -> true)
         .thenApply(
             isRemoved -> {
               if (isRemoved) {

@@ -803,14 +803,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   @Override
   public CompletionStage<Boolean> isFit(String node, int part) {
     Membership group = groups.get(part);
-    return CompletableFuture.supplyAsync(
-        () -> {
-          try {
-            return new RemoteReplica(group.group(), group.member(Endpoint.parse(node))).mayLead();
-          } catch (IOException | NoSuchElementException noAnswer) {
-            return false;
-          }
-        });
+    return connections
+        .async(() -> new RemoteReplica(group.group(), group.member(Endpoint.parse(node))).mayLead())
+        .orTimeout(1, TimeUnit.SECONDS)
+        .exceptionally(noAnswer -> false);
   }
 
   @Override
