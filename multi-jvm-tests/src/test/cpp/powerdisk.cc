@@ -39,7 +39,7 @@
 //                            that were renamed from or to it. POSIX promises no more. 0: all
 //                            earlier changes of names as well, as with ext4 and XFS.
 
-#define FUSE_USE_VERSION 31
+#define FUSE_USE_VERSION 312
 
 #include <fuse3/fuse_lowlevel.h>
 #include <unistd.h>
@@ -822,7 +822,14 @@ int main(int count, char** arguments) {
     return 1;
   }
   if (!options.foreground) fuse_daemonize(false);
-  int result = fuse_session_loop_mt(session, options.clone_fd);
+#if FUSE_VERSION >= FUSE_MAKE_VERSION(3, 12)
+  // With the usual ten, slow fsyncs would take all threads, and even statfs would wait for them.
+  fuse_loop_config* threads = fuse_loop_cfg_create();
+  fuse_loop_cfg_set_max_threads(threads, 1000);
+#else
+  fuse_loop_config* threads = new fuse_loop_config{0, 10};  // it starts as many as it needs
+#endif
+  int result = fuse_session_loop_mt(session, threads);
   fuse_session_unmount(session);
   return result;
 }

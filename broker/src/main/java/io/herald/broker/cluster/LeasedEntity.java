@@ -200,8 +200,9 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
     }
   }
 
+  /** Without a valid lease, nothing that the child could still store would count. */
   private Behavior<Object> onLeave() {
-    if (child == null) {
+    if (child == null || !owned.get().isValid()) {
       return Behaviors.stopped();
     }
     if (!isLeaving) {

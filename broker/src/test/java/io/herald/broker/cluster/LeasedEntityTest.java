@@ -100,6 +100,22 @@ class LeasedEntityTest {
   }
 
   @Test
+  void oneWhoseLeaseHasRunOutLeavesWithoutWaitingForItsChild() {
+    TestProbe<String> told = kit.createTestProbe();
+    PlayedOwnership ownership = new PlayedOwnership(1);
+    acquired.complete(ownership);
+    ActorRef<String> entity =
+        entity(owned -> Behaviors.monitor(String.class, told.ref(), Behaviors.ignore()));
+    entity.tell("work");
+    told.expectMessage(PATIENCE, "work");
+    ownership.valid(false);
+    entity.tell("leave");
+    released.expectMessage(PATIENCE, "key");
+    told.ref().tell("nothing else");
+    told.expectMessage(PATIENCE, "nothing else");
+  }
+
+  @Test
   void oneWhoseLeaseIsLostWhileItHasNothingToDoBeginsAnew() {
     TestProbe<String> works = kit.createTestProbe();
     PlayedOwnership first = new PlayedOwnership(1);

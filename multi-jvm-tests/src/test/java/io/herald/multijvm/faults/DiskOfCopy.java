@@ -3,7 +3,9 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.history.Limits;
+import io.herald.testkit.Await;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 
 /** Something happens to the disks of nodes that keep copies. */
@@ -97,17 +99,19 @@ record DiskOfCopy(String name, Harm harm) implements Fault {
     restartWithoutPower(stage, stage.cluster().nodes());
   }
 
-  /** First each fsync takes half a second, then one hangs. */
+  /** First each fsync takes half a second. Then one hangs, and the others must not wait for it. */
   private static void slowDown(Stage stage) throws Exception {
     ClusterNode slow = stage.cluster().anyOwner(stage.random());
-    for (int millis : new int[] {500, 10_000}) {
-      noteSpeed(stage, "before");
-      PowerFault.order(stage, slow, "fsyncms " + millis);
-      noteSpeed(stage, "first");
-      noteSpeed(stage, "then");
-      slow.disk().heal();
-      stage.cluster().recover();
-    }
+    noteSpeed(stage, "before");
+    PowerFault.order(stage, slow, "fsyncms 500");
+    noteSpeed(stage, "first");
+    noteSpeed(stage, "then");
+    PowerFault.order(stage, slow, "fsyncms 30000");
+    Await.until(
+        "its partitions have left", Duration.ofSeconds(25), slow::partitions, left -> left == 0);
+    noteSpeed(stage, "without it");
+    slow.disk().heal();
+    stage.cluster().recover();
   }
 
   private static void noteSpeed(Stage stage, String when) throws IOException {

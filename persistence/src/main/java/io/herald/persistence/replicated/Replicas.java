@@ -792,7 +792,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   @Override
   public Optional<String> home(int part) {
-    return groups.get(part).leader().map(leader -> leader.node().toString());
+    Membership group = groups.get(part);
+    // A disk that hangs cannot store the next term, so this node does not hear who has won it.
+    return group
+        .leader()
+        .or(() -> group.others().stream().filter(any -> group.group().hasSlowDisk()).findFirst())
+        .map(leader -> leader.node().toString());
   }
 
   @Override
