@@ -2,10 +2,12 @@ package io.herald.testkit;
 
 /**
  * How often tests repeat random cases: enough for each build, whose seeds differ, or many times
- * more with {@code -Dfaults.profile=long}.
+ * more with {@code -Dfaults.profile=long}. {@code make fast} takes a sixth.
  */
 public final class Volume {
   private static final String PROFILE = System.getProperty("faults.profile", "short");
+
+  private static final int DIVISOR = "fast".equals(System.getProperty("groups")) ? 6 : 1;
 
   private Volume() {}
 
@@ -15,6 +17,6 @@ public final class Volume {
 
   /** The count for the chosen profile. */
   public static int of(int inEachBuild, int inLongProfile) {
-    return isLong() ? inLongProfile : inEachBuild;
+    return isLong() ? inLongProfile : Math.max(1, inEachBuild / DIVISOR);
   }
 }

@@ -10,14 +10,12 @@ import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** PEM files as openssl and others write them. */
-@Tag("fast")
 class PemFileTest {
   private static final TestCertificates CA = TestCertificates.create("a CA");
 

@@ -24,13 +24,11 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 /** nsqd's settings of TLS, seen from a client; certificates are made here. */
-@Tag("fast")
 class ServerTlsTest {
   private static final TestCertificates CA = TestCertificates.create("our CA");
   private static final TestCertificates OTHER_CA = TestCertificates.create("another CA");
