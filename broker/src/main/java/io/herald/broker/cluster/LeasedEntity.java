@@ -50,6 +50,9 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
    */
   private static final Duration LEAVING_MAX = Duration.ofSeconds(15);
 
+  /** How often a child that leaves is checked for a lease that has run out meanwhile. */
+  private static final Duration LEASE_CHECK = Duration.ofMillis(250);
+
   private record Acquired(Ownership ownership) {}
 
   private record Lost(Ownership ownership) {}
@@ -210,6 +213,7 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
       child.tell(leave);
       getContext().scheduleOnce(LEAVING_MAX, getContext().getSelf(), LeavingTooLong.INSTANCE);
     }
+    getContext().scheduleOnce(LEASE_CHECK, getContext().getSelf(), leave);
     return this;
   }
 

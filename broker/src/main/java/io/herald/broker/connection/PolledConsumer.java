@@ -260,7 +260,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     } else if (message instanceof ChannelMoved moved) {
       links.remove(moved.partition()); // its next owner delivers again what was in flight
       shares.leave(moved.partition());
-      if (phase == Phase.RECEIVING && links.isEmpty()) {
+      if (phase == Phase.RECEIVING) {
         close(); // the client's next request finds the partition
       }
     } else if (message instanceof SubscribeFailed failed && links.isEmpty()) {

@@ -100,7 +100,7 @@ class LeasedEntityTest {
   }
 
   @Test
-  void oneWhoseLeaseHasRunOutLeavesWithoutWaitingForItsChild() {
+  void oneWhoseLeaseRunsOutWhileItLeavesDoesNotWaitForItsChild() {
     TestProbe<String> told = kit.createTestProbe();
     PlayedOwnership ownership = new PlayedOwnership(1);
     acquired.complete(ownership);
@@ -108,11 +108,16 @@ class LeasedEntityTest {
         entity(owned -> Behaviors.monitor(String.class, told.ref(), Behaviors.ignore()));
     entity.tell("work");
     told.expectMessage(PATIENCE, "work");
-    ownership.valid(false);
     entity.tell("leave");
-    released.expectMessage(PATIENCE, "key");
-    told.ref().tell("nothing else");
-    told.expectMessage(PATIENCE, "nothing else");
+    told.expectMessage(PATIENCE, "leave");
+    LoggingTestKit.warn("did not stop within")
+        .withOccurrences(0)
+        .expect(
+            kit.system(),
+            () -> {
+              ownership.valid(false);
+              return released.expectMessage(PATIENCE, "key");
+            });
   }
 
   @Test

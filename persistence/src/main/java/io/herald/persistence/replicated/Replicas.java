@@ -808,8 +808,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   @Override
   public CompletionStage<Boolean> isFit(String node, int part) {
     Membership group = groups.get(part);
+    Endpoint asked = Endpoint.parse(node);
     return connections
-        .async(() -> new RemoteReplica(group.group(), group.member(Endpoint.parse(node))).mayLead())
+        .async(
+            () ->
+                asked.equals(settings.self()) // it may not reach its own announced address
+                    ? machine(group).mayLead()
+                    : new RemoteReplica(group.group(), group.member(asked)).mayLead())
         .orTimeout(1, TimeUnit.SECONDS)
         .exceptionally(noAnswer -> false);
   }
