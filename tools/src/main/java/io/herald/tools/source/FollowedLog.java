@@ -202,16 +202,20 @@ final class FollowedLog {
   }
 
   /** The existing files by key, in the order of writing; files in other directories come first. */
-  private Map<String, Present> there(Scan scan, Siblings siblings) {
+  private Map<String, Present> there(Scan scan, Siblings siblings) throws IOException {
     Map<String, Present> family = new LinkedHashMap<>();
     RotatedName.oldestFirst(siblings.logs().getOrDefault(stem, List.of()))
         .forEach(each -> family.put(each.key(), each));
     Map<String, Present> there = new LinkedHashMap<>();
-    for (FollowedFile file : files) {
+    for (FollowedFile file : List.copyOf(files)) {
       Present elsewhere = scan.matching().get(file.key());
       Present found = siblings.files().getOrDefault(file.key(), elsewhere);
-      if (found != null && !family.containsKey(file.key())) {
+      if (found == null || family.containsKey(file.key())) {
+        continue;
+      } else if (file.isStill(found)) {
         there.put(file.key(), found);
+      } else { // a file of another log has got its inode
+        replace(file, file.former());
       }
     }
     there.putAll(family);

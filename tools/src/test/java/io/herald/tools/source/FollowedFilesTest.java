@@ -378,6 +378,20 @@ class FollowedFilesTest {
   }
 
   @Test
+  void aRotatedFileWithTheInodeOfAnotherLogIsReadOnce() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("app.log", "1\n");
+    write("other.log", "all of it\n");
+    lines(files);
+    files.close();
+    Path reused = Files.move(directory.resolve("other.log"), directory.resolve("app.log.1"));
+    Files.writeString(reused, "2\n");
+    Files.move(directory.resolve("app.log"), directory.resolve("app.log.2"));
+    write("app.log", "3\n");
+    assertThat(lines(restart(files, "*.log"))).containsExactly("2", "3");
+  }
+
+  @Test
   void whatCannotBeFoundAnyMoreIsNamedOnce() throws IOException {
     ListAppender<ILoggingEvent> warnings =
         new ListAppender<>() {
