@@ -552,7 +552,7 @@
             <!-- Most code runs too briefly for the optimising compiler, which took half the CPU time.
                  Without it Java reserves only 48 MB for compiled code, which is too little here. -->
             <!-- Akka's test kits would wait 3 s for an answer, which a busy machine can exceed. -->
-            <argLine>-Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dherald.warm-up=false -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
+            <argLine>-Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dherald.warm-up=false -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
             <!-- Classes run side by side, the tests of a class one after the other, because most
                  wait for something. Each further JVM would need half a minute of CPU time to get
                  warm. Those that take long begin first (@Order), and those that need the whole JVM

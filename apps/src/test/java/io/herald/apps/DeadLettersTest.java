@@ -117,7 +117,7 @@ class DeadLettersTest {
     node.post("/channel/config?topic=t&channel=c&max-attempts=1");
     node.publish("t", "slow");
     try (NsqConnection consumer = node.connection()) {
-      consumer.identify("{\"msg_timeout\":1000}");
+      consumer.identify("{\"msg_timeout\":" + Await.shortTimeout().toMillis() + "}");
       consumer.sub("t", "c");
       consumer.rdy(1);
       next(consumer);

@@ -66,7 +66,7 @@ class DelayAndExpiryTest {
   @Test
   void whatWaitsForItsTimeIsCancelledWhetherItWasReadOrNot() throws Exception {
     node.post("/channel/create?topic=t&channel=other");
-    Duration delay = Duration.ofSeconds(12); // so long that a restart is over
+    Duration delay = Await.shortTimeout().multipliedBy(15); // so long that a restart is over
     publishLater(0, 3, delay);
     node.publish("t", "now"); // nobody has room for it, so the channel reads no further
     publishLater(3, 6, delay);
@@ -123,8 +123,9 @@ class DelayAndExpiryTest {
     for (int n = 0; n < 5; n++) {
       node.publish("t", "unread " + n);
     }
-    publishLater(0, 1, Duration.ofSeconds(5));
-    node.post("/topic/config?topic=t&ttl=1500ms");
+    Duration ttl = Await.shortTimeout().multipliedBy(2);
+    publishLater(0, 1, ttl.multipliedBy(3));
+    node.post("/topic/config?topic=t&ttl=" + ttl.toMillis() + "ms");
     Await.until(
         "six messages have expired",
         () -> node.books("t", "c").path("expired").asLong(),

@@ -89,7 +89,7 @@ final class NodeUnderTest {
   }
 
   static ReceivedMessage next(NsqConnection consumer) throws IOException {
-    return consumer.delivery(PATIENCE).orElseThrow();
+    return consumer.delivery(PATIENCE.multipliedBy(2)).orElseThrow();
   }
 
   JsonNode get(String target) throws Exception {

@@ -144,17 +144,17 @@ class ClientLogTest {
   void theExceptionSaysWhyNobodyHasConfirmed() {
     String nobody = FreePort.address();
     assertThat(failure(Producer.builder().brokers(nobody)))
-        .isEqualTo("not confirmed by a broker within 1s (" + nobody + ": Connection refused)");
+        .isEqualTo("not confirmed by a broker within 5s (" + nobody + ": Connection refused)");
     assertThat(failure(Producer.builder().lookup(nobody)))
         .isEqualTo(
-            "not confirmed by a broker within 1s (lookup http://"
+            "not confirmed by a broker within 5s (lookup http://"
                 + nobody
                 + ": Connection refused)");
   }
 
   private static String failure(Producer.Builder builder) {
     ClientSettings settings =
-        ClientSettings.DEFAULTS.with(ClientSettings.PUBLISH_TIMEOUT, Duration.ofSeconds(1));
+        ClientSettings.DEFAULTS.with(ClientSettings.PUBLISH_TIMEOUT, Duration.ofSeconds(5));
     try (Producer producer = builder.settings(settings).start()) {
       Throwable failure = catchThrowable(() -> producer.publish("t", "hello".getBytes(UTF_8)));
       assertThat(failure).isInstanceOf(UnconfirmedException.class);

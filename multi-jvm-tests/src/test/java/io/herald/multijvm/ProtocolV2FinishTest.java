@@ -154,6 +154,7 @@ class ProtocolV2FinishTest {
       connection.rdy(1);
       connection.pub(topic, "later");
       ReceivedMessage first = connection.delivery();
+      BROKER.http().channelStats(topic, "channel"); // a node's first HTTP request takes long
       long start = System.nanoTime();
       Duration delay = Await.shortTimeout();
       connection.req(first.id(), delay);

@@ -26,8 +26,8 @@ class ProtocolV2LimitsTest {
               .with("--max-rdy-count", "10")
               .with("--max-msg-size", "100")
               .with("--max-body-size", "1000")
-              .with("--msg-timeout", "3s")
-              .with("--max-msg-timeout", "3500ms")
+              .with("--msg-timeout", "6s")
+              .with("--max-msg-timeout", "7s")
               .with("--max-req-timeout", "1s")
               .withHerald("--max-defer-timeout", "1s")
               .with("--max-heartbeat-interval", "5s"));
@@ -37,14 +37,14 @@ class ProtocolV2LimitsTest {
     try (NsqConnection connection = BROKER.connect()) {
       var answer = MAPPER.readTree(connection.identify("{\"feature_negotiation\":true}"));
       assertThat(answer.get("max_rdy_count").asInt()).isEqualTo(10);
-      assertThat(answer.get("msg_timeout").asInt()).isEqualTo(3000);
-      assertThat(answer.get("max_msg_timeout").asInt()).isEqualTo(3500);
+      assertThat(answer.get("msg_timeout").asInt()).isEqualTo(6000);
+      assertThat(answer.get("max_msg_timeout").asInt()).isEqualTo(7000);
     }
   }
 
   @Test
   void rangesOfIdentifyFollowTheFlags() throws IOException {
-    refuses(CommandBytes.identify("{\"msg_timeout\":3501}"), "E_BAD_BODY");
+    refuses(CommandBytes.identify("{\"msg_timeout\":7001}"), "E_BAD_BODY");
     refuses(CommandBytes.identify("{\"heartbeat_interval\":5001}"), "E_BAD_BODY");
     refuses(CommandBytes.identify("{\"user_agent\":\"" + "x".repeat(1000) + "\"}"), "E_BAD_BODY");
   }
@@ -151,15 +151,15 @@ class ProtocolV2LimitsTest {
       long start = System.nanoTime();
       connection.pub(topic, "x");
       ReceivedMessage first = connection.delivery();
-      Await.pass(Duration.ofMillis(1750));
+      Await.pass(Duration.ofMillis(3500));
       long touched = System.nanoTime();
       connection.touch(first.id());
       assertThat(connection.delivery().attempt()).isEqualTo(2);
       long end = System.nanoTime();
-      assertThat((end - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(3490);
+      assertThat((end - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(6990);
       assertThat((end - touched) / 1_000_000)
           .as("less than a whole timeout after TOUCH")
-          .isLessThan(BrokerProcess.isNsqd() ? 8000 : 2990);
+          .isLessThan(BrokerProcess.isNsqd() ? 11_000 : 5990);
     }
   }
 

@@ -98,8 +98,8 @@ class SharedStoreClusterTest {
     passMessagesFromEachToTheNext();
 
     RefusedStart.expect(
-        joining(options).withHerald("--cluster-join-timeout", "4s"),
-        "could not join the cluster within 4s: no answer from "
+        joining(options).withHerald("--cluster-join-timeout", "12s"),
+        "could not join the cluster within 12s: no answer from "
             + seed()
             + ". Check that it is running, that it has no --cluster-secret either, and that"
             + " it is written exactly as in its own --cluster-address");

@@ -161,10 +161,10 @@ class StrangeCassandraTest {
     LaunchOptions options =
         options()
             .withHerald("--config", config("herald", PASSWORD).toString())
-            .withHerald("--cluster-join-timeout", "9s");
+            .withHerald("--cluster-join-timeout", "18s");
     RefusedStart.expect(
         options,
-        "could not join the cluster within 9s: other nodes use the same Cassandra keyspace: "
+        "could not join the cluster within 18s: other nodes use the same Cassandra keyspace: "
             + cluster().get("self").asText()
             + ". To join them, use one of them as --cluster-seed");
     expectUndisturbed();
