@@ -80,14 +80,21 @@ class FilesPipeTest {
     return Long.parseLong(positions.replaceFirst("(?s).*\"offset\":(\\d+).*", "$1"));
   }
 
+  /** Whether the position lags behind the output; on a busy machine, the kill may be too late. */
+  private boolean killEarly() throws IOException {
+    Files.deleteIfExists(output());
+    Files.deleteIfExists(directory.resolve("positions"));
+    Process pipe = start();
+    await("some lines are written", () -> Files.exists(output()) && Files.size(output()) > 0);
+    var unused = pipe.destroyForcibly().onExit().join();
+    assertThat(stored()).isLessThanOrEqualTo(Files.size(output()));
+    return stored() < Files.size(output());
+  }
+
   @Test
   void everyLineIsThereAfterAKillBetweenWritingAndKeepingThePosition() throws Exception {
     write(0, LINES / 2);
-    Process first = start();
-    await("some lines are written", () -> Files.exists(output()) && Files.size(output()) > 0);
-    first.destroyForcibly().waitFor();
-    long position = stored();
-    assertThat(position).isLessThan(Files.size(output()));
+    Await.until("a kill comes before the position is stored", LIMIT, this::killEarly, isSo -> isSo);
 
     Files.move(directory.resolve(LOG), directory.resolve(LOG + ".2"));
     write(LINES / 2, LINES / 4 * 3);
