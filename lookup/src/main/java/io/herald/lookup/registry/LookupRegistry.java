@@ -86,15 +86,17 @@ public final class LookupRegistry implements Directory {
 
   /**
    * Reads the registry of the other nodes, for a node that has just joined and accepts no messages
-   * yet. Nodes that do not answer within seconds are skipped.
+   * yet. Gives up after 15 s, or after one try if a node is known to be unreachable.
    */
   public CompletionStage<Done> learnAll() {
+    boolean allCanAnswer = !Cluster.get(system).state().getUnreachable().iterator().hasNext();
+    long tries = allCanAnswer ? LEARN_TIMEOUT.dividedBy(READ_TIMEOUT) : 1;
     return awaitReplicas(REPLICA_POLLS_MAX)
         .thenCompose(
             counted ->
                 CompletableFuture.allOf(
                     IntStream.range(0, RegistryParts.COUNT)
-                        .mapToObj(this::learn)
+                        .mapToObj(index -> learn(index, tries))
                         .toArray(CompletableFuture<?>[]::new)))
         .thenCompose(read -> apply(List.of())) // completes when all parts can be read
         .toCompletableFuture()
@@ -121,7 +123,8 @@ public final class LookupRegistry implements Directory {
                         .thenCompose(pause -> awaitReplicas(pollsLeft - 1)));
   }
 
-  private CompletableFuture<Void> learn(int index) {
+  /** A read is tried again, because a busy node may answer too late. */
+  private CompletableFuture<Void> learn(int index, long tries) {
     return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
             DistributedData.get(system).replicator(),
             replyTo ->
@@ -129,12 +132,15 @@ public final class LookupRegistry implements Directory {
                     PartKey.of(index), new Replicator.ReadAll(READ_TIMEOUT), replyTo),
             LEARN_TIMEOUT,
             system.scheduler())
-        .thenAccept(
+        .thenCompose(
             response -> {
               if (response instanceof Replicator.GetSuccess<ReplicatedPart> success) {
                 RegistryPart part = success.get(PartKey.of(index)).part();
                 registry.tell(new Registry.PartRead(index, part));
               }
+              return response instanceof Replicator.GetFailure && tries > 1
+                  ? learn(index, tries - 1)
+                  : CompletableFuture.completedFuture(null);
             })
         .toCompletableFuture();
   }

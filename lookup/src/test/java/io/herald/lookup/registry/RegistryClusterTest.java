@@ -185,6 +185,23 @@ class RegistryClusterTest {
     }
   }
 
+  @Test
+  void aNodeThatJoinsAsksAgainIfItsFirstReadsAreNotAnswered() {
+    try (LookupNode late = LookupNode.joining(one)) {
+      late.cutOff(one);
+      outcome(one.lookup().createTopic(new TopicName("meanwhile")));
+      var learning = late.lookup().learnAll().toCompletableFuture();
+      Await.pass(Duration.ofSeconds(5)); // a read ends after 3 s
+      boolean hasGivenUp = learning.isDone();
+      late.reconnect(one);
+      outcome(learning);
+      List<String> learned = late.lookup().topics();
+      late.leave();
+      assertThat(hasGivenUp).isFalse();
+      assertThat(learned).contains("meanwhile");
+    }
+  }
+
   private static long connect(LookupNode node, String host, String topic) {
     long serial = node.lookup().nextSerial();
     ProducerInfo producer =
