@@ -13,7 +13,7 @@ public final class Volume {
     return PROFILE.equals("long");
   }
 
-  /** The steps of a model test that needs no minimum; {@code make fast} takes fewer. */
+  /** The steps of a model test; {@code make fast} takes fewer. */
   public static int steps() {
     return of("fast".equals(System.getProperty("groups")) ? 50_000 : 300_000, 1_000_000);
   }

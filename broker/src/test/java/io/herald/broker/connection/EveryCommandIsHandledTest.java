@@ -11,14 +11,12 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * What a pattern switch would check at compile time: a connection knows each kind of command that a
  * client may send, and each kind of message that the broker's actors may send.
  */
-@Tag("fast")
 class EveryCommandIsHandledTest {
   private static Set<String> usedBy(Class<?>... classes) {
     Set<String> used = new HashSet<>();

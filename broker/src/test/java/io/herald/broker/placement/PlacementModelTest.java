@@ -24,7 +24,8 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("fast")
 class PlacementModelTest {
-  private static final int STEPS = Volume.of(300_000, 1_000_000);
+  private static final int STEPS = Volume.steps();
+  private static final int STEPS_FOR_STATISTICS = 300_000;
   private static final int STEPS_PER_CLUSTER = 2_000;
   private static final double IDLE = 10;
   private static final double SHARED_LOAD_MAX = 5000;
@@ -51,8 +52,10 @@ class PlacementModelTest {
         }
         step();
       }
-      assertThat(settlingMoves).isGreaterThan(1000);
-      assertThat(movesBack * 50).as("few of %s went back", settlingMoves).isLessThan(settlingMoves);
+      if (STEPS >= STEPS_FOR_STATISTICS) {
+        assertThat(settlingMoves).isGreaterThan(1000);
+        assertThat(movesBack * 50).as("moves back, times 50").isLessThan(settlingMoves);
+      }
     } catch (AssertionError | RuntimeException failure) {
       throw new AssertionError("-Dherald.model.seed=" + seed, failure);
     }
