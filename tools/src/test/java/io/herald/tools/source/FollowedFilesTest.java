@@ -54,6 +54,7 @@ class FollowedFilesTest {
   @TempDir private Path directory;
 
   private final List<Item> items = new ArrayList<>();
+  private Instant lastScan = Instant.now();
 
   /** What {@code from files} has, as far as it concerns the files themselves. */
   @Command
@@ -91,7 +92,7 @@ class FollowedFilesTest {
       throws IOException {
     before.close();
     FollowedFiles after = follow(pattern, false, more);
-    after.restore(before.positions(), Instant.now());
+    after.restore(before.positions(), lastScan);
     return after;
   }
 
@@ -99,7 +100,8 @@ class FollowedFilesTest {
   private List<String> lines(FollowedFiles files) throws IOException {
     items.clear();
     for (int round = 0; round < 4; round++) {
-      files.scan(Instant.now());
+      lastScan = Instant.now();
+      files.scan(lastScan);
       for (FollowedFile file : files.open()) {
         while (files.read(file, new byte[64], items)) {}
       }
@@ -372,8 +374,7 @@ class FollowedFilesTest {
     write("app.log.1", "3\n");
     write("app.log", "4\n");
     FollowedFiles after = follow("app.log", false);
-    after.restore(
-        positions(before, position -> position.remove(List.of("log", "size"))), Instant.now());
+    after.restore(positions(before, position -> position.remove(List.of("log", "size"))), lastScan);
     assertThat(lines(after)).containsExactly("2", "3", "4");
   }
 
