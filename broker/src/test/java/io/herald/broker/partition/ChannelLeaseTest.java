@@ -30,6 +30,13 @@ class ChannelLeaseTest {
     return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(ownership);
   }
 
+  /** Leaves no write under way: one that ends without a valid lease would end the partition. */
+  private static void startWithChannel(PartitionWorld world) {
+    world.start(false);
+    world.open("c");
+    world.open("other"); // is stored behind all that opening c has stored
+  }
+
   private static void expectRefusal(PartitionReply reply) {
     assertThat(reply).isInstanceOf(PartitionReply.Refused.class);
     assertThat(((PartitionReply.Refused) reply).reason()).hasMessageContaining("may not own");
@@ -62,9 +69,7 @@ class ChannelLeaseTest {
   @Test
   void neitherIsAcknowledgedOrDoneWhenTheLeaseMayHaveRunOut() {
     try (PartitionWorld world = world()) {
-      world.start(false);
-      world.open("c");
-      world.open("other"); // is stored behind all that opening c has stored
+      startWithChannel(world);
       world.publish("kept");
       ownership.valid(false);
       expectRefusal(world.ask(new PauseChannel(CHANNEL, true)));
@@ -78,9 +83,7 @@ class ChannelLeaseTest {
   @Test
   void nothingIsDeliveredWhileTheLeaseMayHaveRunOut() {
     try (PartitionWorld world = world()) {
-      world.start(false);
-      world.open("c");
-      world.open("other"); // is stored behind all that opening c has stored
+      startWithChannel(world);
       world.publish("waits");
       TestConsumer consumer = world.subscribe("c", LONG);
       ownership.valid(false);
@@ -93,8 +96,7 @@ class ChannelLeaseTest {
   @Test
   void whatIsFinishedMeanwhileIsStoredWhenTheLeaseIsValidAgain() {
     try (PartitionWorld world = world()) {
-      world.start(false);
-      world.open("c");
+      startWithChannel(world);
       world.publish("one", "two");
       TestConsumer consumer = world.subscribe("c", LONG).ready(5);
       List<TestConsumer.Received> both = List.of(consumer.next(), consumer.next());
