@@ -117,8 +117,6 @@ final class Node {
   private volatile boolean isListening;
 
   private Node(LoadedSettings loaded) throws Exception {
-    // SLF4J complains if another thread logs while it starts.
-    var unused = LoggerFactory.getILoggerFactory();
     settings = loaded.settings();
     Optional<CallerFile> callers = CallerFile.read(settings.http());
     Optional<ClusterKeys> keys = clusterKeys(); // may fail, so they come before any lock or port

@@ -203,7 +203,10 @@ final class StartCommand implements Callable<Integer> {
           EventLoops.load();
           var unused = List.of(new RecordSerializer(), new ObjectMapper());
         };
-    List.of(defaults, libraries).forEach(task -> daemon("start-ahead", task).start());
+    daemon("start-ahead", defaults).start();
+    // While one thread starts SLF4J, the others get a substitute, which ignores --log-level.
+    var unused = LoggerFactory.getILoggerFactory();
+    daemon("start-ahead", libraries).start();
   }
 
   private static void initialize(String name) {

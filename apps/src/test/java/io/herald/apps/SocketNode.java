@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import ch.qos.logback.core.status.NopStatusListener;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.SocketApi;
@@ -24,7 +25,17 @@ final class SocketNode {
 
   private SocketNode() {}
 
+  /** Logback creates it while it starts, during which other threads have no working loggers. */
+  public static final class LoggingStart extends NopStatusListener {
+    public LoggingStart() {
+      if (!Thread.currentThread().getName().equals("main")) {
+        System.err.println("logging was started by " + Thread.currentThread().getName());
+      }
+    }
+  }
+
   public static void main(String[] arguments) {
+    System.setProperty("logback.statusListenerClass", LoggingStart.class.getName());
     System.exit(
         HeraldCommand.run(
             loaded -> new SocketNode().start(loaded.settings()),
