@@ -73,6 +73,7 @@ public final class CommandDecoder {
 
   private static final int FIN_AND_SPACE = 'F' << 24 | 'I' << 16 | 'N' << 8 | ' ';
   private static final int FIN_LINE_BYTES = Integer.BYTES + MessageId.LENGTH + 1;
+  private static final String PUB = "PUB ";
 
   /** The first words of command lines. They are compared in this order. */
   private enum Word {
@@ -130,8 +131,8 @@ public final class CommandDecoder {
   private final MpubScan mpubScan = new MpubScan();
 
   private Unfinished unfinished;
-  private byte[] lastTopicBytes = new byte[0];
-  private TopicName lastTopic;
+  private TopicName lastTopic; // null before the first
+  private byte[] lastPubLine; // a PUB of lastTopic without options, LF included
 
   public CommandDecoder(Limits limits) {
     this.limits = limits;
@@ -174,6 +175,10 @@ public final class CommandDecoder {
     if (fin != null) {
       return fin;
     }
+    Publish pub = lastTopic == null ? null : plainPub();
+    if (pub != null) {
+      return pub;
+    }
     int lineEnd = input.lineEnd(limits.lineBytesMax());
     if (lineEnd < 0) {
       return null;
@@ -207,6 +212,30 @@ public final class CommandDecoder {
     }
     input.consumeTo(at + FIN_LINE_BYTES);
     return new Fin(id);
+  }
+
+  /** The same for a whole PUB without options, to the topic that the client has named last. */
+  private Publish plainPub() throws ProtocolException {
+    int bodyAt = input.at + lastPubLine.length;
+    if (!input.has(input.at, lastPubLine.length)
+        || !Arrays.equals(input.array, input.at, bodyAt, lastPubLine, 0, lastPubLine.length)
+        || !hasMessage(Word.PUB, bodyAt)) {
+      return null;
+    }
+    int bytes = input.int32(bodyAt);
+    input.consumeTo(bodyAt + 4 + bytes);
+    return new Publish(
+        Kind.PUB,
+        lastTopic,
+        PublishOptions.NONE,
+        Headers.NONE,
+        OptionalLong.empty(),
+        BodyPrefix.NOTHING,
+        0,
+        1,
+        input.array,
+        bodyAt,
+        bytes);
   }
 
   private ClientCommand decode(SessionPhase phase, int bodyAt) throws ProtocolException {
@@ -438,7 +467,7 @@ public final class CommandDecoder {
     int start = line.starts[1];
     int end = line.ends[1];
     if (lastTopic != null
-        && Arrays.equals(array, start, end, lastTopicBytes, 0, lastTopicBytes.length)) {
+        && Arrays.equals(array, start, end, lastPubLine, PUB.length(), lastPubLine.length - 1)) {
       return lastTopic;
     }
     String name = line.text(1);
@@ -447,7 +476,7 @@ public final class CommandDecoder {
           ErrorCode.E_BAD_TOPIC, word + " topic name \"" + printable(name) + "\" is not valid");
     }
     lastTopic = new TopicName(name);
-    lastTopicBytes = Arrays.copyOfRange(array, start, end);
+    lastPubLine = ascii(PUB + name + "\n");
     return lastTopic;
   }
 

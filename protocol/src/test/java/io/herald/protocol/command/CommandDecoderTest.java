@@ -13,6 +13,7 @@ import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.PublishKey;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -180,6 +181,17 @@ class CommandDecoderTest {
         .containsExactly("E_BAD_MESSAGE " + command + " invalid message body size 0");
     assertThat(decoded(CONNECTED, raw(line, -1)))
         .containsExactly("E_BAD_MESSAGE " + command + " invalid message body size -1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"PUB t", "PUB tt", "PUB u", "PUB t key=k", "PUB t\r", "PUB ", "DPUB t 0"})
+  void aPublishIsReadAlikeWhateverTopicWasNamedBefore(String line) {
+    for (int size : new int[] {-1, 0, 3, 4, 51}) {
+      byte[] command = raw(line, size, "abc");
+      List<String> expected = new ArrayList<>(List.of("PUB t x"));
+      expected.addAll(decoded(CONNECTED, command));
+      assertThat(decoded(CONNECTED, raw("PUB t", 1, "x"), command)).isEqualTo(expected);
+    }
   }
 
   @ParameterizedTest
