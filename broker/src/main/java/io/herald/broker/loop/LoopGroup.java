@@ -139,13 +139,60 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
   @Override
   protected IoEventLoop newChild(
       Executor executor, IoHandlerFactory ioHandlerFactory, Object... taskQuantumMillis) {
-    return new SingleThreadIoEventLoop(
-        this,
-        executor,
-        ioHandlerFactory,
-        Integer.MAX_VALUE,
-        RejectedExecutionHandlers.reject(),
-        (Long) taskQuantumMillis[0]);
+    return new Loop(this, executor, ioHandlerFactory, (Long) taskQuantumMillis[0]);
+  }
+
+  /** Polls before it sleeps, as far as its {@link PollBudget} allows. */
+  private static final class Loop extends SingleThreadIoEventLoop {
+    private final PollBudget budget = new PollBudget();
+    private boolean isPolling;
+
+    Loop(LoopGroup group, Executor executor, IoHandlerFactory sockets, long taskMillis) {
+      super(
+          group,
+          executor,
+          sockets,
+          Integer.MAX_VALUE,
+          RejectedExecutionHandlers.reject(),
+          taskMillis);
+    }
+
+    @Override
+    protected int runIo() {
+      if (hasTasks()) {
+        return super.runIo();
+      }
+      if (!budget.allowsPolling()) {
+        budget.slept();
+        return super.runIo();
+      }
+      isPolling = true;
+      try {
+        return poll();
+      } finally {
+        isPolling = false;
+      }
+    }
+
+    private int poll() {
+      int events = super.runIo();
+      if (events == 0) { // else there was nothing to wait for, and polling has saved nothing
+        long began = System.nanoTime();
+        long time;
+        do {
+          time = System.nanoTime() - began;
+          events = super.runIo();
+        } while (events == 0 && !super.hasTasks() && time < PollBudget.POLL_MAX);
+        budget.polled(time);
+      }
+      return events;
+    }
+
+    /** Netty's transports do not sleep while a loop has tasks. */
+    @Override
+    protected boolean hasTasks() {
+      return isPolling || super.hasTasks();
+    }
   }
 
   /**

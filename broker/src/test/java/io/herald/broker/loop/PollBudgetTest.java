@@ -1,0 +1,48 @@
+package io.herald.broker.loop;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.function.IntUnaryOperator;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class PollBudgetTest {
+  private static final int WAITS = 100_000;
+
+  private final PollBudget budget = new PollBudget();
+
+  /** The share of waits in which a loop polls, if the nth wait takes so many microseconds. */
+  private double polledShare(IntUnaryOperator micros) {
+    int polls = 0;
+    for (int n = 0; n < WAITS; n++) {
+      if (budget.allowsPolling()) {
+        budget.polled(Math.min(PollBudget.POLL_MAX, 1000L * micros.applyAsInt(n)));
+        polls++;
+      } else {
+        budget.slept();
+      }
+    }
+    return (double) polls / WAITS;
+  }
+
+  @Test
+  void aLoopPollsForAQuickClientEvenIfItIsSlowNowAndThen() {
+    assertThat(polledShare(n -> n % 100 == 0 ? 5000 : 10)).isGreaterThan(0.95);
+  }
+
+  @Test
+  void aLoopHardlyPollsIfSleepingIsCheaper() {
+    assertThat(polledShare(n -> 50)).isLessThan(0.01);
+    assertThat(polledShare(n -> n % 2 == 0 ? 1 : 5000)).isLessThan(0.01);
+  }
+
+  @Test
+  void aLoopStopsPollingWithinAMillisecondHoweverLongItHasPaid() {
+    assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
+    for (int n = 0; n < 10; n++) {
+      budget.polled(PollBudget.POLL_MAX);
+    }
+    assertThat(budget.allowsPolling()).isFalse();
+  }
+}
