@@ -114,7 +114,8 @@ public final class ClusterLease extends Lease {
 
   /**
    * Removes an unreachable node at once, if this side is the one that survives. Without the lease,
-   * the other side could take it as soon as it reaches the store again, and both would go on.
+   * the other side could take it as soon as it reaches the store again, and both would go on. Also
+   * ends its session ({@link #endSession}).
    *
    * @param isStillLost asked when the lease has been taken, which may take seconds
    * @return whether the node has been removed; not if it can be reached again
@@ -139,6 +140,7 @@ public final class ClusterLease extends Lease {
                       && cluster.state().getUnreachable().contains(node)
                       && isStillLost.getAsBoolean();
               if (isDue) {
+                endSession(system, node);
                 cluster.down(node.address());
               }
               return isDue;
