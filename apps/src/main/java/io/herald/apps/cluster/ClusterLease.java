@@ -114,8 +114,7 @@ public final class ClusterLease extends Lease {
 
   /**
    * Removes an unreachable node at once, if this side is the one that survives. Without the lease,
-   * the other side could take it as soon as it reaches the store again, and both would go on. Also
-   * ends its session ({@link #endSession}).
+   * the other side could take it as soon as it reaches the store again, and both would go on.
    *
    * @param isStillLost asked when the lease has been taken, which may take seconds
    * @return whether the node has been removed; not if it can be reached again
@@ -140,7 +139,6 @@ public final class ClusterLease extends Lease {
                       && cluster.state().getUnreachable().contains(node)
                       && isStillLost.getAsBoolean();
               if (isDue) {
-                endSession(system, node);
                 cluster.down(node.address());
               }
               return isDue;
@@ -148,8 +146,8 @@ public final class ClusterLease extends Lease {
   }
 
   /**
-   * Ends the session of a dead node, so that no node waits for its lease to expire. Only for a
-   * store that refuses what former owners write.
+   * Ends the session of a node that cannot write any more, so that nobody waits for it to expire.
+   * Only for a store that refuses what former owners write.
    */
   static void endSession(ClassicActorSystemProvider system, Member node) {
     String ending = ending(node.uniqueAddress());

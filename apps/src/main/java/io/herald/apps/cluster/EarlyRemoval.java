@@ -111,6 +111,10 @@ public final class EarlyRemoval {
   }
 
   private void check(Member member, Endpoint node, boolean seemsEnded) {
+    if (seemsEnded && replicas.hasQuorumWithout(node)) {
+      // Also if it has only stopped keeping copies: it cannot release what it owns any more.
+      ClusterLease.endSession(context.getSystem(), member);
+    }
     detector(member.address())
         .filter(detector -> (seemsEnded || detector.isSilent()) && hasDied(connect(node)))
         .ifPresent(
@@ -133,9 +137,16 @@ public final class EarlyRemoval {
       ClusterLease.endSession(context.getSystem(), member);
     }
     if (failure.isPresent() || isOverdue) {
+      ActorSystem<?> system = context.getSystem();
       context.pipeToSelf(
-          ClusterLease.remove(context.getSystem(), member, () -> replicas.hasQuorumWithout(node)),
-          (isRemoved, unclear) -> Message.TRIED);
+          ClusterLease.remove(system, member, () -> replicas.hasQuorumWithout(node))
+              .thenAccept(
+                  isRemoved -> {
+                    if (isRemoved) { // its lease would run for up to two seconds more
+                      ClusterLease.endSession(system, member);
+                    }
+                  }),
+          (done, unclear) -> Message.TRIED);
       isRemoving = true;
     }
   }

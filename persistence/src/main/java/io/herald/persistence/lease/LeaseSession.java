@@ -11,7 +11,8 @@ import java.util.concurrent.CompletionStage;
  *
  * <p>A session is valid for one lease, counted from just before the last successful renewal was
  * sent. Other nodes end it only after they have seen no renewal for longer than that, and an ended
- * session cannot be renewed. So it has always expired on this node before another one ends it.
+ * session cannot be renewed. So it has always expired on this node before another one ends it. The
+ * exception is {@link TableLeases#endOthers}.
  *
  * <p>Changed on the lease thread only; {@link #isValidAt} is thread-safe.
  */

@@ -12,7 +12,8 @@ public interface Ownership {
    * Whether it is certain that no other node is the owner at this moment. Thread-safe and cheap,
    * because it is checked between each write and its OK. After the node could not renew its lease
    * in time, this can become true again, but only if no other node has been the owner in the
-   * meantime.
+   * meantime. With three copies it can be wrong for one lease ({@link TableLeases#endOthers}), and
+   * the store refuses the write instead.
    */
   boolean isValid();
 

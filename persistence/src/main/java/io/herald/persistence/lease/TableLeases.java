@@ -115,7 +115,11 @@ public final class TableLeases implements Leases {
     return found;
   }
 
-  /** Ends sessions of other nodes at once, if the table answers; otherwise they expire. */
+  /**
+   * Ends sessions of other nodes at once, if the table answers; otherwise they expire. A node that
+   * still runs takes its session for valid until it has expired. So this is only for a store that
+   * refuses what former owners write; with Cassandra, acknowledged messages would be lost.
+   */
   public void endOthers(Predicate<String> isDead) {
     time.execute(
         () ->

@@ -84,6 +84,7 @@ final class ReplicaGroup {
   private long flushed = RaftLog.INVALID_LOG_INDEX;
   private long flushedSince;
   private volatile long slowUntil = System.nanoTime();
+  private volatile boolean isDiskFailing;
   private volatile boolean isStopping;
   private volatile String leader = "";
   private volatile long leaderSince;
@@ -257,8 +258,13 @@ final class ReplicaGroup {
     return Membership.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed;
   }
 
-  /** Marks this node's disk as slow if the flush of Raft's log makes no progress. */
-  void watchDisk() throws IOException {
+  /**
+   * Marks this node's disk as slow if the flush of Raft's log makes no progress.
+   *
+   * @param isFailing whether it refuses writes now, of whichever group
+   */
+  void watchDisk(boolean isFailing) throws IOException {
+    isDiskFailing = isFailing;
     RaftLog log = server.getDivision(id).getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     long now = System.nanoTime();
@@ -270,9 +276,9 @@ final class ReplicaGroup {
     }
   }
 
-  /** Whether this node's disk was slow recently, which delays all members while it leads. */
-  boolean hasSlowDisk() {
-    return System.nanoTime() - slowUntil < 0;
+  /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
+  boolean hasBadDisk() {
+    return isDiskFailing || System.nanoTime() - slowUntil < 0;
   }
 
   /** Transfers the leadership to the first follower that can take it; returns whether one did. */

@@ -581,7 +581,7 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   boolean mayLead() {
-    return !isCopying && isIntact() && !group.hasSlowDisk() && !group.isStopping();
+    return !isCopying && isIntact() && !group.hasBadDisk() && !group.isStopping();
   }
 
   /** Whether no log of the group is damaged or incomplete on this node. */

@@ -108,10 +108,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // for the syncing thread, like the next three
+  private int joins; // for the syncing thread, like the next two
   private long firstLedNanos; // since when the first group has had a leader
   private long balancingSince; // 0: not yet
-  private long failingSince; // 0: this node's disk works
+  private volatile long failingSince; // 0: no repair fails because of this node's disk
+  private volatile boolean hasSyncFailed; // the last time
   private int endedChecks; // for the watching thread: since Raft has ended a group
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
   private int loggedPercent; // to the log, in percent
@@ -480,10 +481,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk();
-        if (group.hasSlowDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
+        group.watchDisk(failingSince != 0 || hasSyncFailed);
+        if (group.hasBadDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
           LOG.warn(
-              "This node's disk is slow; transferred the leadership of Raft group {} to another node",
+              "This node's disk is slow, full or failing; transferred the leadership of Raft group"
+                  + " {} to another node",
               each.number());
         }
         if (each.machine().isPresent()) {
@@ -610,14 +612,17 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   /** Forces the store to the disk, so that Raft's log need not be replayed and can be purged. */
   void makeDurable() {
+    boolean hasFailed = false;
     for (ReplicaMachine machine : machines()) {
       try {
         machine.makeDurable();
         machine.purgeLog();
       } catch (IOException | RuntimeException e) {
+        hasFailed |= e instanceof IOException;
         LOG.warn("cannot sync the store to disk; retrying: {}", e.toString());
       }
     }
+    hasSyncFailed = hasFailed;
   }
 
   /**
@@ -796,7 +801,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     // A disk that hangs cannot store the next term, so this node does not hear who has won it.
     return group
         .leader()
-        .or(() -> group.others().stream().filter(any -> group.group().hasSlowDisk()).findFirst())
+        .or(() -> group.others().stream().filter(any -> group.group().hasBadDisk()).findFirst())
         .map(leader -> leader.node().toString());
   }
 

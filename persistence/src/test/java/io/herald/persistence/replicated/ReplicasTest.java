@@ -130,6 +130,16 @@ class ReplicasTest extends ThreeMachines {
         home -> home.isPresent() && !home.get().equals(members.get(0).toString()));
     assertThat(trouble(full)).get().asString().contains("damaged");
     assertThat(isFit(1, 0)).isFalse();
+    // Nothing is damaged in the other groups, but their topics could not store anything either.
+    String node = members.get(0).toString();
+    for (int part = 0; part < machines.length; part++) {
+      int each = part;
+      Await.until(
+          "group " + part + " has left it",
+          () ->
+              full.home(each).filter(home -> !home.equals(node)).isPresent()
+                  && !full.isFit(node, each).toCompletableFuture().join());
+    }
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
