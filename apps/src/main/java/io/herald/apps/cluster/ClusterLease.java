@@ -146,8 +146,8 @@ public final class ClusterLease extends Lease {
   }
 
   /**
-   * Ends the session of a node that cannot write any more, so that nobody waits for it to expire.
-   * Only for a store that refuses what former owners write.
+   * Ends the session of a dead or removed node, so that nobody waits for it to expire. Only for a
+   * store that refuses what former owners write.
    */
   static void endSession(ClassicActorSystemProvider system, Member node) {
     String ending = ending(node.uniqueAddress());

@@ -111,10 +111,6 @@ public final class EarlyRemoval {
   }
 
   private void check(Member member, Endpoint node, boolean seemsEnded) {
-    if (seemsEnded && replicas.hasQuorumWithout(node)) {
-      // Also if it has only stopped keeping copies: it cannot release what it owns any more.
-      ClusterLease.endSession(context.getSystem(), member);
-    }
     detector(member.address())
         .filter(detector -> (seemsEnded || detector.isSilent()) && hasDied(connect(node)))
         .ifPresent(

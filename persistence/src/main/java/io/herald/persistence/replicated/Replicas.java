@@ -108,11 +108,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // for the syncing thread, like the next two
+  private int joins; // for the syncing thread, like the next three
   private long firstLedNanos; // since when the first group has had a leader
   private long balancingSince; // 0: not yet
-  private volatile long failingSince; // 0: no repair fails because of this node's disk
-  private volatile boolean hasSyncFailed; // the last time
+  private long failingSince; // 0: this node's disk works
+  private volatile boolean hasRepairFailed; // the last time, because of this node's disk
+  private volatile boolean hasSyncFailed; // likewise
   private int endedChecks; // for the watching thread: since Raft has ended a group
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
   private int loggedPercent; // to the log, in percent
@@ -481,7 +482,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(failingSince != 0 || hasSyncFailed);
+        group.watchDisk(hasRepairFailed || hasSyncFailed);
         if (group.hasBadDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
           LOG.warn(
               "This node's disk is slow, full or failing; transferred the leadership of Raft group"
@@ -553,8 +554,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private void repair() {
     if (machines().stream().allMatch(ReplicaMachine::isIntact)) {
       failingSince = 0;
+      hasRepairFailed = false;
       return;
     }
+    boolean hasFailed = false;
     for (Membership group : groups) {
       try {
         boolean isKnown = !group.members().isEmpty(); // else some may have better copies
@@ -562,6 +565,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           group.machine().get().repair(group.others());
         }
       } catch (IOException e) {
+        hasFailed = true;
         if (failingSince == 0) {
           failingSince = System.nanoTime();
           LOG.warn(
@@ -574,6 +578,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         LOG.debug("cannot repair group {} yet", group.number(), e);
       }
     }
+    hasRepairFailed = hasFailed;
   }
 
   void diskHasFailed(Throwable failure) {
