@@ -29,6 +29,10 @@ import org.slf4j.LoggerFactory;
  * The thread of a leader that sends Raft's log to one follower. It has one request under way; the
  * next one takes all entries that have come meanwhile. The follower learns what is committed with
  * the next entries or the next heartbeat, and asks if it has to know earlier.
+ *
+ * <p>A follower whose answer was not needed, because the others had answered before, gets its next
+ * entries a moment later and all at once. That saves a third of the work for each OK. When its
+ * answer is needed again, it is the quicker one, and the other follower rests.
  */
 final class Appender extends LogAppenderBase {
   private static final Logger LOGGER = LoggerFactory.getLogger(Appender.class);
@@ -41,9 +45,16 @@ final class Appender extends LogAppenderBase {
   /** A larger entry travels alone. */
   private static final int REQUEST_BYTES = 4 << 20;
 
+  /** How long a follower rests; so much later an OK may come when the quicker one fails. */
+  static final long REST_MILLIS = 10;
+
+  /** A follower that has got more than this does not rest, or it could fall behind for good. */
+  private static final int SMALL_REQUEST_BYTES = 64 << 10;
+
   private final RaftTransport transport;
   private final AtomicLong calls = new AtomicLong();
   private boolean hasWarned;
+  private volatile boolean isResting;
 
   /** Ratis's own class loses a signal that arrives just before a thread waits for it. */
   private final Semaphore signals = new Semaphore(0);
@@ -67,6 +78,9 @@ final class Appender extends LogAppenderBase {
         if (!isRunning()) {
           return;
         }
+      } else if (isResting) {
+        rest();
+        continue;
       } else if (!shouldSendAppendEntries()) {
         var unused = signals.tryAcquire(getHeartbeatWaitTimeMs(), TimeUnit.MILLISECONDS);
         signals.drainPermits();
@@ -94,6 +108,15 @@ final class Appender extends LogAppenderBase {
     }
   }
 
+  /** Only a heartbeat that is due ends this early: somebody waits for it to read. */
+  private void rest() throws InterruptedException {
+    signals.drainPermits();
+    if (getHeartbeatWaitTimeMs() > 0) {
+      var unused = signals.tryAcquire(REST_MILLIS, TimeUnit.MILLISECONDS);
+    }
+    isResting = false;
+  }
+
   /** Sends the next entries, or a heartbeat; returns whether the follower has accepted that. */
   private boolean send(boolean isHeartbeat) throws IOException {
     resetHeartbeatTrigger(); // before the call has a number: see getCallId
@@ -113,6 +136,9 @@ final class Appender extends LogAppenderBase {
     if (reply.getResult() == AppendResult.SUCCESS) {
       follower.updateCommitIndex(reply.getFollowerCommit());
       if (!isEmpty) {
+        isResting =
+            getRaftLog().getLastCommittedIndex() >= reply.getMatchIndex()
+                && request.getSerializedSize() <= SMALL_REQUEST_BYTES;
         follower.updateMatchIndex(reply.getMatchIndex());
         follower.updateNextIndex(reply.getMatchIndex() + 1);
         getLeaderState().onFollowerSuccessAppendEntries(follower);
@@ -252,7 +278,8 @@ final class Appender extends LogAppenderBase {
   /** Ratis also calls this for each commit, which alone is not worth waking up for. */
   @Override
   public void notifyLogAppender() {
-    if (signals.availablePermits() == 0 && shouldSendAppendEntries()) {
+    if (signals.availablePermits() == 0
+        && (isResting ? getHeartbeatWaitTimeMs() <= 0 : shouldSendAppendEntries())) {
       signals.release();
     }
   }

@@ -20,6 +20,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
@@ -53,6 +54,7 @@ final class ReplicaGroup {
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
+  private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   /** A disk that has taken so long for an entry is slow, and stays so for a while. */
@@ -251,11 +253,20 @@ final class ReplicaGroup {
     }
   }
 
-  /** Whether a follower has all committed entries; a transfer blocks writes until it does. */
+  /**
+   * Whether a follower has all committed entries, or has them after its rest ({@link Appender}). A
+   * transfer blocks writes until it does.
+   */
   private boolean isInSync(Member follower) throws IOException {
     RaftServer.Division own = server.getDivision(id);
     long committed = own.getRaftLog().getLastCommittedIndex(); // before others confirm more
-    return Membership.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed;
+    for (int check = 0; check < IN_SYNC_CHECKS; check++) {
+      if (Membership.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
+        return true;
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Appender.REST_MILLIS));
+    }
+    return false;
   }
 
   /**
