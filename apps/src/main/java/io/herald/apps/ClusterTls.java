@@ -2,15 +2,26 @@ package io.herald.apps;
 
 import akka.actor.ActorCell;
 import akka.actor.ActorContext;
+import akka.actor.ActorRef;
+import akka.actor.ExtendedActorSystem;
 import akka.actor.PoisonPill;
 import akka.actor.setup.ActorSystemSetup;
+import akka.remote.RemoteActorRefProvider;
+import akka.remote.artery.ArteryTransport;
 import akka.remote.artery.tcp.SSLEngineProvider;
 import akka.remote.artery.tcp.SSLEngineProviderSetup;
+import akka.stream.impl.FanIn;
+import akka.stream.impl.io.TLSActor;
+import akka.stream.javadsl.Source;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Optional;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -50,6 +61,10 @@ final class ClusterTls implements SSLEngineProvider {
   private final long unfinishedMax =
       Runtime.getRuntime().maxMemory() / HEAP_SHARE / CONNECTION_BYTES;
 
+  // Guarded by this.
+  private final Set<ActorRef> outgoing = Collections.newSetFromMap(new WeakHashMap<>());
+  private CompletableFuture<?> transportEnd; // null before the first outgoing connection
+
   private ClusterTls(ClusterKeys keys, Duration handshakeLimit) {
     this.keys = keys;
     this.handshakeLimit = handshakeLimit;
@@ -81,13 +96,9 @@ final class ClusterTls implements SSLEngineProvider {
     return observed;
   }
 
-  /**
-   * Akka would wait for a silent stranger for ever. It creates the engine in the constructor of the
-   * connection's actor, which closes the socket when it stops. There, null is in front of the
-   * actor's context.
-   */
+  /** Akka would wait for a silent stranger for ever. The actor closes the socket when it stops. */
   private void endUnlessFinished(ReportingSslEngine engine) {
-    ActorContext connection = ActorCell.contextStack().get().apply(1);
+    ActorContext connection = connection();
     Duration patience = unfinished.get() > unfinishedMax ? CROWDED_LIMIT : handshakeLimit;
     var unused =
         connection
@@ -107,7 +118,43 @@ final class ClusterTls implements SSLEngineProvider {
   public SSLEngine createClientSSLEngine(String hostname, int port) {
     SSLEngine engine = newEngine(hostname, port);
     engine.setUseClientMode(true);
+    endWithTransport(connection());
     return engine;
+  }
+
+  /**
+   * When Artery shuts down, it aborts its streams one after the other. An outgoing one may have
+   * ended normally by then, because the incoming one has; its connection would stay open, and the
+   * ActorSystem would never terminate. So each connection gets the abort directly as well.
+   */
+  private synchronized void endWithTransport(ActorContext connection) {
+    if (transportEnd == null) {
+      var provider =
+          (RemoteActorRefProvider) ((ExtendedActorSystem) connection.system()).provider();
+      transportEnd =
+          Source.never()
+              .via(((ArteryTransport) provider.transport()).killSwitch().flow())
+              .run(connection.system())
+              .toCompletableFuture();
+      var unused = transportEnd.whenComplete((done, signal) -> abortOutgoing());
+    }
+    outgoing.add(connection.self());
+    if (transportEnd.isDone()) {
+      abortOutgoing();
+    }
+  }
+
+  private synchronized void abortOutgoing() {
+    var abort = new FanIn.OnError(TLSActor.UserIn(), ArteryTransport.ShutdownSignal$.MODULE$);
+    outgoing.forEach(connection -> connection.tell(abort, ActorRef.noSender()));
+  }
+
+  /**
+   * The actor of the connection for which an engine is being made. Akka does that in the actor's
+   * constructor, where null is in front of its context.
+   */
+  private static ActorContext connection() {
+    return ActorCell.contextStack().get().apply(1);
   }
 
   /** No further checks: the handshake has verified the peer's certificate. */

@@ -3,6 +3,10 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.ExtendedActorSystem;
+import akka.remote.RemoteActorRefProvider;
+import akka.remote.artery.ArteryTransport;
+import akka.stream.stage.GraphStageLogic;
 import io.herald.apps.cluster.AkkaStartupLog;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyFormat;
@@ -16,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
@@ -25,6 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
+import scala.jdk.javaapi.FutureConverters;
 
 /** Which nodes can join each other, with real actor systems and generated certificates. */
 @Isolated("reads the whole log")
@@ -59,6 +65,21 @@ class ClusterTlsTest {
   void nodesOfOneCaJoinWhateverTheirKeysAndNames() throws Exception {
     expectMember(files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1));
     assertThat(log.lines()).noneMatch(line -> line.contains("TLS"));
+  }
+
+  /** Plays the order in which Artery's streams end only now and then. */
+  @Test
+  void aNodeEndsEvenIfItsOutgoingStreamHasEndedFirst() throws Exception {
+    Path files = files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1);
+    try (ClusterNode node = ClusterNode.start(files)) {
+      Duration limit = Duration.ofMillis(Await.limitMillis());
+      var system = (ExtendedActorSystem) node.system().classicSystem();
+      assertThat(system.actorSelection(seed.address() + "/user").resolveOne(limit))
+          .succeedsWithin(limit);
+      var transport = (ArteryTransport) ((RemoteActorRefProvider) system.provider()).transport();
+      ((GraphStageLogic) transport.association(seed.address()).controlSubject()).postStop();
+      assertThat(FutureConverters.asJava(transport.shutdown())).succeedsWithin(limit);
+    }
   }
 
   @Test
