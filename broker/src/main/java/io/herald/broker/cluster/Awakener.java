@@ -149,14 +149,16 @@ final class Awakener extends AbstractOnMessageBehavior<Awakener.Command> {
       TopicName topic = next.next();
       next.remove();
       starting++;
-      waker.accept(topic, collector());
+      ActorRef<Command> self = getContext().getSelf();
+      waker.accept(topic, collector(getContext(), PATIENCE, () -> self.tell(Woken.INSTANCE)));
     }
   }
 
-  private ActorRef<PartitionReply> collector() {
-    ActorRef<Command> self = getContext().getSelf();
+  /** Runs a task when all partitions of a topic have answered, or have not in time. */
+  static ActorRef<PartitionReply> collector(
+      ActorContext<?> parent, Duration patience, Runnable task) {
     ActorRef<StatusReply<PartitionAnswers>> woken =
-        getContext().spawnAnonymous(Countdown.one(reply -> self.tell(Woken.INSTANCE)));
-    return getContext().spawnAnonymous(AnswerCollector.create(false, PATIENCE, woken));
+        parent.spawnAnonymous(Countdown.one(reply -> task.run()));
+    return parent.spawnAnonymous(AnswerCollector.create(false, patience, woken));
   }
 }

@@ -27,6 +27,7 @@ import akka.cluster.typed.ClusterSingleton;
 import akka.cluster.typed.SingletonActor;
 import akka.cluster.typed.Subscribe;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import io.herald.broker.partition.Countdown;
 import io.herald.broker.placement.LoadMeter;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitPartitions;
@@ -72,6 +73,9 @@ public final class TopicSharding implements Topics.ClusterTopics {
   record WhatRuns(TopicName topic, ActorRef<TopicGateway.Hosted> replyTo) implements NodeMessage {}
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+  /** When all nodes stop together, topics start nowhere. */
+  private static final Duration ARRIVAL_MAX = Duration.ofSeconds(1);
 
   private static final String COORDINATORS = "/system/sharding/*Coordinator/singleton/coordinator";
   private static final String INITIALIZED =
@@ -216,36 +220,57 @@ public final class TopicSharding implements Topics.ClusterTopics {
   }
 
   /**
-   * Moves this node's topics and partitions to other nodes; completes when none is left. Clients
-   * connected to this node continue to use them.
+   * Moves this node's topics and partitions to other nodes; completes when none is left, and they
+   * have had a moment to start there. Clients connected to this node continue to use them.
    */
   public CompletionStage<Done> handOver() {
     CompletableFuture<Done> all = new CompletableFuture<>();
+    List<TopicName> moving;
+    synchronized (hosted) {
+      moving = hosted.keySet().stream().limit(Awakener.AT_ONCE).toList();
+    }
     partitions.bypassRegion();
     topics.bypassRegion();
     system.systemActorOf(
-        stopRegions(List.of(partitions.region(), topics.region()), all),
+        stopRegions(List.of(partitions.region(), topics.region()), awaitArrival(moving, all)),
         "herald-hand-over",
         Props.empty());
     return all;
   }
 
   /** Lets the regions move their entities to other nodes, one region after the other. */
-  private static Behavior<Void> stopRegions(
-      List<akka.actor.ActorRef> regions, CompletableFuture<Done> done) {
+  private static Behavior<Done> stopRegions(
+      List<akka.actor.ActorRef> regions, Behavior<Done> next) {
     if (regions.isEmpty()) {
-      done.complete(Done.getInstance());
-      return Behaviors.stopped();
+      return next;
     }
     return Behaviors.setup(
         context -> {
           akka.actor.ActorRef region = regions.get(0);
           context.watch(Adapter.<Object>toTyped(region));
           region.tell(ShardRegion.gracefulShutdownInstance(), akka.actor.ActorRef.noSender());
-          return Behaviors.receive(Void.class)
+          return Behaviors.receive(Done.class)
               .onSignal(
-                  Terminated.class, ended -> stopRegions(regions.subList(1, regions.size()), done))
+                  Terminated.class, ended -> stopRegions(regions.subList(1, regions.size()), next))
               .build();
+        });
+  }
+
+  /**
+   * Waits until topics run again. Once this node leaves the cluster, the others have much else to
+   * do, and if it was the oldest one, nothing can start until its coordinators have moved.
+   */
+  private Behavior<Done> awaitArrival(List<TopicName> moved, CompletableFuture<Done> done) {
+    return Behaviors.setup(
+        context -> {
+          ActorRef<Done> count =
+              context.spawnAnonymous(Countdown.create(moved.size(), context.getSelf()));
+          for (TopicName topic : moved) {
+            wake(
+                topic,
+                Awakener.collector(context, ARRIVAL_MAX, () -> count.tell(Done.getInstance())));
+          }
+          return Countdown.one(done::complete);
         });
   }
 
