@@ -38,6 +38,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -57,6 +58,20 @@ final class PartitionLog {
   static final String UNREADABLE = "the message log cannot be read, the store does not answer";
 
   private static final Duration RECOVERY_DELAY = Duration.ofMillis(200);
+
+  /**
+   * With three copies, a snapshot follows after so many events, however small. Publishers wait
+   * while the next owner replays them, with code that Java has not compiled yet.
+   */
+  private static final int EVENTS_PER_SNAPSHOT = 500;
+
+  /** Publish keys make a snapshot large, so it comes one event later for so many of them. */
+  private static final int KEYS_PER_EVENT = 8;
+
+  /** Writes of the Raft group wait for a snapshot's fsyncs, so a node takes few such snapshots. */
+  private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
+
+  private static final AtomicLong NEXT_SNAPSHOT_NANOS = new AtomicLong(System.nanoTime());
 
   final ActorContext<TopicPartition.Command> context; // the parts of the partition share these
   final TopicContext shared;
@@ -83,6 +98,7 @@ final class PartitionLog {
   private String segmentId; // the persistence id of the open segment; null after a purge
   private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
   private long lastSequenceNr;
+  private long snapshotSequenceNr; // or that of the recovery
   private long segmentNumber; // 0 until the first one has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
@@ -240,6 +256,7 @@ final class PartitionLog {
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
     lastSequenceNr = reply.lastSequenceNr();
+    snapshotSequenceNr = lastSequenceNr;
     if (writer != null) {
       stopSegmentActor();
     }
@@ -433,7 +450,7 @@ final class PartitionLog {
     MessageBatch batch = writing;
     writing = null;
     segmentState = state;
-    if (writer != null && state.needsSnapshot(batch)) {
+    if (writer != null && (state.needsSnapshot(batch) || (isShared && takesExtraSnapshot()))) {
       saveSnapshot();
     }
     tail = batch.endOffset();
@@ -450,7 +467,18 @@ final class PartitionLog {
     return batch;
   }
 
+  private boolean takesExtraSnapshot() {
+    long events = lastSequenceNr - snapshotSequenceNr;
+    if (events < EVENTS_PER_SNAPSHOT + segmentState.keys().size() / KEYS_PER_EVENT) {
+      return false;
+    }
+    long now = System.nanoTime();
+    long next = NEXT_SNAPSHOT_NANOS.get();
+    return now - next >= 0 && NEXT_SNAPSHOT_NANOS.compareAndSet(next, now + SNAPSHOT_PAUSE_NANOS);
+  }
+
   private void saveSnapshot() {
+    snapshotSequenceNr = lastSequenceNr;
     String segment = segmentId;
     var unused =
         writer

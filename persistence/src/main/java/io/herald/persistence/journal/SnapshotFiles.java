@@ -24,6 +24,9 @@ final class SnapshotFiles {
   private static final String SUFFIX = ".snap";
   private static final int STRIPES = 64;
 
+  /** An older snapshot is only read if all newer ones are damaged. */
+  static final int KEPT_MAX = 8;
+
   private final DataDirectory data;
   private final Storage storage;
   private final RepairReport.Collector repairs;
@@ -75,7 +78,10 @@ final class SnapshotFiles {
     return stripes[Math.floorMod(persistenceId.hashCode(), STRIPES)];
   }
 
-  /** Writes a snapshot; one of the same sequence number is replaced. Durable on return. */
+  /**
+   * Writes a snapshot; one of the same sequence number is replaced, and the oldest are deleted.
+   * Durable on return.
+   */
   void save(String persistenceId, LogRecord record, long timestamp) throws IOException {
     synchronized (stripe(persistenceId)) {
       Path directory = directory(persistenceId);
@@ -99,6 +105,9 @@ final class SnapshotFiles {
           temporary, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       storage.syncDirectory(directory);
       delete(persistenceId, name -> name.sequenceNr() == sequenceNr && !name.path().equals(path));
+      for (SnapshotName old : find(persistenceId, any -> true).stream().skip(KEPT_MAX).toList()) {
+        Files.deleteIfExists(old.path());
+      }
     }
   }
 

@@ -82,6 +82,16 @@ final class SnapshotContractTest {
   }
 
   @Test
+  void onlyTheNewestAreKept() {
+    for (int i = 6; i <= SnapshotFiles.KEPT_MAX + 2; i++) {
+      saved.add(save(new SnapshotMetadata(PID, i + 10, 0), "s-" + i));
+    }
+    assertLoads(load(PID, LATEST, MAX), saved.size());
+    assertLoads(load(PID, upTo(13, MAX), MAX), 3);
+    assertThat(load(PID, upTo(12, MAX), MAX)).isEmpty();
+  }
+
+  @Test
   void anUnknownPersistenceIdHasNoSnapshot() {
     assertThat(load("invalid", LATEST, MAX)).isEmpty();
   }
