@@ -173,7 +173,9 @@ public final class LocalBroker implements Broker {
   /** Must run before there are partitions, which need the keeper. */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
-      var keeper = DiskKeeper.create(reserve, stats.disk(), directory::localPartitions);
+      DiskKeeper.Others others =
+          store.parts().isPresent() ? store.parts().get()::takeOverIf : (isFull, room) -> false;
+      var keeper = DiskKeeper.create(reserve, others, stats.disk(), directory::localPartitions);
       reserve.keptBy(NodeActors.start(system, keeper, "herald-disk-keeper", ON_LOOP));
     }
   }
@@ -428,6 +430,6 @@ public final class LocalBroker implements Broker {
 
   /** The same, but only if messages cannot be stored. */
   public Optional<String> cannotStoreBecause() {
-    return Optional.ofNullable(reserve.refusal()).or(store::unhealthyBecause);
+    return Optional.ofNullable(reserve.trouble()).or(store::unhealthyBecause);
   }
 }

@@ -20,11 +20,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
 
 /**
  * Deletes finished messages of all topics of a node, the oldest first, while the disk has less free
  * space than its {@link DiskReserve}: first whole segments, then those between few unfinished ones.
- * If there are none left and the disk is full, publishes are refused until there is space again.
+ * If there are none left and the disk is full, publishes are refused until there is space again;
+ * unless other nodes with copies have room, and take the topics over.
  *
  * <pre>
  * IDLE ──short of space──► ASKING ──segments──► DELETING ──► (check again)
@@ -36,6 +38,11 @@ import java.util.function.Supplier;
 public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Command> {
 
   public sealed interface Command {}
+
+  /** See {@link io.herald.persistence.lease.StoreParts#takeOverIf}. */
+  public interface Others {
+    boolean takeOverIf(boolean isFull, long roomBytes);
+  }
 
   /** Checks the free space; sent every second, and by partitions that need it sooner. */
   enum Check implements Command {
@@ -70,6 +77,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     INSTANCE
   }
 
+  private enum NotMoved implements Command {
+    INSTANCE
+  }
+
   private record Piece(ActorRef<TopicPartition.Command> partition, Segment segment) {}
 
   private static final Comparator<Piece> OLDEST_FIRST =
@@ -93,10 +104,17 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   /** Number of rounds without a deletion after which publishes are refused. */
   private static final int ROUNDS_MAX = 3;
 
+  /** How long publishers wait for other nodes to take over, before they are refused. */
+  static final Duration MOVE_MAX = Duration.ofSeconds(10);
+
+  /** Equal disks differ a little. That is no reason to go on with one copy less. */
+  private static final long ROOM_BYTES_MIN = 512L << 20;
+
   private static final Duration LOG_INTERVAL = Duration.ofHours(1);
 
   private final TimerScheduler<Command> timers;
   private final DiskReserve reserve;
+  private final Others others;
   private final DiskStats stats;
   private final Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions;
   private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
@@ -109,18 +127,21 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private long deletedBytes; // in this round
   private int fruitlessRounds;
   private boolean isClosing;
+  private boolean isMoveLate;
   private Instant deletionLogged = Instant.MIN;
 
   private DiskKeeper(
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       DiskReserve reserve,
+      Others others,
       DiskStats stats,
       Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
     super(context);
     context.setLoggerName(DiskKeeper.class);
     this.timers = timers;
     this.reserve = reserve;
+    this.others = others;
     this.stats = stats;
     this.partitions = partitions;
     timers.startTimerWithFixedDelay(Check.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
@@ -128,12 +149,13 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   public static Behavior<Command> create(
       DiskReserve reserve,
+      Others others,
       DiskStats stats,
       Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
-                timers -> new DiskKeeper(context, timers, reserve, stats, partitions)));
+                timers -> new DiskKeeper(context, timers, reserve, others, stats, partitions)));
   }
 
   @Override
@@ -161,6 +183,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       if (overdue.round() == round) {
         allAnswered();
       }
+    } else if (command == NotMoved.INSTANCE) {
+      isMoveLate = true;
     } else if (command == AskAgain.INSTANCE) {
       look();
     } else {
@@ -306,18 +330,37 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void finish() {
-    if (!reserve.isExhausted()) {
-      if (reserve.refusal() != null) {
-        reserve.accept();
-        getContext()
-            .getLog()
-            .info("the disk of the data directory has enough space again; accepting publishes");
-      }
-    } else if (reserve.refusal() == null) {
-      reserve.refuse();
-      getContext().getLog().error("refusing publishes: {}", reserve.refusal());
+    boolean isFull = reserve.isExhausted();
+    long room = Math.max(ROOM_BYTES_MIN, 2 * reserve.reserveBytes());
+    boolean isTakenOver = others.takeOverIf(isFull, room);
+    boolean isMoving = isTakenOver && !partitions.get().isEmpty();
+    if (!isMoving) {
+      timers.cancel(NotMoved.INSTANCE);
+      isMoveLate = false;
+    } else if (!timers.isTimerActive(NotMoved.INSTANCE)) {
+      timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
     }
-    release();
+    decide(isFull, isFull && (!isTakenOver || isMoveLate));
+    if (isMoving && !isMoveLate) {
+      phase = Phase.IDLE; // partitions wait on, and pass their publishes to the next owner
+    } else {
+      release();
+    }
+  }
+
+  private void decide(boolean isFull, boolean refuses) {
+    if (isFull == (reserve.trouble() != null) && refuses == (reserve.refusal() != null)) {
+      return;
+    }
+    reserve.set(isFull, refuses);
+    Logger log = getContext().getLog();
+    if (refuses) {
+      log.error("refusing publishes: {}", reserve.trouble());
+    } else if (isFull) {
+      log.error("other nodes take over this node's topics, because {}", reserve.trouble());
+    } else {
+      log.info("the disk of the data directory has enough space again; accepting publishes");
+    }
   }
 
   /** Ends the search for space; the partitions check whether they can write now. */

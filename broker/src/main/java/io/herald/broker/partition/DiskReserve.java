@@ -43,6 +43,7 @@ public final class DiskReserve {
   private final AtomicLong allowance = new AtomicLong();
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
+  private volatile String trouble;
   private volatile String refusal;
 
   /**
@@ -62,7 +63,12 @@ public final class DiskReserve {
     keeper = diskKeeper;
   }
 
-  /** Why no messages are stored now; null if they are. */
+  /** Why this disk takes no messages now; null if it does. */
+  public String trouble() {
+    return trouble;
+  }
+
+  /** The same, but null as well if other nodes take the messages instead. */
   public String refusal() {
     return refusal;
   }
@@ -111,12 +117,10 @@ public final class DiskReserve {
     return disk.freeBytes() < last + last / 4 || disk.absence().isPresent();
   }
 
-  void refuse() {
-    refusal = explanation();
-  }
-
-  void accept() {
-    refusal = null;
+  /** Notes what {@link DiskKeeper} has found and decided. */
+  void set(boolean isFull, boolean refuses) {
+    trouble = isFull ? explanation() : null;
+    refusal = refuses ? trouble : null;
   }
 
   /** The error for publishers, which also tells operators what they can do. */

@@ -300,6 +300,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
+      directory.runs(getContext().getSelf(), false);
       appends.end("the partition has stopped");
       channels.abandon();
     }
@@ -468,6 +469,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     appends.recovered(log.keys());
     if (!isReady) {
       isReady = true;
+      directory.runs(getContext().getSelf(), phase != Phase.DELETING);
       channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
     }
     writeNext();
@@ -578,6 +580,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onDelete(Delete delete) {
     phase = Phase.DELETING;
+    directory.runs(getContext().getSelf(), false);
     replyWhenEnded = delete.replyTo();
     appends.turnAway();
     channels.stopAll();

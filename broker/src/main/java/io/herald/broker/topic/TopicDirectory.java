@@ -7,6 +7,7 @@ import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -15,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class TopicDirectory {
   private final Map<TopicName, OpenTopic> topics = new ConcurrentHashMap<>();
+  private final Set<ActorRef<TopicPartition.Command>> running = ConcurrentHashMap.newKeySet();
   private volatile ActorRef<Topics.Command> opener;
   private volatile boolean isDraining;
   private volatile String refusal; // null while clients may publish
@@ -95,13 +97,14 @@ public final class TopicDirectory {
     return topics.values().stream().mapToInt(topic -> topic.partitions().size()).sum();
   }
 
-  /** The actors of the available partitions that run on this node. */
+  /** The partitions that run on this node, also those that clients use only through others. */
   public List<ActorRef<TopicPartition.Command>> localPartitions() {
-    return topics.values().stream()
-        .flatMap(topic -> topic.partitions().stream())
-        .filter(PartitionRef::isLocal)
-        .map(PartitionRef::actor)
-        .toList();
+    return List.copyOf(running);
+  }
+
+  /** Notes whether a partition has recovered and goes on running. */
+  public void runs(ActorRef<TopicPartition.Command> partition, boolean isRunning) {
+    var unused = isRunning ? running.add(partition) : running.remove(partition);
   }
 
   /** Whether the node is stopping and takes no more requests. */

@@ -75,6 +75,11 @@ class HomeAllocationTest {
     }
 
     @Override
+    public boolean takeOverIf(boolean isFull, long roomBytes) {
+      return false;
+    }
+
+    @Override
     public CompletionStage<Done> leave() {
       return CompletableFuture.completedFuture(Done.getInstance());
     }

@@ -3,14 +3,21 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.partition.TopicPartition.DeleteFinished;
 import io.herald.broker.partition.TopicPartition.OfferFinished;
 import io.herald.broker.stats.DiskStats;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.testkit.Await;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -39,13 +46,72 @@ class DiskKeeperTest {
       TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
       DiskReserve reserve = new DiskReserve(disk, 0);
       reserve.keptBy(
-          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
+          kit.spawn(
+              DiskKeeper.create(
+                  reserve,
+                  (isFull, room) -> false,
+                  new DiskStats(),
+                  () -> List.of(partition.ref()))));
       failToDeleteUntil(partition, () -> reserve.refusal() != null);
       free.set(12 * MIB);
       failToDeleteUntil(partition, () -> reserve.refusal() == null);
     } finally {
       kit.shutdownTestKit();
     }
+  }
+
+  @Test
+  void aPartitionWaitsWhileOtherNodesTakeOverButNotForEver() {
+    ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+    try {
+      ManualTime time = ManualTime.get(kit.system());
+      var isWaiting = new AtomicBoolean(true);
+      ActorRef<TopicPartition.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
+      DiskReserve reserve = new DiskReserve(disk, 0);
+      DiskKeeper.Others others = (isFull, room) -> isFull;
+      reserve.keptBy(
+          kit.spawn(DiskKeeper.create(reserve, others, new DiskStats(), () -> List.of(partition))));
+      reserve.freeFor(partition);
+
+      Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal() != null);
+      assertThat(waited).isGreaterThanOrEqualTo(DiskKeeper.MOVE_MAX);
+      Await.until("it waits no longer", () -> !isWaiting.get());
+      assertThat(reserve.refusal()).contains("the disk is full");
+
+      free.set(100 * MIB);
+      var unused = timeUntil(time, () -> reserve.trouble() == null && reserve.refusal() == null);
+    } finally {
+      kit.shutdownTestKit();
+    }
+  }
+
+  private static Duration timeUntil(ManualTime time, Condition condition) {
+    Duration step = Duration.ofMillis(250);
+    var steps = new AtomicLong();
+    Await.until(
+        "the keeper has decided",
+        () -> {
+          steps.incrementAndGet();
+          time.timePasses(step);
+          return condition.holds();
+        });
+    return step.multipliedBy(steps.get());
+  }
+
+  private static Behavior<TopicPartition.Command> withNothingToDelete(AtomicBoolean isWaiting) {
+    return Behaviors.receive(
+        (context, command) -> {
+          if (command instanceof OfferFinished offer) {
+            offer
+                .replyTo()
+                .tell(
+                    new DiskKeeper.Offered(
+                        offer.round(), context.getSelf(), List.of(), false, List.of()));
+          } else if (command == TopicPartition.DiskChecked.INSTANCE) {
+            isWaiting.set(false);
+          }
+          return Behaviors.same();
+        });
   }
 
   private interface Condition {

@@ -130,6 +130,41 @@ class FailingJournalTest {
     }
   }
 
+  /** Publishers that wait for each OK write many events in few bytes. */
+  @Test
+  void withThreeCopiesItDoesSoAfterManySmallEventsAsWell(@TempDir Path directory) {
+    String[] flags = {
+      "--store=replicated",
+      "--cluster-seed=127.0.0.1:1",
+      "--cluster-seed=127.0.0.1:3",
+      "--cluster-seed=127.0.0.1:5",
+      "--cluster-address=127.0.0.1:1"
+    };
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE, flags)) {
+      world.start(false);
+      for (int n = 0; n < 500; n++) {
+        world.publish("small");
+      }
+      Await.until("a snapshot of the segment is there", () -> snapshots(directory) > 0);
+      world.stop();
+      world.start(false);
+      world.publish("after");
+      world.open("c");
+      assertThat(world.subscribe("c", 60_000).ready(501).consume(501)).last().isEqualTo("after");
+    }
+  }
+
+  /** In a cluster, no client of its own node may ever have asked for the topic. */
+  @Test
+  void theKeeperOfTheDiskFindsAPartitionAsLongAsItRuns(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      world.start(false);
+      assertThat(world.shared.directory().localPartitions()).containsExactly(world.partition());
+      world.stop();
+      Await.until("it is gone", world.shared.directory()::localPartitions, List::isEmpty);
+    }
+  }
+
   private static long snapshots(Path directory) {
     return LiveFiles.below(directory.resolve("snapshots"))
         .filter(file -> file.toString().contains("segment"))

@@ -30,6 +30,14 @@ public interface StoreParts {
    */
   CompletionStage<Boolean> isFit(String node, int part);
 
+  /**
+   * Tells whether this node's disk is full, about once a second; does not block.
+   *
+   * @param roomBytes how much space each of the other nodes needs to take over
+   * @return whether they take over this node's topics now
+   */
+  boolean takeOverIf(boolean isFull, long roomBytes);
+
   /** Transfers the leadership of all parts to other nodes, because this one is about to stop. */
   CompletionStage<Done> leave();
 

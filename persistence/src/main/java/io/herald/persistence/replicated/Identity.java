@@ -79,11 +79,12 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
   /**
    * The status for other nodes; it names the cluster only if this disk founds it or has data of it.
    */
-  NodeStatus status(String name, List<GroupStatus> parts) {
+  NodeStatus status(String name, long freeBytes, List<GroupStatus> parts) {
     return new NodeStatus(
         name,
         self,
         changeBytesMax,
+        freeBytes,
         cluster.filter(
             found -> begins || parts.stream().anyMatch(part -> !part.members().isEmpty())),
         parts);

@@ -4,6 +4,7 @@ import akka.Done;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.lease.LeaseTable;
@@ -35,14 +36,9 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.apache.ratis.RaftConfigKeys;
-import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.util.SizeInBytes;
-import org.apache.ratis.util.TimeDuration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,13 +52,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final long SYNC_MILLIS = 5000;
   private static final long DAY_MILLIS = TimeUnit.DAYS.toMillis(1);
-
-  private static final long SEGMENT_BYTES = 32L << 20;
-
-  private static final int BUFFER_BYTES_MIN = 8 << 20;
-
-  /** What Raft adds to an entry. */
-  private static final int ENTRY_ROOM_BYTES = 64 << 10;
 
   private static final long JOIN_MILLIS = 200;
 
@@ -81,12 +70,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final int ENDED_CHECKS_MAX = 10;
   private static final long REPAIR_MILLIS = 500;
-  private static final long DISK_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** How often calls are checked within {@link ReplicaSettings#failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
 
-  private static final long USUAL_SILENCE_MILLIS = 3000;
   private static final int SUCCESSION_ATTEMPTS = 4;
   private static final long SUCCESSION_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -95,6 +82,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final RaftTransport transport;
   private final StatusExchange statuses;
   private final List<Membership> groups = new CopyOnWriteArrayList<>();
+  private final DiskWatch disk = new DiskWatch(groups, this::diskHasFailed);
   private final Map<Integer, Integer> inSyncPercent = new ConcurrentHashMap<>(); // in percent
   private final Map<Integer, Long> committed = new HashMap<>(); // indexes, at the last check
   private final CompletableFuture<Done> started = new CompletableFuture<>();
@@ -108,16 +96,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // for the syncing thread, like the next three
+  private int joins; // for the syncing thread, like the next two
   private long firstLedNanos; // since when the first group has had a leader
   private long balancingSince; // 0: not yet
-  private long failingSince; // 0: this node's disk works
-  private volatile boolean hasRepairFailed; // the last time, because of this node's disk
-  private volatile boolean hasSyncFailed; // likewise
   private int endedChecks; // for the watching thread: since Raft has ended a group
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
   private int loggedPercent; // to the log, in percent
   private EmbeddedStore store;
+  private DiskSpace space;
   private RaftServer server;
   private Members members;
   private Comparison comparison;
@@ -133,7 +119,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         new RaftConnections(
             settings.self(),
             settings.tls(),
-            Duration.ofMillis(usualSilenceMillis() / TICKS_PER_FAILURE));
+            Duration.ofMillis(settings.usualSilenceMillis() / TICKS_PER_FAILURE));
     this.transport =
         new RaftTransport(
             settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
@@ -147,6 +133,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
    */
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
+    space = DiskSpace.of(store.dataDirectory());
     identity = new OwnDisk(settings, store, statuses).identify();
     members = new Members(identity.self(), settings.members(), groups, leaseTable(), this::partOf);
     comparison = new Comparison(members, comparing);
@@ -154,7 +141,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     server =
         RaftServer.newBuilder()
             .setServerId(identity.self().id())
-            .setProperties(properties())
+            .setProperties(settings.properties(identity.changeBytesMax()))
             .setParameters(transport.parameters())
             .setOption(RaftStorage.StartupOption.RECOVER)
             .setStateMachineRegistry(this::createMachine)
@@ -166,14 +153,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (identity.cluster().isPresent()) {
       startGroups();
     }
-    for (ReplicaMachine machine : machines()) {
+    for (ReplicaMachine machine : disk.machines()) {
       machine.appliedBefore(
           server.getDivision(machine.getGroupId()).getRaftLog().getNextIndex() - 1);
     }
     var unusedReports = store.findMissing();
     firstLedNanos = System.nanoTime(); // at the earliest
     repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
-    repeat(syncing, 0, REPAIR_MILLIS, this::repair);
+    repeat(syncing, 0, REPAIR_MILLIS, disk::repair);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, 1000, this::watch);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
@@ -206,7 +193,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       throw new IllegalStateException("this node does not know yet what it has");
     }
     return identity.status(
-        settings.cluster(), groups.stream().flatMap(group -> group.part().stream()).toList());
+        settings.cluster(),
+        disk.freeBytes(space),
+        groups.stream().flatMap(group -> group.part().stream()).toList());
   }
 
   private void createGroups(Cluster cluster) {
@@ -216,7 +205,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
               number,
               cluster.group(number),
               // What any node can take, until this one knows the others.
-              Math.min(identity.changeBytesMax(), BUFFER_BYTES_MIN - ENTRY_ROOM_BYTES),
+              Math.min(identity.changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
               settings.failureAfter(),
               this::leaderHasChanged);
       groups.add(new Membership(number, group, identity.self()));
@@ -372,58 +361,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return obstacle;
   }
 
-  private RaftProperties properties() {
-    var properties = new RaftProperties();
-    RaftConfigKeys.Rpc.setType(properties, transport.getRpcType());
-    RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
-    long silence = settings.failureAfter().toMillis();
-    // Ratis may wait for almost twice as long. A new leader has to be there before the leases of
-    // the other nodes expire, because these are renewed through Raft, and last as long as silence.
-    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence / 3));
-    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence / 2));
-    long first = usualSilenceMillis(); // a node that starts knows no leader
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));
-    // A node that was suspended for long is none that has failed.
-    RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1000, TimeUnit.DAYS));
-    RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
-    int buffer = Math.max(BUFFER_BYTES_MIN, identity.changeBytesMax() + ENTRY_ROOM_BYTES);
-    RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
-    RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
-    long heap = Runtime.getRuntime().maxMemory();
-    long segment = // Raft's log goes by these
-        Math.min(Math.min(SEGMENT_BYTES, settings.keptLogBytes()), Math.max(1 << 20, heap / 64));
-    RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
-    RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
-    // Ratis would keep 200 MB of each group's log in memory, and 64 MB that wait for the disk,
-    // whatever the heap.
-    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
-    RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
-    RaftServerConfigKeys.Log.setQueueByteLimit(
-        properties, SizeInBytes.valueOf(Math.max(heap / 32, buffer)));
-    // A power cut may leave the last entries half written, in any order. Nobody has counted on
-    // them.
-    RaftServerConfigKeys.Log.setCorruptionPolicy(
-        properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
-    RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
-    RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
-    // The transport keeps appends in order. Ratis would start a thread for each one.
-    RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
-    // Or each entry would be followed by a second one with its own fsync.
-    RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
-    RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
-    return properties;
-  }
-
-  /** For what need not take longer if nodes may be silent for long. */
-  private long usualSilenceMillis() {
-    return Math.min(USUAL_SILENCE_MILLIS, settings.failureAfter().toMillis());
-  }
-
-  private static TimeDuration millis(long count) {
-    return TimeDuration.valueOf(count, TimeUnit.MILLISECONDS);
-  }
-
   /** Syncs the store, measures lag, balances leadership and removes surplus members. */
   private void maintainGroups() {
     makeDurable();
@@ -432,6 +369,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     Map<Endpoint, NodeStatus> answers = peers(statuses.ask(others()));
     limitChanges(answers);
+    disk.compareWith(settings.self(), answers);
     Placement placement = members.placement();
     for (Membership group : groups) {
       try {
@@ -482,7 +420,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(hasRepairFailed || hasSyncFailed);
+        group.watchDisk(disk.isFailing());
         if (group.hasBadDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
           LOG.warn(
               "This node's disk is slow, full or failing; transferred the leadership of Raft group"
@@ -535,6 +473,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   @Override
+  public boolean takeOverIf(boolean isFull, long roomBytes) {
+    return disk.takeOverIf(isFull, roomBytes);
+  }
+
+  @Override
   public CompletionStage<Done> leave() {
     return CompletableFuture.supplyAsync(
         () -> {
@@ -548,37 +491,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     for (Membership group : groups) {
       var unused = group.group().transferLeadershipToAny(group.others());
     }
-  }
-
-  /** Replaces damaged logs with copies from other nodes. */
-  private void repair() {
-    if (machines().stream().allMatch(ReplicaMachine::isIntact)) {
-      failingSince = 0;
-      hasRepairFailed = false;
-      return;
-    }
-    boolean hasFailed = false;
-    for (Membership group : groups) {
-      try {
-        boolean isKnown = !group.members().isEmpty(); // else some may have better copies
-        if (isKnown && group.machine().isPresent()) {
-          group.machine().get().repair(group.others());
-        }
-      } catch (IOException e) {
-        hasFailed = true;
-        if (failingSince == 0) {
-          failingSince = System.nanoTime();
-          LOG.warn(
-              "Cannot repair this node's copy, because its disk fails ({}); retrying for a minute",
-              e.getMessage());
-        } else if (System.nanoTime() - failingSince > DISK_PATIENCE_NANOS) {
-          diskHasFailed(e);
-        }
-      } catch (RuntimeException e) {
-        LOG.debug("cannot repair group {} yet", group.number(), e);
-      }
-    }
-    hasRepairFailed = hasFailed;
   }
 
   void diskHasFailed(Throwable failure) {
@@ -605,7 +517,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   private void stop() {
-    machines().forEach(machine -> machine.backups().endAll());
+    disk.machines().forEach(machine -> machine.backups().endAll());
     groups.forEach(group -> group.machine(null));
     try {
       server.close();
@@ -615,19 +527,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     groups.forEach(Membership::withdraw);
   }
 
-  /** Forces the store to the disk, so that Raft's log need not be replayed and can be purged. */
   void makeDurable() {
-    boolean hasFailed = false;
-    for (ReplicaMachine machine : machines()) {
-      try {
-        machine.makeDurable();
-        machine.purgeLog();
-      } catch (IOException | RuntimeException e) {
-        hasFailed |= e instanceof IOException;
-        LOG.warn("cannot sync the store to disk; retrying: {}", e.toString());
-      }
-    }
-    hasSyncFailed = hasFailed;
+    disk.makeDurable();
   }
 
   /**
@@ -781,7 +682,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           "this node knows no leader: a majority of the nodes that keep copies must be running"
               + " with their data, and be reachable");
     }
-    return machines().stream().allMatch(ReplicaMachine::isIntact)
+    return disk.machines().stream().allMatch(ReplicaMachine::isIntact)
         ? Optional.empty()
         : Optional.of(
             "this node's copy is damaged; it is repaired as soon as another node sends the data");
@@ -894,10 +795,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
                 .thenCompose(done -> groups.get(0).group().catchUp())
                 .thenApply(done -> machine(groups.get(0)).answer(question)),
         question -> started.thenApply(done -> machine(groups.get(0)).answer(question)));
-  }
-
-  private List<ReplicaMachine> machines() {
-    return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
   private static ReplicaMachine machine(Membership group) {

@@ -35,6 +35,7 @@ final class StatusExchange {
    * The status that a node reports.
    *
    * @param name of the cluster, by its settings
+   * @param freeBytes on its disk
    * @param cluster empty as long as it has no data of one
    * @param parts the groups of which it has a replica
    */
@@ -42,6 +43,7 @@ final class StatusExchange {
       String name,
       Member self,
       int changeBytesMax,
+      long freeBytes,
       Optional<Cluster> cluster,
       List<GroupStatus> parts) {}
 

@@ -370,6 +370,7 @@ final class ClusterSimulation {
     Copy copy = node.disk.copy;
     return node.disk.identity.status(
         "herald",
+        0,
         copy == null
             ? List.of()
             : IntStream.range(0, node.disk.identity.cluster().orElseThrow().parts())
@@ -398,7 +399,7 @@ final class ClusterSimulation {
                 answers.put(
                     other.address,
                     faults.contains(Fault.ANSWERS_TOO_EARLY) && random.nextInt(10) == 0
-                        ? other.disk.identity.status("herald", List.of())
+                        ? other.disk.identity.status("herald", 0, List.of())
                         : status(other)));
     return answers;
   }

@@ -21,6 +21,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
@@ -145,6 +146,51 @@ class ReplicasTest extends ThreeMachines {
     awaitAllOrNothing(machines[0], "one", "two", "three");
     Await.until("it has no trouble any more", full::trouble, Optional::isEmpty);
     Await.until("it is fit again", () -> isFit(1, 0) && isFit(0, 0));
+  }
+
+  @Test
+  void aFullMachineLeavesItsTopicsToTheOthersOnlyIfAllOfThemHaveRoom() throws Exception {
+    store(0, 1, "one");
+    lead(0);
+    Replicas full = machines[0].replicas();
+    Await.until("it knows of their room", () -> full.takeOverIf(true, 1));
+    Await.until("another machine leads", () -> home(ID) != 0 && !isFit(1, 0));
+
+    assertThat(full.takeOverIf(true, Long.MAX_VALUE)).as("it stays so").isTrue();
+    assertThat(full.takeOverIf(false, 1)).isFalse();
+    assertThat(full.takeOverIf(true, Long.MAX_VALUE)).isFalse();
+    Await.until("it is fit again", () -> isFit(1, 0));
+
+    stop(2);
+    Await.until(
+        "the last one is no majority",
+        () -> !full.takeOverIf(false, 1) && !full.takeOverIf(true, 1));
+  }
+
+  /** One of the followers rests most of the time then, and lacks the newest entries. */
+  @Test
+  void leadersChangeAndAllGetEverythingWhileAWriterNeverPauses() throws Exception {
+    var isWriting = new AtomicBoolean(true);
+    store(0, 1, "first");
+    CompletableFuture<Long> written =
+        CompletableFuture.supplyAsync(
+            () -> {
+              long last = 1;
+              while (isWriting.get()) {
+                store(0, ++last, "next");
+              }
+              return last;
+            },
+            task -> new Thread(task).start());
+    try {
+      IntStream.of(0, 1, 0).forEach(this::lead);
+    } finally {
+      isWriting.set(false);
+    }
+    int count = written.get(LIMIT_SECONDS, TimeUnit.SECONDS).intValue();
+    for (Machine machine : machines) {
+      Await.until("it has all", () -> machine.read(ID).size(), size -> size == count);
+    }
   }
 
   private boolean isFit(int asker, int machine) {
