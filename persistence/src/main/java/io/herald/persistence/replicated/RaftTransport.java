@@ -300,15 +300,42 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   void succeed(RaftGroupId group, Endpoint gone) throws IOException {
     Division own = server.getDivision(group);
     RaftPeerId leader = own.getInfo().getLeaderId();
-    if (leader == null || !gone.equals(nodes.get(leader))) {
-      return;
+    if (leader != null && gone.equals(nodes.get(leader))) {
+      succeed(own, leader);
     }
+  }
+
+  /**
+   * The same if the leader has been silent for the longest of Raft's timeouts. Ratis may take twice
+   * as long to notice, and a follower that has rested ({@link Appender}) cannot win if it is first.
+   * Leases would expire meanwhile.
+   */
+  void succeedIfSilent(RaftGroupId group) throws IOException {
+    Division own = server.getDivision(group);
+    RaftPeerId leader = own.getInfo().getLeaderId();
+    if (leader != null && silentMillis(own) >= own.properties().maxRpcTimeoutMs()) {
+      succeed(own, leader);
+    }
+  }
+
+  /** For how long this node has not heard its leader; 0 unless it is a follower. */
+  private static long silentMillis(Division own) {
+    return own.getInfo().isFollower()
+        ? own.getInfo()
+            .getRoleInfoProto()
+            .getFollowerInfo()
+            .getLeaderInfo()
+            .getLastRpcElapsedTimeMs()
+        : 0;
+  }
+
+  private void succeed(Division own, RaftPeerId leader) throws IOException {
     TermIndex last = lastEntry(own);
     if (last == null) {
       return;
     }
     var request = StartLeaderElectionRequestProto.newBuilder().setLeaderLastEntry(last.toProto());
-    RaftGroupMemberId former = RaftGroupMemberId.valueOf(leader, group);
+    RaftGroupMemberId former = RaftGroupMemberId.valueOf(leader, own.getMemberId().getGroupId());
     Collection<RaftPeer> members = own.getRaftConf().getCurrentPeers();
     int votes = 1;
     for (RaftPeer member : members) {
@@ -334,12 +361,15 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     }
   }
 
-  /** Answers {@link #succeed} with the end of this node's log, if the leader has ended here too. */
+  /** Answers {@link #succeed} with the end of this node's log, if the leader is gone here too. */
   private MessageLite confirmEnd(StartLeaderElectionRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
     Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
-    if (leader == null || !connections.refuses(leader)) {
-      throw new IOException("the leader does not refuse this node");
+    boolean hearsNoLeader =
+        own.getInfo().getLeaderId() == null
+            || silentMillis(own) >= own.properties().minRpcTimeoutMs();
+    if (!hearsNoLeader && (leader == null || !connections.refuses(leader))) {
+      throw new IOException("this node still has a leader");
     }
     TermIndex last = lastEntry(own);
     return last == null ? TermIndexProto.getDefaultInstance() : last.toProto();

@@ -71,7 +71,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private static final int ENDED_CHECKS_MAX = 10;
   private static final long REPAIR_MILLIS = 500;
 
-  /** How often calls are checked within {@link ReplicaSettings#failureAfter}. */
+  /** How often calls and leaders are checked within {@link ReplicaSettings#failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
 
   private static final int SUCCESSION_ATTEMPTS = 4;
@@ -116,10 +116,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   public Replicas(ReplicaSettings settings) {
     this.settings = settings;
     this.connections =
-        new RaftConnections(
-            settings.self(),
-            settings.tls(),
-            Duration.ofMillis(settings.usualSilenceMillis() / TICKS_PER_FAILURE));
+        new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
     this.transport =
         new RaftTransport(
             settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
@@ -163,6 +160,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     repeat(syncing, 0, REPAIR_MILLIS, disk::repair);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, 1000, this::watch);
+    repeat(watching, 0, tickMillis(), this::replaceSilentLeaders);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
   }
 
@@ -178,6 +176,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           }
         };
     var unused = thread.scheduleWithFixedDelay(guarded, firstMillis, millis, TimeUnit.MILLISECONDS);
+  }
+
+  private long tickMillis() {
+    return settings.usualSilenceMillis() / TICKS_PER_FAILURE;
   }
 
   private List<Endpoint> others() {
@@ -585,6 +587,18 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         }
       }
       LockSupport.parkNanos(SUCCESSION_PAUSE_NANOS); // the last entries may still be arriving
+    }
+  }
+
+  private void replaceSilentLeaders() {
+    for (Membership group : groups) {
+      try {
+        if (group.machine().isPresent()) {
+          transport.succeedIfSilent(group.group().id());
+        }
+      } catch (IOException | RuntimeException e) {
+        LOG.debug("cannot stand for election in group {}", group.number(), e);
+      }
     }
   }
 
