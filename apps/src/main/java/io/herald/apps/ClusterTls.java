@@ -21,7 +21,7 @@ import java.util.Collections;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -49,6 +49,8 @@ final class ClusterTls implements SSLEngineProvider {
   /** The same while many connections wait for theirs. */
   private static final Duration CROWDED_LIMIT = Duration.ofSeconds(2);
 
+  private static final Duration ABORT_INTERVAL = Duration.ofMillis(100);
+
   /** What Akka allocates for a connection as soon as it is open. */
   private static final int CONNECTION_BYTES = 256 << 10;
 
@@ -63,7 +65,7 @@ final class ClusterTls implements SSLEngineProvider {
 
   // Guarded by this.
   private final Set<ActorRef> outgoing = Collections.newSetFromMap(new WeakHashMap<>());
-  private CompletableFuture<?> transportEnd; // null before the first outgoing connection
+  private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
   private ClusterTls(ClusterKeys keys, Duration handshakeLimit) {
     this.keys = keys;
@@ -125,22 +127,26 @@ final class ClusterTls implements SSLEngineProvider {
   /**
    * When Artery shuts down, it aborts its streams one after the other. An outgoing one may have
    * ended normally by then, because the incoming one has; its connection would stay open, and the
-   * ActorSystem would never terminate. So each connection gets the abort directly as well.
+   * ActorSystem would never terminate. So connections that are left get the abort directly.
    */
   private synchronized void endWithTransport(ActorContext connection) {
+    outgoing.add(connection.self());
     if (transportEnd == null) {
-      var provider =
-          (RemoteActorRefProvider) ((ExtendedActorSystem) connection.system()).provider();
+      var system = (ExtendedActorSystem) connection.system();
+      var transport = (ArteryTransport) ((RemoteActorRefProvider) system.provider()).transport();
       transportEnd =
           Source.never()
-              .via(((ArteryTransport) provider.transport()).killSwitch().flow())
-              .run(connection.system())
-              .toCompletableFuture();
-      var unused = transportEnd.whenComplete((done, signal) -> abortOutgoing());
-    }
-    outgoing.add(connection.self());
-    if (transportEnd.isDone()) {
-      abortOutgoing();
+              .via(transport.killSwitch().flow())
+              .run(system)
+              .handle(
+                  (done, signal) ->
+                      system
+                          .scheduler()
+                          .scheduleWithFixedDelay(
+                              ABORT_INTERVAL,
+                              ABORT_INTERVAL,
+                              this::abortOutgoing,
+                              system.dispatcher()));
     }
   }
 

@@ -127,6 +127,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private long deletedBytes; // in this round
   private int fruitlessRounds;
   private boolean isClosing;
+  private boolean isTakenOver;
   private boolean isMoveLate;
   private Instant deletionLogged = Instant.MIN;
 
@@ -330,9 +331,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void finish() {
-    boolean isFull = reserve.isExhausted();
-    long room = Math.max(ROOM_BYTES_MIN, 2 * reserve.reserveBytes());
-    boolean isTakenOver = others.takeOverIf(isFull, room);
+    boolean isExhausted = reserve.isExhausted();
+    // Topics that have left come back only when the whole reserve is free.
+    boolean isFull = isExhausted || (isTakenOver && reserve.missingBytes() > 0);
+    isTakenOver = others.takeOverIf(isFull, Math.max(ROOM_BYTES_MIN, 2 * reserve.reserveBytes()));
     boolean isMoving = isTakenOver && !partitions.get().isEmpty();
     if (!isMoving) {
       timers.cancel(NotMoved.INSTANCE);
@@ -340,7 +342,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (!timers.isTimerActive(NotMoved.INSTANCE)) {
       timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
     }
-    decide(isFull, isFull && (!isTakenOver || isMoveLate));
+    decide(isFull, isExhausted && (!isTakenOver || isMoveLate));
     if (isMoving && !isMoveLate) {
       phase = Phase.IDLE; // partitions wait on, and pass their publishes to the next owner
     } else {

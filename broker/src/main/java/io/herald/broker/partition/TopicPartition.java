@@ -518,7 +518,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onDiskChecked() {
     isWaitingForRoom = false;
-    if (!appends.isEmpty()
+    if (phase == Phase.ACTIVE // otherwise they go to the next owner
+        && !appends.isEmpty()
         && log.isWritable()
         && reserve.roomFor(appends.nextBytesMax()) == DiskReserve.Room.NONE) {
       reject(reserve.explanation());

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 /** What happens on a disk that is filling up, with a partition that the test plays. */
@@ -69,8 +70,8 @@ class DiskKeeperTest {
       ActorRef<TopicPartition.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
       DiskReserve reserve = new DiskReserve(disk, 0);
       DiskKeeper.Others others = (isFull, room) -> isFull;
-      reserve.keptBy(
-          kit.spawn(DiskKeeper.create(reserve, others, new DiskStats(), () -> List.of(partition))));
+      var here = new AtomicReference<>(List.of(partition));
+      reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, others, new DiskStats(), here::get)));
       reserve.freeFor(partition);
 
       Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal() != null);
@@ -78,8 +79,11 @@ class DiskKeeperTest {
       Await.until("it waits no longer", () -> !isWaiting.get());
       assertThat(reserve.refusal()).contains("the disk is full");
 
+      here.set(List.of());
+      var unused = timeUntil(time, () -> reserve.refusal() == null);
+      assertThat(reserve.trouble()).contains("the disk is full");
       free.set(100 * MIB);
-      var unused = timeUntil(time, () -> reserve.trouble() == null && reserve.refusal() == null);
+      unused = timeUntil(time, () -> reserve.trouble() == null);
     } finally {
       kit.shutdownTestKit();
     }

@@ -42,6 +42,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -145,12 +146,20 @@ class FailingJournalTest {
       for (int n = 0; n < 500; n++) {
         world.publish("small");
       }
-      Await.until("a snapshot of the segment is there", () -> snapshots(directory) > 0);
+      var count = new AtomicInteger(500);
+      Await.until(
+          "a snapshot of the segment is there",
+          () -> {
+            count.incrementAndGet();
+            world.publish("small");
+            return snapshots(directory) > 0;
+          });
       world.stop();
       world.start(false);
       world.publish("after");
       world.open("c");
-      assertThat(world.subscribe("c", 60_000).ready(501).consume(501)).last().isEqualTo("after");
+      int all = count.get() + 1;
+      assertThat(world.subscribe("c", 60_000).ready(all).consume(all)).last().isEqualTo("after");
     }
   }
 
