@@ -27,6 +27,7 @@ import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.FollowerInfoProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
@@ -61,6 +62,7 @@ import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.ProtoUtils;
@@ -301,7 +303,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     Division own = server.getDivision(group);
     RaftPeerId leader = own.getInfo().getLeaderId();
     if (leader != null && gone.equals(nodes.get(leader))) {
-      succeed(own, leader);
+      succeed(own, leader, () -> true);
     }
   }
 
@@ -313,23 +315,23 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   void succeedIfSilent(RaftGroupId group) throws IOException {
     Division own = server.getDivision(group);
     RaftPeerId leader = own.getInfo().getLeaderId();
-    if (leader != null && silentMillis(own) >= own.properties().maxRpcTimeoutMs()) {
-      succeed(own, leader);
+    BooleanSupplier isSilent = () -> silentMillis(own) >= own.properties().maxRpcTimeoutMs();
+    if (leader != null && isSilent.getAsBoolean()) {
+      succeed(own, leader, isSilent);
     }
   }
 
-  /** For how long this node has not heard its leader; 0 unless it is a follower. */
+  /** For how long this follower has not heard its leader; 0 while it handles a request. */
   private static long silentMillis(Division own) {
-    return own.getInfo().isFollower()
-        ? own.getInfo()
-            .getRoleInfoProto()
-            .getFollowerInfo()
-            .getLeaderInfo()
-            .getLastRpcElapsedTimeMs()
-        : 0;
+    if (!own.getInfo().isFollower()) {
+      return 0;
+    }
+    FollowerInfoProto follower = own.getInfo().getRoleInfoProto().getFollowerInfo();
+    return follower.getOutstandingOp() > 0 ? 0 : follower.getLeaderInfo().getLastRpcElapsedTimeMs();
   }
 
-  private void succeed(Division own, RaftPeerId leader) throws IOException {
+  /** {@code isGone} is asked at the end, because the others may take seconds to answer. */
+  private void succeed(Division own, RaftPeerId leader, BooleanSupplier isGone) throws IOException {
     TermIndex last = lastEntry(own);
     if (last == null) {
       return;
@@ -355,7 +357,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
         LOG.debug("{} does not confirm that the leader has ended", id, e);
       }
     }
-    if (2 * votes > members.size()) {
+    if (2 * votes > members.size() && isGone.getAsBoolean()) {
       request.setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(former, own.getId()));
       var unused = stand(request.build());
     }
@@ -365,18 +367,21 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private MessageLite confirmEnd(StartLeaderElectionRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
     Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
+    TermIndex last = lastEntry(own); // first, because it may wait
     boolean hearsNoLeader =
         own.getInfo().getLeaderId() == null
             || silentMillis(own) >= own.properties().minRpcTimeoutMs();
     if (!hearsNoLeader && (leader == null || !connections.refuses(leader))) {
       throw new IOException("this node still has a leader");
     }
-    TermIndex last = lastEntry(own);
     return last == null ? TermIndexProto.getDefaultInstance() : last.toProto();
   }
 
+  /** Null if this node has nothing. The log is empty right after the store has been copied. */
   private TermIndex lastEntry(Division own) throws IOException {
-    return inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
+    TermIndex last = inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
+    SnapshotInfo copied = own.getStateMachine().getLatestSnapshot();
+    return last == null && copied != null ? copied.getTermIndex() : last;
   }
 
   private MessageLite answer(Kind kind, byte[] request) throws IOException {

@@ -93,6 +93,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
+  private final ScheduledExecutorService electing = thread("herald-replica-elect");
   private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
@@ -100,6 +101,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private long firstLedNanos; // since when the first group has had a leader
   private long balancingSince; // 0: not yet
   private int endedChecks; // for the watching thread: since Raft has ended a group
+  private long leadersCheckedNanos; // for the electing thread
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
   private int loggedPercent; // to the log, in percent
   private EmbeddedStore store;
@@ -160,7 +162,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     repeat(syncing, 0, REPAIR_MILLIS, disk::repair);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, 1000, this::watch);
-    repeat(watching, 0, tickMillis(), this::replaceSilentLeaders);
+    repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
   }
 
@@ -590,7 +592,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
+  /** Skips a turn after this process has been paused: the leader's requests may only be waiting. */
   private void replaceSilentLeaders() {
+    long before = leadersCheckedNanos;
+    leadersCheckedNanos = System.nanoTime();
+    if (TimeUnit.NANOSECONDS.toMillis(leadersCheckedNanos - before) > 2 * tickMillis()) {
+      return;
+    }
     for (Membership group : groups) {
       try {
         if (group.machine().isPresent()) {
@@ -821,6 +829,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   @Override
   public void close() throws IOException {
     syncing.shutdown();
+    electing.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
     for (Membership group : groups) {
