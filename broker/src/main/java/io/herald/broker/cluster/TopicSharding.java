@@ -222,6 +222,9 @@ public final class TopicSharding implements Topics.ClusterTopics {
   /**
    * Moves this node's topics and partitions to other nodes; completes when none is left, and they
    * have had a moment to start there. Clients connected to this node continue to use them.
+   *
+   * <p>Topics go first. Publishers and consumers do not notice that, but they wait while their
+   * partition moves, and a partition cannot start without its topic.
    */
   public CompletionStage<Done> handOver() {
     CompletableFuture<Done> all = new CompletableFuture<>();
@@ -231,36 +234,37 @@ public final class TopicSharding implements Topics.ClusterTopics {
     }
     partitions.bypassRegion();
     topics.bypassRegion();
+    Behavior<Done> end =
+        Behaviors.setup(
+            context -> {
+              all.complete(Done.getInstance());
+              return Behaviors.stopped();
+            });
     system.systemActorOf(
-        stopRegions(List.of(partitions.region(), topics.region()), awaitArrival(moving, all)),
-        "herald-hand-over",
-        Props.empty());
+        move(topics, moving, move(partitions, moving, end)), "herald-hand-over", Props.empty());
     return all;
   }
 
-  /** Lets the regions move their entities to other nodes, one region after the other. */
-  private static Behavior<Done> stopRegions(
-      List<akka.actor.ActorRef> regions, Behavior<Done> next) {
-    if (regions.isEmpty()) {
-      return next;
-    }
+  /** Lets this node's region move its entities to other nodes, and waits until they run there. */
+  private Behavior<Done> move(EntityRoute<?> route, List<TopicName> moved, Behavior<Done> next) {
     return Behaviors.setup(
         context -> {
-          akka.actor.ActorRef region = regions.get(0);
-          context.watch(Adapter.<Object>toTyped(region));
-          region.tell(ShardRegion.gracefulShutdownInstance(), akka.actor.ActorRef.noSender());
+          context.watch(Adapter.<Object>toTyped(route.region()));
+          route
+              .region()
+              .tell(ShardRegion.gracefulShutdownInstance(), akka.actor.ActorRef.noSender());
           return Behaviors.receive(Done.class)
-              .onSignal(
-                  Terminated.class, ended -> stopRegions(regions.subList(1, regions.size()), next))
+              .onSignal(Terminated.class, ended -> awaitArrival(moved, next))
               .build();
         });
   }
 
   /**
-   * Waits until topics run again. Once this node leaves the cluster, the others have much else to
-   * do, and if it was the oldest one, nothing can start until its coordinators have moved.
+   * Waits until topics run with all their partitions. Once this node leaves the cluster, the others
+   * have much else to do, and if it was the oldest one, nothing can start until its coordinators
+   * have moved.
    */
-  private Behavior<Done> awaitArrival(List<TopicName> moved, CompletableFuture<Done> done) {
+  private Behavior<Done> awaitArrival(List<TopicName> moved, Behavior<Done> next) {
     return Behaviors.setup(
         context -> {
           ActorRef<Done> count =
@@ -270,7 +274,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
                 topic,
                 Awakener.collector(context, ARRIVAL_MAX, () -> count.tell(Done.getInstance())));
           }
-          return Countdown.one(done::complete);
+          return Behaviors.receiveMessage(arrived -> next);
         });
   }
 
