@@ -103,7 +103,7 @@ final class ClusterNode implements AutoCloseable {
     return new Endpoint(address().getHost().orElseThrow(), address().getPort().orElseThrow());
   }
 
-  /** Waits for the node to leave the cluster, but not for its actors, which may never stop. */
+  /** Waits for the node to leave the cluster, and for its threads to end. */
   @Override
   public void close() {
     CompletionStage<Done> left =

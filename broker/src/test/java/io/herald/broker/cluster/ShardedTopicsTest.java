@@ -91,6 +91,7 @@ class ShardedTopicsTest {
   private TopicSharding sharding;
   private ActorRef<Topics.Command> topics;
   private final List<ConnectionMessage> expansions = new CopyOnWriteArrayList<>();
+  private final List<String> released = new CopyOnWriteArrayList<>(); // leases
   private final AnnouncedTopics announced = new AnnouncedTopics();
   private volatile Optional<String> storeTrouble = Optional.empty();
 
@@ -133,7 +134,7 @@ class ShardedTopicsTest {
             1);
     sharding =
         TopicSharding.start(
-            kit.system(), shared, new AwayStore(), Optional.empty(), () -> storeTrouble);
+            kit.system(), shared, new AwayStore(released), Optional.empty(), () -> storeTrouble);
     topics = kit.spawn(Topics.create(shared, Optional.of(sharding), 3, expansions::add), "topics");
   }
 
@@ -172,6 +173,15 @@ class ShardedTopicsTest {
     expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
     publish("after");
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
+  }
+
+  /** Publishers would otherwise wait for both moves, since a partition needs its topic to start. */
+  @Test
+  void aNodeHandsOverItsTopicsBeforeTheirPartitions() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    publish("before");
+    assertThat(sharding.handOver()).succeedsWithin(PATIENCE);
+    assertThat(released).containsExactly("topic|orders", "partition|orders/0");
   }
 
   @Test
@@ -347,7 +357,7 @@ class ShardedTopicsTest {
   }
 
   /** Grants no lease of one topic, as a store that is away. */
-  private static final class AwayStore implements Leases {
+  private record AwayStore(List<String> released) implements Leases {
     static final TopicName TOPIC = new TopicName("away");
 
     @Override
@@ -359,6 +369,7 @@ class ShardedTopicsTest {
 
     @Override
     public CompletionStage<Done> release(String key, Ownership ownership) {
+      released.add(key);
       return SoleOwner.INSTANCE.release(key, ownership);
     }
 

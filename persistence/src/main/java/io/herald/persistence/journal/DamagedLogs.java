@@ -19,6 +19,7 @@ final class DamagedLogs {
 
   private final boolean isReplicated;
   private final Map<String, Long> highest = new ConcurrentHashMap<>();
+  private final Map<String, String> unreported = new ConcurrentHashMap<>(); // what is wrong
   private final Set<String> accepted = ConcurrentHashMap.newKeySet();
 
   DamagedLogs(boolean isReplicated) {
@@ -26,7 +27,7 @@ final class DamagedLogs {
   }
 
   /**
-   * Notes damage.
+   * Notes damage, to {@link #report} it later.
    *
    * @param sequenceNr how far the log is known to go on other nodes at least; 0 if unknown
    */
@@ -34,9 +35,16 @@ final class DamagedLogs {
     if (!isReplicated || accepted.contains(persistenceId)) {
       return;
     }
-    boolean isKnown = highest.containsKey(persistenceId);
+    if (!contains(persistenceId)) {
+      unreported.putIfAbsent(persistenceId, what);
+    }
     highest.merge(persistenceId, sequenceNr, Math::max);
-    if (!isKnown) {
+  }
+
+  /** See {@link EmbeddedStore#reportDamage}. */
+  void report(String persistenceId) {
+    String what = unreported.remove(persistenceId);
+    if (what != null) {
       LOG.error(
           "This node's copy of {} is damaged: {}; copying it from another node",
           persistenceId,
@@ -48,6 +56,10 @@ final class DamagedLogs {
     if (!(cause instanceof ClosedChannelException)) { // the store closes
       add(persistenceId, 0, FileTrouble.words(cause));
     }
+  }
+
+  boolean isReplicated() {
+    return isReplicated;
   }
 
   boolean contains(String persistenceId) {
@@ -63,6 +75,7 @@ final class DamagedLogs {
   }
 
   void remove(String persistenceId) {
+    unreported.remove(persistenceId);
     highest.remove(persistenceId);
     accepted.remove(persistenceId);
   }

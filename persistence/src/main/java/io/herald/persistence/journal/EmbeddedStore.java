@@ -206,6 +206,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return all;
   }
 
+  /**
+   * Logs once what is wrong with one of the {@link #damaged} logs. For the time after Raft's log
+   * has been applied again: until then, a log that was deleted just before a crash seems to be
+   * lost.
+   */
+  public void reportDamage(String persistenceId) {
+    damaged.report(persistenceId);
+  }
+
   /** The highest sequence number of a log; fails if the log is damaged. */
   public CompletableFuture<Long> highestSequenceNr(String persistenceId) {
     return afterWrites(persistenceId).thenApply(events -> events.view().highestSequenceNr());
@@ -392,6 +401,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                       (done, error) -> {
                         if (error == null) {
                           damaged.remove(id);
+                          context.repairs().deleted(id);
                           purged.complete(done);
                         } else {
                           purged.completeExceptionally(unwrap(error));

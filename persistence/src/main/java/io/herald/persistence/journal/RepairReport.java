@@ -115,8 +115,22 @@ public record RepairReport(
           reports.put(place, report);
         }
       }
-      log.warn("Found damaged data: {}", report);
+      if (!mayBeDeleted(report)) {
+        log.warn("Found damaged data: {}", report);
+      }
       damaged.add(report.persistenceId(), report.toSequenceNr(), report.toString());
+    }
+
+    /** See {@link EmbeddedStore#reportDamage}. */
+    private boolean mayBeDeleted(RepairReport report) {
+      return report.kind() == Kind.MISSING_FILE && damaged.isReplicated();
+    }
+
+    /** Notes that a persistence id has been deleted, so its files are not missing. */
+    synchronized void deleted(String persistenceId) {
+      reports
+          .values()
+          .removeIf(each -> mayBeDeleted(each) && each.persistenceId().equals(persistenceId));
     }
 
     synchronized List<RepairReport> all() {

@@ -622,6 +622,8 @@ final class ReplicaMachine extends BaseStateMachine {
     if (isCopying || getLastAppliedTermIndex().getIndex() < Math.min(appliedBefore, last)) {
       return;
     }
+    applied().join(); // a deletion may still be under way
+    damaged().keySet().forEach(store::reportDamage);
     for (Map.Entry<String, Long> log : damaged().entrySet()) {
       synchronized (order) { // so the copy is exact, and what comes next follows it
         applying.join();

@@ -64,8 +64,8 @@ public record ReplicaSettings(
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
     long silence = failureAfter.toMillis();
-    // Ratis may wait for almost twice as long. A new leader has to be there before the leases of
-    // the other nodes expire, because these are renewed through Raft, and last as long as silence.
+    // A new leader has to be there before the leases of the other nodes expire, because these are
+    // renewed through Raft, and last as long as silence. See RaftTransport.succeedIfSilent.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence / 3));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence / 2));
     long first = usualSilenceMillis(); // a node that starts knows no leader

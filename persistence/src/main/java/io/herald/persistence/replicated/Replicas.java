@@ -10,21 +10,18 @@ import io.herald.persistence.journal.Replication;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.replicated.Identity.Cluster;
-import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -39,6 +36,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.util.function.CheckedConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,8 +63,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
   private static final long LOG_SECONDS = 5;
-  private static final int COMPLETE = 100;
-  private static final int COPIED_STEP = 10;
 
   private static final int ENDED_CHECKS_MAX = 10;
   private static final long REPAIR_MILLIS = 500;
@@ -83,8 +79,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final StatusExchange statuses;
   private final List<Membership> groups = new CopyOnWriteArrayList<>();
   private final DiskWatch disk = new DiskWatch(groups, this::diskHasFailed);
-  private final Map<Integer, Integer> inSyncPercent = new ConcurrentHashMap<>(); // in percent
-  private final Map<Integer, Long> committed = new HashMap<>(); // indexes, at the last check
+  private final CopyProgress progress;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> admitted = new CompletableFuture<>();
@@ -103,7 +98,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private int endedChecks; // for the watching thread: since Raft has ended a group
   private long leadersCheckedNanos; // for the electing thread
   private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
-  private int loggedPercent; // to the log, in percent
   private EmbeddedStore store;
   private DiskSpace space;
   private RaftServer server;
@@ -122,6 +116,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     this.transport =
         new RaftTransport(
             settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
+    this.progress = new CopyProgress(settings.self(), groups);
     this.statuses = new StatusExchange(connections);
   }
 
@@ -378,7 +373,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     for (Membership group : groups) {
       try {
         if (group.isMember()) {
-          compareWithLeader(group, answers);
+          progress.compareWithLeader(group, answers);
           if (placement.isKnown()) {
             balanceLeadership(group, placement.preferredLeader(group.number()));
             members.removeSurplus(group, placement);
@@ -389,11 +384,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       }
     }
     members.forgetRemoved(placement);
-    int copied = copyPercent();
-    boolean isCopying = groups.stream().anyMatch(group -> !group.isMember() && !isSpare(group));
-    if (isCopying && !admitted.isDone() && copied >= loggedPercent + COPIED_STEP) {
-      loggedPercent = copied;
-      LOG.info("Copying from the other nodes: {} % complete", copied);
+    if (!admitted.isDone()) {
+      progress.log();
     }
   }
 
@@ -581,13 +573,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private void onEnded(Endpoint node) {
     whenEnded.accept(node);
     for (int attempt = 0; attempt < SUCCESSION_ATTEMPTS; attempt++) {
-      for (Membership group : groups) {
-        try {
-          transport.succeed(group.group().id(), node);
-        } catch (IOException | RuntimeException e) {
-          LOG.debug("cannot stand for election in group {}", group.number(), e);
-        }
-      }
+      standForElection(group -> transport.succeed(group, node));
       LockSupport.parkNanos(SUCCESSION_PAUSE_NANOS); // the last entries may still be arriving
     }
   }
@@ -596,13 +582,16 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private void replaceSilentLeaders() {
     long before = leadersCheckedNanos;
     leadersCheckedNanos = System.nanoTime();
-    if (TimeUnit.NANOSECONDS.toMillis(leadersCheckedNanos - before) > 2 * tickMillis()) {
-      return;
+    if (TimeUnit.NANOSECONDS.toMillis(leadersCheckedNanos - before) <= 2 * tickMillis()) {
+      standForElection(transport::succeedIfSilent);
     }
+  }
+
+  private void standForElection(CheckedConsumer<RaftGroupId, IOException> attempt) {
     for (Membership group : groups) {
       try {
         if (group.machine().isPresent()) {
-          transport.succeedIfSilent(group.group().id());
+          attempt.accept(group.group().id());
         }
       } catch (IOException | RuntimeException e) {
         LOG.debug("cannot stand for election in group {}", group.number(), e);
@@ -623,54 +612,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   /** How complete this node's replicas are, in percent. */
   public int copyPercent() {
-    return groups.stream()
-        .filter(group -> group.number() == 0 || !isSpare(group))
-        .mapToInt(
-            group ->
-                group.isMember()
-                    ? inSyncPercent.getOrDefault(group.number(), 0)
-                    : group.machine().map(ReplicaMachine::copiedPercent).orElse(0))
-        .min()
-        .orElse(0);
-  }
-
-  /** Whether a group has enough replicas without this node, which may be making another one. */
-  private boolean isSpare(Membership group) {
-    List<Endpoint> nodes = group.nodes();
-    return group.isElsewhere()
-        || (nodes.size() >= Placement.COPIES && !nodes.contains(settings.self()));
-  }
-
-  /**
-   * Measures how far this member lags behind the leader: 100 % if it has applied what was committed
-   * at the last check. Without a leader, the lag is unknown.
-   */
-  private void compareWithLeader(Membership group, Map<Endpoint, NodeStatus> answers)
-      throws IOException {
-    int number = group.number();
-    long applied = group.division().getInfo().getLastAppliedIndex();
-    Optional<Long> leading =
-        group.leads()
-            ? Optional.of(applied)
-            : Admission.leader(StatusExchange.parts(answers, number)).map(GroupStatus::committed);
-    if (leading.isEmpty()) {
-      if (!group.hasLeader()) {
-        inSyncPercent.computeIfPresent(number, (same, last) -> Math.min(last, COMPLETE - 1));
-      }
-      return;
-    }
-    long now = leading.get();
-    boolean isIntact = group.machine().filter(ReplicaMachine::isIntact).isPresent();
-    Long before = committed.put(number, now);
-    inSyncPercent.put(
-        number, isIntact ? percent(applied, before == null ? now : before, now) : COMPLETE - 1);
-  }
-
-  /** A node that lacks only entries committed since the last check counts as in sync. */
-  static int percent(long applied, long committedBefore, long committed) {
-    return applied >= committedBefore
-        ? COMPLETE
-        : (int) ((COMPLETE - 1) * applied / Math.max(1, committed));
+    return progress.percent();
   }
 
   /** All nodes that keep copies, reachable or not. */

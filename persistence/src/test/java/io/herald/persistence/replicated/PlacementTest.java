@@ -126,7 +126,7 @@ class PlacementTest {
 
   @Test
   void aCopyIsCompleteWhenItHasWhatWasCommittedSomeSecondsAgo() {
-    assertThat(Replicas.percent(100, 100, 5000)).isEqualTo(100);
-    assertThat(Replicas.percent(99, 100, 100)).isEqualTo(98);
+    assertThat(CopyProgress.percent(100, 100, 5000)).isEqualTo(100);
+    assertThat(CopyProgress.percent(99, 100, 100)).isEqualTo(98);
   }
 }

@@ -3,6 +3,11 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.Ownership;
 import io.herald.testkit.Await;
@@ -20,6 +25,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
@@ -27,6 +33,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** What is stored on one machine is on all of them, whatever happens to one. */
 @Order(1)
@@ -114,6 +121,52 @@ class ReplicasTest extends ThreeMachines {
     for (Machine machine : machines) {
       awaitEvents(machine, more);
     }
+  }
+
+  /** As after a crash, the record of what is durable is older than the deletion. */
+  @Test
+  void aLogThatWasDeletedIsNotReportedAsLostButOneThatHasDisappearedIs() throws Exception {
+    String deleted = "segment|orders|1|0|77";
+    String lost = "segment|orders|1|0|78";
+    store(0, deleted, 1, "one");
+    store(0, lost, 1, "two");
+    Await.until("it has both", () -> machines[1].read(lost).size() == 1);
+    stop(1);
+    copy("node1/raft", "before");
+    start(1);
+    machines[0].store().purge(deleted).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+    Await.until("it has deleted one", () -> machines[1].store().ids().equals(List.of(lost)));
+    stop(1);
+    Path before = directory.resolve("before");
+    for (Path mark : LiveFiles.below(before).filter(file -> file.endsWith("applied")).toList()) {
+      Files.write(
+          directory.resolve("node1/raft").resolve(before.relativize(mark)),
+          Files.readAllBytes(mark));
+    }
+    delete(log(1).getParent().toString());
+
+    List<String> lines = new CopyOnWriteArrayList<>();
+    var journal = (Logger) LoggerFactory.getLogger(EmbeddedStore.class.getPackageName());
+    AppenderBase<ILoggingEvent> reader =
+        new AppenderBase<>() {
+          @Override
+          protected void append(ILoggingEvent line) {
+            lines.add(line.getFormattedMessage());
+          }
+        };
+    reader.start();
+    journal.addAppender(reader);
+    try {
+      start(1);
+      Await.until("the loss is logged", () -> lines.stream().anyMatch(it -> it.contains(lost)));
+      Await.until("all is repaired", () -> machines[1].store().damaged().isEmpty());
+    } finally {
+      journal.detachAppender(reader);
+    }
+    assertThat(lines).noneMatch(line -> line.contains(deleted));
+    assertThat(machines[1].store().repairReports())
+        .extracting(RepairReport::persistenceId)
+        .containsExactly(lost);
   }
 
   @Test
