@@ -484,7 +484,10 @@ final class Node {
       return;
     }
     try {
-      broker.handOver().toCompletableFuture().get(patience.toMillis(), TimeUnit.MILLISECONDS);
+      broker
+          .handOver(patience)
+          .toCompletableFuture()
+          .get(patience.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException slow) {
       system
           .log()

@@ -303,14 +303,18 @@ public final class LocalBroker implements Broker {
   /**
    * Moves the partitions of this node to other nodes, if there are any. Clients continue to work
    * meanwhile.
+   *
+   * @param patience how long the caller waits; partitions begin to move within a third of it
    */
-  public CompletionStage<Done> handOver() {
+  public CompletionStage<Done> handOver(Duration patience) {
     CompletionStage<Done> begun =
         store
             .parts()
             .map(StoreParts::leave)
             .orElseGet(() -> CompletableFuture.completedFuture(Done.getInstance()));
-    return sharding.map(all -> begun.thenCompose(done -> all.handOver())).orElse(begun);
+    return sharding
+        .map(all -> begun.thenCompose(done -> all.handOver(patience.dividedBy(3))))
+        .orElse(begun);
   }
 
   /**

@@ -26,6 +26,7 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.ClusterSingleton;
 import akka.cluster.typed.SingletonActor;
 import akka.cluster.typed.Subscribe;
+import akka.pattern.Patterns;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.placement.LoadMeter;
@@ -49,6 +50,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
@@ -223,40 +225,26 @@ public final class TopicSharding implements Topics.ClusterTopics {
    * Moves this node's topics and partitions to other nodes; completes when none is left, and they
    * have had a moment to start there. Clients connected to this node continue to use them.
    *
-   * <p>Topics go first. Publishers and consumers do not notice that, but they wait while their
-   * partition moves, and a partition cannot start without its topic.
+   * <p>Topics go first. Clients wait only while their partition moves, and a partition cannot start
+   * without its topic.
+   *
+   * @param headStart how long the partitions wait for the topics at most
    */
-  public CompletionStage<Done> handOver() {
-    CompletableFuture<Done> all = new CompletableFuture<>();
+  public CompletionStage<Done> handOver(Duration headStart) {
     List<TopicName> moving;
     synchronized (hosted) {
       moving = hosted.keySet().stream().limit(Awakener.AT_ONCE).toList();
     }
     partitions.bypassRegion();
     topics.bypassRegion();
-    Behavior<Done> end =
-        Behaviors.setup(
-            context -> {
-              all.complete(Done.getInstance());
-              return Behaviors.stopped();
-            });
-    system.systemActorOf(
-        move(topics, moving, move(partitions, moving, end)), "herald-hand-over", Props.empty());
-    return all;
-  }
-
-  /** Lets this node's region move its entities to other nodes, and waits until they run there. */
-  private Behavior<Done> move(EntityRoute<?> route, List<TopicName> moved, Behavior<Done> next) {
-    return Behaviors.setup(
-        context -> {
-          context.watch(Adapter.<Object>toTyped(route.region()));
-          route
-              .region()
-              .tell(ShardRegion.gracefulShutdownInstance(), akka.actor.ActorRef.noSender());
-          return Behaviors.receive(Done.class)
-              .onSignal(Terminated.class, ended -> awaitArrival(moved, next))
-              .build();
-        });
+    CompletionStage<Boolean> topicsGone = topics.stopRegion();
+    return topicsGone
+        .thenCompose(gone -> awaitArrival(moving, "herald-topics-arrive"))
+        .toCompletableFuture()
+        .completeOnTimeout(Done.getInstance(), headStart.toMillis(), TimeUnit.MILLISECONDS)
+        .thenCompose(done -> partitions.stopRegion())
+        .thenCombine(topicsGone, Boolean::logicalAnd)
+        .thenCompose(gone -> awaitArrival(moving, "herald-partitions-arrive"));
   }
 
   /**
@@ -264,18 +252,20 @@ public final class TopicSharding implements Topics.ClusterTopics {
    * have much else to do, and if it was the oldest one, nothing can start until its coordinators
    * have moved.
    */
-  private Behavior<Done> awaitArrival(List<TopicName> moved, Behavior<Done> next) {
-    return Behaviors.setup(
-        context -> {
-          ActorRef<Done> count =
-              context.spawnAnonymous(Countdown.create(moved.size(), context.getSelf()));
-          for (TopicName topic : moved) {
-            wake(
-                topic,
-                Awakener.collector(context, ARRIVAL_MAX, () -> count.tell(Done.getInstance())));
-          }
-          return Behaviors.receiveMessage(arrived -> next);
-        });
+  private CompletionStage<Done> awaitArrival(List<TopicName> moved, String name) {
+    CompletableFuture<Done> done = new CompletableFuture<>();
+    Behavior<Done> waiting =
+        Behaviors.setup(
+            context -> {
+              ActorRef<Done> count =
+                  context.spawnAnonymous(Countdown.create(moved.size(), context.getSelf()));
+              Runnable arrived = () -> count.tell(Done.getInstance());
+              moved.forEach(
+                  topic -> wake(topic, Awakener.collector(context, ARRIVAL_MAX, arrived)));
+              return Countdown.one(done::complete);
+            });
+    system.systemActorOf(waiting, name, Props.empty());
+    return done;
   }
 
   /**
@@ -455,8 +445,10 @@ public final class TopicSharding implements Topics.ClusterTopics {
       return Set.copyOf(List.of(Adapter.toClassic(region), Adapter.toClassic(entry)));
     }
 
-    akka.actor.ActorRef region() {
-      return Adapter.toClassic(region);
+    /** Lets this node's region move its entities to other nodes; completes when it has ended. */
+    CompletionStage<Boolean> stopRegion() {
+      return Patterns.gracefulStop(
+          Adapter.toClassic(region), Duration.ofDays(1), ShardRegion.gracefulShutdownInstance());
     }
 
     /** Switches to the proxy before the region stops, so that commands still reach the entities. */

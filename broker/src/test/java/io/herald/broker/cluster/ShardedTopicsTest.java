@@ -180,7 +180,7 @@ class ShardedTopicsTest {
   void aNodeHandsOverItsTopicsBeforeTheirPartitions() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     publish("before");
-    assertThat(sharding.handOver()).succeedsWithin(PATIENCE);
+    assertThat(sharding.handOver(PATIENCE)).succeedsWithin(PATIENCE);
     assertThat(released).containsExactly("topic|orders", "partition|orders/0");
   }
 

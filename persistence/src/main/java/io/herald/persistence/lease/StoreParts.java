@@ -25,6 +25,7 @@ public interface StoreParts {
   /**
    * Asks a node whether it can go on running the topics of a part for a while. It cannot if its
    * disk is slow or full, if its copy is damaged or gone, or if it does not answer within a second.
+   * A node that is stopping can, because it moves its topics itself.
    *
    * @param node its cluster address
    */

@@ -90,6 +90,7 @@ public final class Detachment {
     Files.write(directory.resolve(BEGUN), new byte[0]);
     PrivateDirectory.sync(directory);
     applyAll(groups);
+    store.damaged().keySet().forEach(store::reportDamage);
     if (acceptsDamage && !store.damaged().isEmpty()) {
       store.damaged().keySet().forEach(store::accept);
       applyAll(groups); // what these logs have refused

@@ -19,9 +19,13 @@ final class DiskWatch {
   private static final Logger LOG = LoggerFactory.getLogger(DiskWatch.class);
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+  /** Damage is logged after this time even if no repair can begin, as without a leader. */
+  private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
   private final List<Membership> groups;
   private final Consumer<Throwable> giveUp;
   private long failingSince; // for the thread that repairs; 0: the disk works
+  private long intactNanos = System.nanoTime(); // for the same thread: when all was intact
   private volatile boolean hasRepairFailed; // the last time, because of this disk
   private volatile boolean hasSyncFailed; // likewise
   private volatile boolean hasYielded; // its topics to other nodes, because it is full
@@ -89,9 +93,13 @@ final class DiskWatch {
   /** Replaces damaged logs with copies from other nodes. */
   void repair() {
     if (machines().stream().allMatch(ReplicaMachine::isIntact)) {
+      intactNanos = System.nanoTime();
       failingSince = 0;
       hasRepairFailed = false;
       return;
+    }
+    if (System.nanoTime() - intactNanos > REPORT_NANOS) {
+      machines().forEach(ReplicaMachine::reportDamage);
     }
     boolean hasFailed = false;
     for (Membership group : groups) {

@@ -19,6 +19,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
 
   private enum Kind {
     MAY_LEAD,
+    IS_FIT,
     COPY,
     COPY_LOG,
     PAGE,
@@ -42,6 +43,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
       Object answer =
           switch (asked.kind()) {
             case MAY_LEAD -> machine.mayLead();
+            case IS_FIT -> machine.isFit();
             case COPY -> machine.beginCopy();
             case COPY_LOG -> machine.beginCopy(id, numbers.get(0), numbers.get(1));
             case PAGE -> machine.page(numbers.get(0), numbers.get(1));
@@ -97,7 +99,12 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     return Json.read(answer, type);
   }
 
-  /** Whether that replica is fit to lead: intact, on a disk that is not slow, and not stopping. */
+  /** Whether that replica is intact, and on a disk that is neither slow nor full. */
+  boolean isFit() throws IOException {
+    return ask(Boolean.class, Kind.IS_FIT, "");
+  }
+
+  /** Whether that replica is fit, and its node is not stopping. */
   boolean mayLead() throws IOException {
     return ask(Boolean.class, Kind.MAY_LEAD, "");
   }

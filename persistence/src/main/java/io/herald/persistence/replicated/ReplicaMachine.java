@@ -480,13 +480,20 @@ final class ReplicaMachine extends BaseStateMachine {
     Files.write(copying, new byte[0]);
     PrivateDirectory.sync(mark.getParent());
     Map<String, Long> had = lengths().byId();
-    had.putAll(damaged());
+    Map<String, Long> lost = damaged();
+    had.putAll(lost);
     try {
       drop();
       copyAll(remote.pages(head.number()), head.bytes());
     } catch (IOException | RuntimeException e) {
       had.forEach(store::lacks); // the next leader's log may go on where this node was
       throw e;
+    }
+    for (String id : ids()) {
+      if (lost.containsKey(id)) {
+        LOG.warn(
+            "This node's copy of {} was damaged; replaced it with that of {}", id, leader.node());
+      }
     }
     var from = TermIndex.valueOf(head.term(), head.index());
     writeMark(from, head.leases().array(), lengths().toBytes());
@@ -580,13 +587,21 @@ final class ReplicaMachine extends BaseStateMachine {
     return content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content);
   }
 
+  boolean isFit() {
+    return !isCopying && isIntact() && !group.hasBadDisk();
+  }
+
   boolean mayLead() {
-    return !isCopying && isIntact() && !group.hasBadDisk() && !group.isStopping();
+    return isFit() && !group.isStopping();
   }
 
   /** Whether no log of the group is damaged or incomplete on this node. */
   boolean isIntact() {
     return damaged().isEmpty();
+  }
+
+  void reportDamage() {
+    damaged().keySet().forEach(store::reportDamage);
   }
 
   private Map<String, Long> damaged() {
@@ -623,7 +638,7 @@ final class ReplicaMachine extends BaseStateMachine {
       return;
     }
     applied().join(); // a deletion may still be under way
-    damaged().keySet().forEach(store::reportDamage);
+    reportDamage();
     for (Map.Entry<String, Long> log : damaged().entrySet()) {
       synchronized (order) { // so the copy is exact, and what comes next follows it
         applying.join();

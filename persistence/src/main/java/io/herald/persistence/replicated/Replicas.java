@@ -688,8 +688,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .async(
             () ->
                 asked.equals(settings.self()) // it may not reach its own announced address
-                    ? machine(group).mayLead()
-                    : new RemoteReplica(group.group(), group.member(asked)).mayLead())
+                    ? machine(group).isFit()
+                    : new RemoteReplica(group.group(), group.member(asked)).isFit())
         .orTimeout(1, TimeUnit.SECONDS)
         .exceptionally(noAnswer -> false);
   }

@@ -220,6 +220,15 @@ class ReplicasTest extends ThreeMachines {
         () -> !full.takeOverIf(false, 1) && !full.takeOverIf(true, 1));
   }
 
+  /** Otherwise the others would move its topics and partitions at once, instead of in turn. */
+  @Test
+  void aMachineThatStopsIsFitUntilItHasMovedItsTopicsItself() {
+    store(0, 1, "one");
+    lead(0);
+    assertThat(machines[0].replicas().leave()).succeedsWithin(LIMIT);
+    Await.until("it is fit", () -> isFit(1, 0) && isFit(0, 0));
+  }
+
   /** One of the followers rests most of the time then, and lacks the newest entries. */
   @Test
   void leadersChangeAndAllGetEverythingWhileAWriterNeverPauses() throws Exception {
