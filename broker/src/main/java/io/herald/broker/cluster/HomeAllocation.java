@@ -7,6 +7,7 @@ import akka.cluster.sharding.ShardCoordinator;
 import akka.cluster.sharding.typed.ClusterShardingSettings;
 import com.typesafe.config.ConfigFactory;
 import io.herald.persistence.lease.StoreParts;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -16,7 +17,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -35,20 +35,25 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   private static final Logger LOG = LoggerFactory.getLogger(HomeAllocation.class);
 
   /**
-   * How long a shard may stay away from home. After an election on a busy machine, the preferred
+   * How long partitions may stay away from home. After an election on a busy machine, the preferred
    * leader is back within 20 s, and its topics need not move twice.
    */
-  private static final long MISPLACED_NANOS_MAX = TimeUnit.SECONDS.toNanos(25);
+  static final Duration PARTITIONS_AWAY_MAX = Duration.ofSeconds(25);
+
+  /** Topics go first, as in {@link TopicSharding#handOver}. */
+  static final Duration TOPICS_AWAY_MAX = PARTITIONS_AWAY_MAX.minusSeconds(3);
 
   private final Address self;
   private final StoreParts parts;
+  private final Duration awayMax;
   private final LongSupplier nanoTime;
   private final Map<String, Long> misplacedSince = new HashMap<>(); // shards
   private CompletionStage<Set<String>> round = CompletableFuture.completedFuture(Set.of());
 
-  HomeAllocation(Address self, StoreParts parts, LongSupplier nanoTime) {
+  HomeAllocation(Address self, StoreParts parts, Duration awayMax, LongSupplier nanoTime) {
     this.self = self;
     this.parts = parts;
+    this.awayMax = awayMax;
     this.nanoTime = nanoTime;
   }
 
@@ -125,7 +130,7 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
     CompletionStage<Set<String>> due = CompletableFuture.completedFuture(new HashSet<>());
     for (String shard : misplaced.keySet()) {
       CompletionStage<Boolean> mayStay =
-          now - misplacedSince.computeIfAbsent(shard, first -> now) < MISPLACED_NANOS_MAX
+          now - misplacedSince.computeIfAbsent(shard, first -> now) < awayMax.toNanos()
               ? parts.isFit(misplaced.get(shard), Integer.parseInt(shard))
               : CompletableFuture.completedFuture(false);
       due =

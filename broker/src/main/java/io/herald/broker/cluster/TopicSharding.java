@@ -135,17 +135,23 @@ public final class TopicSharding implements Topics.ClusterTopics {
       Optional<StoreParts> parts,
       Supplier<Optional<String>> storeTrouble) {
     TopicSharding started = new TopicSharding(system, shared, leases, parts, storeTrouble);
-    Supplier<Optional<ShardAllocationStrategy>> atHome =
-        () ->
+    Function<Duration, Optional<ShardAllocationStrategy>> atHome =
+        awayMax ->
             parts.map(
                 each ->
                     new HomeAllocation(
-                        Cluster.get(system).selfMember().address(), each, System::nanoTime));
-    started.topics.open(started::topicEntity, Topic.Leave.INSTANCE, atHome.get());
+                        Cluster.get(system).selfMember().address(),
+                        each,
+                        awayMax,
+                        System::nanoTime));
+    started.topics.open(
+        started::topicEntity, Topic.Leave.INSTANCE, atHome.apply(HomeAllocation.TOPICS_AWAY_MAX));
     started.partitions.open(
         started::partitionEntity,
         PartitionEntity.Leave.INSTANCE,
-        atHome.get().or(() -> Optional.of(started.placement.strategy())));
+        atHome
+            .apply(HomeAllocation.PARTITIONS_AWAY_MAX)
+            .or(() -> Optional.of(started.placement.strategy())));
     NodeActors.start(system, hurryCoordinators(), "herald-coordinator-pace", Props.empty());
     NodeActors.start(
         system,

@@ -20,7 +20,11 @@ class HomeAllocationTest {
   private long now;
   private String unfit = "";
   private final HomeAllocation homes =
-      new HomeAllocation(new Address("akka", "herald"), new AtHomeOnA(), () -> now);
+      new HomeAllocation(
+          new Address("akka", "herald"),
+          new AtHomeOnA(),
+          HomeAllocation.PARTITIONS_AWAY_MAX,
+          () -> now);
 
   @Test
   void onlyNodesThatCanUseAShardGetIt() {
