@@ -162,24 +162,30 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (hasTasks()) {
         return super.runIo();
       }
-      if (!budget.allowsPolling()) {
-        budget.slept();
-        return super.runIo();
+      int events = 0;
+      if (budget.allowsPolling()) {
+        isPolling = true;
+        try {
+          events = poll();
+        } finally {
+          isPolling = false;
+        }
       }
-      isPolling = true;
-      try {
-        return poll();
-      } finally {
-        isPolling = false;
+      if (events > 0 || hasTasks()) {
+        return events;
       }
+      budget.slept(); // also after a failed poll, or one pause of a client would use up the budget
+      return super.runIo();
     }
 
+    @SuppressWarnings("ThreadPriorityCheck") // only speed depends on the yield
     private int poll() {
       int events = super.runIo();
       if (events == 0) { // else there was nothing to wait for, and polling has saved nothing
         long began = System.nanoTime();
         long time;
         do {
+          Thread.yield(); // Linux tends to wake a local client on this core
           time = System.nanoTime() - began;
           events = super.runIo();
         } while (events == 0 && !super.hasTasks() && time < PollBudget.POLL_MAX);

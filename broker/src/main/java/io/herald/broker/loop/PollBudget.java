@@ -11,7 +11,7 @@ final class PollBudget {
   static final long POLL_MAX = 100_000;
 
   /** About what sleeping and waking up take on a virtual machine. */
-  private static final long SAVED_BY_POLL = 20_000;
+  private static final long SAVED_BY_POLL = 30_000;
 
   /** What each sleep sets aside for the next try. */
   private static final long SAVED_BY_SLEEP = 250;

@@ -33,12 +33,12 @@ class PollBudgetTest {
 
   @Test
   void aLoopHardlyPollsIfSleepingIsCheaper() {
-    assertThat(polledShare(n -> 50)).isLessThan(0.01);
+    assertThat(polledShare(n -> 60)).isLessThan(0.01);
     assertThat(polledShare(n -> n % 2 == 0 ? 1 : 5000)).isLessThan(0.01);
   }
 
   @Test
-  void aLoopStopsPollingWithinAMillisecondHoweverLongItHasPaid() {
+  void aLoopStopsPollingAfterTenFailuresHoweverLongItHasPaid() {
     assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
     for (int n = 0; n < 10; n++) {
       budget.polled(PollBudget.POLL_MAX);
