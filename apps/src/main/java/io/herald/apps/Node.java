@@ -495,6 +495,8 @@ final class Node {
               "Handing partitions over to other nodes took longer than {}; stopping anyway. The"
                   + " other nodes take over the rest when this node's lease expires",
               GoDuration.format(patience));
+    } catch (ExecutionException failure) { // clients and channels are still drained
+      system.log().warn("Cannot hand partitions over to other nodes; stopping anyway", failure);
     }
   }
 

@@ -48,7 +48,6 @@ import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -62,6 +61,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The broker of this node: its topics on the event loops, and the port for NSQ's clients. This
@@ -304,16 +304,22 @@ public final class LocalBroker implements Broker {
    * Moves the partitions of this node to other nodes, if there are any. Clients continue to work
    * meanwhile.
    *
-   * @param patience how long the caller waits; partitions begin to move within a third of it
+   * @param patience how long the caller waits; partitions begin to move within half of it
    */
   public CompletionStage<Done> handOver(Duration patience) {
+    long half = patience.toNanos() / 2;
+    long due = System.nanoTime() + half;
     CompletionStage<Done> begun =
         store
             .parts()
-            .map(StoreParts::leave)
-            .orElseGet(() -> CompletableFuture.completedFuture(Done.getInstance()));
+            .map(parts -> parts.leave().toCompletableFuture())
+            .orElseGet(() -> CompletableFuture.completedFuture(Done.getInstance()))
+            .completeOnTimeout(Done.getInstance(), half, TimeUnit.NANOSECONDS);
     return sharding
-        .map(all -> begun.thenCompose(done -> all.handOver(patience.dividedBy(3))))
+        .map(
+            all ->
+                begun.thenComposeAsync(
+                    done -> all.handOver(Duration.ofNanos(due - System.nanoTime()))))
         .orElse(begun);
   }
 

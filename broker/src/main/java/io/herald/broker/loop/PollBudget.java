@@ -30,8 +30,9 @@ final class PollBudget {
     add(SAVED_BY_SLEEP);
   }
 
+  /** A poll takes longer than {@link #POLL_MAX} if another thread has had the core meanwhile. */
   void polled(long time) {
-    add(time < POLL_MAX ? SAVED_BY_POLL - time : -POLL_MAX);
+    add(time < POLL_MAX ? SAVED_BY_POLL - time : -time);
   }
 
   private void add(long time) {

@@ -38,6 +38,13 @@ class PollBudgetTest {
   }
 
   @Test
+  void aLoopStopsPollingAtOnceWhenAnotherThreadHasHadItsCoreForLong() {
+    assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
+    budget.polled(1_000_000);
+    assertThat(budget.allowsPolling()).isFalse();
+  }
+
+  @Test
   void aLoopStopsPollingAfterTenFailuresHoweverLongItHasPaid() {
     assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
     for (int n = 0; n < 10; n++) {
