@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -57,10 +58,9 @@ final class ReplicaGroup {
   private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /** A disk that has taken so long for an entry is slow, and stays so for a while. */
-  private static final long SLOW_NANOS = TimeUnit.SECONDS.toNanos(2);
+  /** A good disk stores an entry within this time. */
+  private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  private static final long RECOVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Executor AFTER_PAUSE =
       CompletableFuture.delayedExecutor(25, TimeUnit.MILLISECONDS);
 
@@ -72,6 +72,7 @@ final class ReplicaGroup {
   private final long run = ThreadLocalRandom.current().nextLong();
   private final ClientId directClient = ClientId.randomId();
   private final Map<Long, Proposal> proposals = new ConcurrentHashMap<>();
+  private final DiskPace pace = new DiskPace(System.nanoTime());
   private final ExecutorService proposer; // one thread
 
   // Guarded by this.
@@ -83,9 +84,6 @@ final class ReplicaGroup {
 
   private RaftServer server;
   private RaftTransport transport;
-  private long flushed = RaftLog.INVALID_LOG_INDEX;
-  private long flushedSince;
-  private volatile long slowUntil = System.nanoTime();
   private volatile boolean isDiskFailing;
   private volatile boolean isStopping;
   private volatile String leader = "";
@@ -270,26 +268,41 @@ final class ReplicaGroup {
   }
 
   /**
-   * Marks this node's disk as slow if the flush of Raft's log makes no progress.
+   * Checks whether this node's disk keeps pace with Raft's log ({@link DiskPace}).
    *
    * @param isFailing whether it refuses writes now, of whichever group
    */
   void watchDisk(boolean isFailing) throws IOException {
     isDiskFailing = isFailing;
-    RaftLog log = server.getDivision(id).getRaftLog();
+    RaftServer.Division own = server.getDivision(id);
+    RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
-    long now = System.nanoTime();
-    if (last == null || last.getIndex() <= log.getFlushIndex() || log.getFlushIndex() != flushed) {
-      flushed = log.getFlushIndex();
-      flushedSince = now;
-    } else if (now - flushedSince > SLOW_NANOS) {
-      slowUntil = now + RECOVERY_NANOS;
+    long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
+    boolean isLate = isLate(own, written);
+    pace.check(System.nanoTime(), written, log.getFlushIndex(), isLate);
+  }
+
+  /**
+   * Whether an entry takes long to reach this disk. That counts on a leader whose followers are a
+   * quorum with it; if all disks are slow, nothing is gained by a move. A follower cannot compare,
+   * and only finds out whether its disk is still slow.
+   */
+  private boolean isLate(RaftServer.Division own, long entry) {
+    boolean leads = own.getInfo().isLeader();
+    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || pace.isSlow(System.nanoTime()))) {
+      return false;
     }
+    LockSupport.parkNanos(FLUSH_NANOS);
+    long[] followers = own.getInfo().getFollowerMatchIndices(); // null if it does not lead
+    return own.getRaftLog().getFlushIndex() < entry
+        && (followers == null
+            || 2 * Arrays.stream(followers).filter(index -> index >= entry).count()
+                > followers.length + 1);
   }
 
   /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
   boolean hasBadDisk() {
-    return isDiskFailing || System.nanoTime() - slowUntil < 0;
+    return isDiskFailing || pace.isSlow(System.nanoTime());
   }
 
   /** Transfers the leadership to the first follower that can take it; returns whether one did. */

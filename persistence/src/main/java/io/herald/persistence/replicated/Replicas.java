@@ -64,7 +64,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final long LOG_SECONDS = 5;
 
-  private static final int ENDED_CHECKS_MAX = 10;
+  private static final long ENDED_CHECKS_MAX = 10_000 / DiskPace.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
   /** How often calls and leaders are checked within {@link ReplicaSettings#failureAfter}. */
@@ -156,7 +156,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
     repeat(syncing, 0, REPAIR_MILLIS, disk::repair);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, 1000, this::watch);
+    repeat(watching, 1000, DiskPace.CHECK_MILLIS, this::watch);
     repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
   }
