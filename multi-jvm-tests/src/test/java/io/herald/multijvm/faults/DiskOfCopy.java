@@ -20,7 +20,11 @@ record DiskOfCopy(String name, Harm harm) implements Fault {
   static final DiskOfCopy FAIL_FSYNCS =
       new DiskOfCopy("25 failed fsyncs on one", DiskOfCopy::failFsyncs);
 
-  static final DiskOfCopy SLOW = new DiskOfCopy("14 slow disk of one", DiskOfCopy::slowDown);
+  static final DiskOfCopy SLOW =
+      new DiskOfCopy("14 slow disk of one", stage -> slowDown(stage, 500));
+
+  static final DiskOfCopy HANGING =
+      new DiskOfCopy("14 hanging disk of one", stage -> slowDown(stage, 30_000));
 
   /** Whose fsyncs fail; all for an empty one. */
   private static final List<String> FILES =
@@ -99,16 +103,13 @@ record DiskOfCopy(String name, Harm harm) implements Fault {
     restartWithoutPower(stage, stage.cluster().nodes());
   }
 
-  /** First each fsync takes half a second. Then one hangs, and the others must not wait for it. */
-  private static void slowDown(Stage stage) throws Exception {
+  /** Each fsync takes so long, and the others must not wait for that. */
+  private static void slowDown(Stage stage, int millis) throws Exception {
     ClusterNode slow = stage.cluster().anyOwner(stage.random());
     noteSpeed(stage, "before");
-    PowerFault.order(stage, slow, "fsyncms 500");
-    noteSpeed(stage, "first");
-    noteSpeed(stage, "then");
-    PowerFault.order(stage, slow, "fsyncms 30000");
+    PowerFault.order(stage, slow, "fsyncms " + millis);
     Await.until(
-        "its partitions have left", Duration.ofSeconds(25), slow::partitions, left -> left == 0);
+        "its partitions have left", Duration.ofSeconds(40), slow::partitions, left -> left == 0);
     noteSpeed(stage, "without it");
     slow.disk().heal();
     stage.cluster().recover();

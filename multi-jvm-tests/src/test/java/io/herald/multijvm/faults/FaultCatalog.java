@@ -58,6 +58,7 @@ final class FaultCatalog {
           new Entry(DiskOfCopy.CUT_ALL, 3, 10_000),
           new Entry(DiskOfCopy.FAIL_FSYNCS, 3, 10_000),
           new Entry(DiskOfCopy.SLOW, 1, 10_000),
+          new Entry(DiskOfCopy.HANGING, 1, 10_000),
           new Entry(new ClocksApart(ClusterShape.THREE_COPIES_TIMED), 2, 10_000),
           new Entry(new Halves(ClusterShape.TWO_SHARDED_PARTED), 2, 10_000));
 

@@ -1,31 +1,37 @@
 package io.herald.persistence.replicated;
 
-import java.util.concurrent.TimeUnit;
-
 /**
- * Decides whether this node's disk is too slow for it to lead a Raft group: if a write takes more
- * than 2 s, or if the disk keeps holding up what the other nodes have stored. A single pause must
- * not count, because each move of topics makes their clients wait, too. Times are in nanoseconds.
+ * Decides whether this node's disk is too slow for it to lead a Raft group: if a write takes 2 s,
+ * or if the disk keeps holding up what the other nodes have stored. A short pause must not count,
+ * because each move of topics makes their clients wait, too. Time is counted in checks, so a pause
+ * of the whole process is not taken for one of its disk.
  */
 final class DiskPace {
   /** How often one thread calls {@link #check}. */
-  static final long CHECK_MILLIS = 250;
+  static final int CHECK_MILLIS = 250;
 
-  private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(2);
-  private static final long RECOVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final int STALLS_MAX = 2000 / CHECK_MILLIS;
 
-  /** A late check scores one, and any other takes two away. */
-  private static final int SCORE_MAX = 8;
+  /**
+   * A late check scores one, and any other takes two away. This takes 5 s, so that the store's
+   * periodic sync cannot reach it.
+   */
+  private static final int SCORE_MAX = 5000 / CHECK_MILLIS;
+
+  /** A disk that is slow stays so at this score. */
+  private static final int SCORE_STILL_SLOW = 3;
+
+  /** How long a slow disk has to be quick; doubled at each relapse, as it may only be idle. */
+  private static final int RECOVERY_MIN = 60_000 / CHECK_MILLIS;
+
+  private static final int RECOVERY_MAX = 16 * RECOVERY_MIN;
 
   private long flushed;
-  private long flushedSince;
+  private int stalls;
   private int score;
-  private volatile long slowUntil;
-
-  DiskPace(long now) {
-    flushedSince = now;
-    slowUntil = now;
-  }
+  private int recovery;
+  private long quickChecks = Integer.MAX_VALUE; // since it was last seen to be slow
+  private volatile boolean isSlow;
 
   /**
    * Notes how far the disk is.
@@ -34,19 +40,24 @@ final class DiskPace {
    * @param onDisk the last index that has been fsynced
    * @param isLate whether this disk holds up entries at this moment
    */
-  void check(long now, long written, long onDisk, boolean isLate) {
-    if (written <= onDisk || onDisk != flushed) {
-      flushed = onDisk;
-      flushedSince = now;
-    }
+  void check(long written, long onDisk, boolean isLate) {
+    stalls = written > onDisk && onDisk == flushed ? stalls + 1 : 0;
+    flushed = onDisk;
     score = isLate ? Math.min(SCORE_MAX, score + 1) : Math.max(0, score - 2);
-    if (score == SCORE_MAX || now - flushedSince > STALL_NANOS) {
-      slowUntil = now + RECOVERY_NANOS;
+    if (stalls >= STALLS_MAX || (isLate && score >= (isSlow ? SCORE_STILL_SLOW : SCORE_MAX))) {
+      if (!isSlow) {
+        boolean isRelapse = quickChecks < recovery + RECOVERY_MAX;
+        recovery = isRelapse ? Math.min(RECOVERY_MAX, 2 * recovery) : RECOVERY_MIN;
+      }
+      quickChecks = 0;
+    } else {
+      quickChecks++;
     }
+    isSlow = quickChecks < recovery;
   }
 
-  /** Whether the disk is slow, or has been so within the last minute. */
-  boolean isSlow(long now) {
-    return now - slowUntil < 0;
+  /** Whether the disk is slow, or has been so recently. */
+  boolean isSlow() {
+    return isSlow;
   }
 }

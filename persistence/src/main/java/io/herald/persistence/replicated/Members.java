@@ -112,7 +112,8 @@ record Members(
 
   private static boolean areIntact(Membership group, Endpoint except) throws IOException {
     for (Member member : group.others()) {
-      if (!member.node().equals(except) && !new RemoteReplica(group.group(), member).mayLead()) {
+      if (!member.node().equals(except)
+          && !new RemoteReplica(group.group(), member).fitness().countsAsCopy()) {
         return false;
       }
     }

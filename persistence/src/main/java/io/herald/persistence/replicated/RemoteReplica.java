@@ -17,9 +17,27 @@ import java.util.stream.LongStream;
 record RemoteReplica(ReplicaGroup group, Member member) {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
+  /** What a replica is good for. */
+  enum Fitness {
+    FIT,
+    /** Its node is about to stop, and moves its topics itself. */
+    STOPPING,
+    /** Its disk is slow. */
+    SLOW,
+    /** It is damaged or incomplete, or its disk is full or fails; or it is slow and stopping. */
+    UNFIT;
+
+    boolean mayKeepTopics() {
+      return this == FIT || this == STOPPING;
+    }
+
+    boolean countsAsCopy() {
+      return this == FIT || this == SLOW;
+    }
+  }
+
   private enum Kind {
-    MAY_LEAD,
-    IS_FIT,
+    FITNESS,
     COPY,
     COPY_LOG,
     PAGE,
@@ -42,8 +60,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     try {
       Object answer =
           switch (asked.kind()) {
-            case MAY_LEAD -> machine.mayLead();
-            case IS_FIT -> machine.isFit();
+            case FITNESS -> machine.fitness();
             case COPY -> machine.beginCopy();
             case COPY_LOG -> machine.beginCopy(id, numbers.get(0), numbers.get(1));
             case PAGE -> machine.page(numbers.get(0), numbers.get(1));
@@ -99,14 +116,8 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     return Json.read(answer, type);
   }
 
-  /** Whether that replica is intact, and on a disk that is neither slow nor full. */
-  boolean isFit() throws IOException {
-    return ask(Boolean.class, Kind.IS_FIT, "");
-  }
-
-  /** Whether that replica is fit, and its node is not stopping. */
-  boolean mayLead() throws IOException {
-    return ask(Boolean.class, Kind.MAY_LEAD, "");
+  Fitness fitness() throws IOException {
+    return ask(Fitness.class, Kind.FITNESS, "");
   }
 
   /** Begins a copy of the whole group, as {@link ReplicaMachine#beginCopy()} does. */

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import akka.Done;
 import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.replicated.RemoteReplica.Fitness;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -55,6 +56,7 @@ final class ReplicaGroup {
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
+  private static final long YIELD_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
@@ -72,7 +74,7 @@ final class ReplicaGroup {
   private final long run = ThreadLocalRandom.current().nextLong();
   private final ClientId directClient = ClientId.randomId();
   private final Map<Long, Proposal> proposals = new ConcurrentHashMap<>();
-  private final DiskPace pace = new DiskPace(System.nanoTime());
+  private final DiskPace pace = new DiskPace();
   private final ExecutorService proposer; // one thread
 
   // Guarded by this.
@@ -84,7 +86,9 @@ final class ReplicaGroup {
 
   private RaftServer server;
   private RaftTransport transport;
+  private long yieldNanos = System.nanoTime(); // for the watching thread: the next attempt
   private volatile boolean isDiskFailing;
+  private volatile boolean isDiskSlow;
   private volatile boolean isStopping;
   private volatile String leader = "";
   private volatile long leaderSince;
@@ -236,10 +240,14 @@ final class ReplicaGroup {
    * whether that has succeeded.
    */
   boolean transferLeadershipTo(Member other) {
+    return transferLeadershipIf(Fitness.FIT, other);
+  }
+
+  private boolean transferLeadershipIf(Fitness wanted, Member other) {
     try {
       return isResponsive(other)
           && isInSync(other)
-          && new RemoteReplica(this, other).mayLead()
+          && new RemoteReplica(this, other).fitness() == wanted
           && server
               .transferLeadership(
                   new TransferLeadershipRequest(
@@ -271,25 +279,27 @@ final class ReplicaGroup {
    * Checks whether this node's disk keeps pace with Raft's log ({@link DiskPace}).
    *
    * @param isFailing whether it refuses writes now, of whichever group
+   * @param isSlow whether {@link #findsDiskSlow} holds for any group
    */
-  void watchDisk(boolean isFailing) throws IOException {
+  void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
     isDiskFailing = isFailing;
+    isDiskSlow = isSlow;
     RaftServer.Division own = server.getDivision(id);
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
     boolean isLate = isLate(own, written);
-    pace.check(System.nanoTime(), written, log.getFlushIndex(), isLate);
+    pace.check(written, log.getFlushIndex(), isLate);
   }
 
   /**
    * Whether an entry takes long to reach this disk. That counts on a leader whose followers are a
-   * quorum with it; if all disks are slow, nothing is gained by a move. A follower cannot compare,
-   * and only finds out whether its disk is still slow.
+   * quorum without it; if all disks are slow, nothing is gained by a move. A follower cannot
+   * compare, and only finds out whether its disk is still slow.
    */
   private boolean isLate(RaftServer.Division own, long entry) {
     boolean leads = own.getInfo().isLeader();
-    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || pace.isSlow(System.nanoTime()))) {
+    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || pace.isSlow())) {
       return false;
     }
     LockSupport.parkNanos(FLUSH_NANOS);
@@ -300,23 +310,45 @@ final class ReplicaGroup {
                 > followers.length + 1);
   }
 
-  /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
-  boolean hasBadDisk() {
-    return isDiskFailing || pace.isSlow(System.nanoTime());
+  boolean findsDiskSlow() {
+    return pace.isSlow();
   }
 
-  /** Transfers the leadership to the first follower that can take it; returns whether one did. */
+  /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
+  boolean hasBadDisk() {
+    return isDiskFailing || isDiskSlow;
+  }
+
+  /** What this node is good for, if its copy is intact. */
+  Fitness fitness() {
+    if (isDiskFailing || (isDiskSlow && isStopping)) {
+      return Fitness.UNFIT;
+    }
+    return isDiskSlow ? Fitness.SLOW : isStopping ? Fitness.STOPPING : Fitness.FIT;
+  }
+
+  /**
+   * Transfers the leadership to the first follower that can take it; returns whether one did. For a
+   * node that stops, a slow one is better than none.
+   */
   boolean transferLeadershipToAny(List<Member> others) {
-    return others.stream().anyMatch(this::transferLeadershipTo);
+    return others.stream().anyMatch(this::transferLeadershipTo)
+        || (isStopping && others.stream().anyMatch(any -> transferLeadershipIf(Fitness.SLOW, any)));
+  }
+
+  /** The same, but not again at once, because each attempt can block writes. */
+  boolean yieldLeadership(List<Member> others) {
+    if (System.nanoTime() - yieldNanos < 0) {
+      return false;
+    }
+    boolean hasYielded = transferLeadershipToAny(others);
+    yieldNanos = System.nanoTime() + YIELD_PAUSE_NANOS;
+    return hasYielded;
   }
 
   /** This node is about to stop: others no longer transfer leadership to it. */
   void retire() {
     isStopping = true;
-  }
-
-  boolean isStopping() {
-    return isStopping;
   }
 
   /** Whether a follower has just answered. */

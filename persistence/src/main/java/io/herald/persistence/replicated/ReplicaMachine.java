@@ -9,6 +9,7 @@ import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.Comparison.BehindException;
 import io.herald.persistence.replicated.Comparison.Lengths;
 import io.herald.persistence.replicated.Comparison.Piece;
+import io.herald.persistence.replicated.RemoteReplica.Fitness;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -587,12 +588,8 @@ final class ReplicaMachine extends BaseStateMachine {
     return content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content);
   }
 
-  boolean isFit() {
-    return !isCopying && isIntact() && !group.hasBadDisk();
-  }
-
-  boolean mayLead() {
-    return isFit() && !group.isStopping();
+  Fitness fitness() {
+    return !isCopying && isIntact() ? group.fitness() : Fitness.UNFIT;
   }
 
   /** Whether no log of the group is damaged or incomplete on this node. */

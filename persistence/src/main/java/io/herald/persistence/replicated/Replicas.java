@@ -64,7 +64,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final long LOG_SECONDS = 5;
 
-  private static final long ENDED_CHECKS_MAX = 10_000 / DiskPace.CHECK_MILLIS;
+  private static final int ENDED_CHECKS_MAX = 10_000 / DiskPace.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
   /** How often calls and leaders are checked within {@link ReplicaSettings#failureAfter}. */
@@ -403,6 +403,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
   private void watch() {
     boolean hasLeft = false;
+    boolean isSlow =
+        groups.stream().anyMatch(each -> each.group().findsDiskSlow() && each.isMember());
     for (Membership each : groups) {
       ReplicaGroup group = each.group();
       try {
@@ -416,8 +418,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(disk.isFailing());
-        if (group.hasBadDisk() && each.leads() && group.transferLeadershipToAny(each.others())) {
+        group.watchDisk(disk.isFailing(), isSlow);
+        if (group.hasBadDisk() && each.leads() && group.yieldLeadership(each.others())) {
           LOG.warn(
               "This node's disk is slow, full or failing; transferred the leadership of Raft group"
                   + " {} to another node",
@@ -688,8 +690,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .async(
             () ->
                 asked.equals(settings.self()) // it may not reach its own announced address
-                    ? machine(group).isFit()
-                    : new RemoteReplica(group.group(), group.member(asked)).isFit())
+                    ? machine(group).fitness()
+                    : new RemoteReplica(group.group(), group.member(asked)).fitness())
+        .thenApply(RemoteReplica.Fitness::mayKeepTopics)
         .orTimeout(1, TimeUnit.SECONDS)
         .exceptionally(noAnswer -> false);
   }

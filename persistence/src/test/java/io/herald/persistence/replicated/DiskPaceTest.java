@@ -2,15 +2,16 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("fast")
 class DiskPaceTest {
-  private long now = -5; // System.nanoTime may be negative
-  private final DiskPace pace = new DiskPace(now);
+  private final DiskPace pace = new DiskPace();
+  private long onDisk;
 
   /**
    * Each character is a check. At {@code .} all is on the disk, at {@code L} the disk makes
@@ -19,35 +20,50 @@ class DiskPaceTest {
   @ParameterizedTest(name = "{0}")
   @CsvSource({
     "idle, ., 1000, false",
-    "late for less than 2 s, L, 7, false",
-    "late for 2 s, L, 8, true",
-    "late most of the time, LLLL., 5, true",
-    "late half of the time, L., 1000, false",
-    "a pause of 1.5 s every 5 s, LLLLLL.............., 1000, false",
-    "no progress for 2 s, _, 8, false",
-    "no progress for longer, _, 9, true",
-    "no progress for 2 s again and again, ________., 1000, false",
+    "late for less than 5 s, L, 19, false",
+    "late for 5 s, L, 20, true",
+    "late most of the time, LLLL., 10, true",
+    "late half of the time, LLLL...., 1000, false",
+    "late for 3 s in each sync of the store, LLLLLLLLLLLL........, 1000, false",
+    "no progress for 2 s, _, 8, true",
+    "no progress for less again and again, _______., 1000, false",
   })
   void onlyADiskThatStaysBehindIsSlow(String name, String checks, int times, boolean isSlow) {
     assertThat(run(checks.repeat(times))).isEqualTo(isSlow);
   }
 
   @ParameterizedTest
-  @CsvSource({"., 239, true", "., 240, false", "LLLL., 1000, true", "L..., 1000, false"})
+  @CsvSource({"., 239, true", "., 240, false", "LLL........., 1000, true", "L..., 1000, false"})
   void aSlowDiskHasToBeQuickForAMinute(String checks, int times, boolean isSlow) {
-    run("L".repeat(8) + checks.repeat(times));
-    assertThat(pace.isSlow(now)).isEqualTo(isSlow);
+    run("L".repeat(20) + checks.repeat(times));
+    assertThat(pace.isSlow()).isEqualTo(isSlow);
+  }
+
+  /** Or topics would move twice for each burst of messages. */
+  @Test
+  void aDiskThatIsSlowAgainIsAvoidedForLonger() {
+    assertThat(Stream.generate(this::minutesOfRecovery).limit(6))
+        .containsExactly(1, 2, 4, 8, 16, 16);
+    run(".".repeat(16 * 240));
+    assertThat(minutesOfRecovery()).isEqualTo(1);
+  }
+
+  private int minutesOfRecovery() {
+    run("L".repeat(20));
+    int minutes = 0;
+    for (; pace.isSlow(); minutes++) {
+      run(".".repeat(240));
+    }
+    return minutes;
   }
 
   /** Returns whether the disk was slow at any time. */
   private boolean run(String checks) {
     boolean wasSlow = false;
-    long onDisk = 0;
     for (char check : checks.toCharArray()) {
-      now += TimeUnit.MILLISECONDS.toNanos(DiskPace.CHECK_MILLIS);
       onDisk += check == '_' ? 0 : 1;
-      pace.check(now, check == '.' ? onDisk : onDisk + 1, onDisk, check == 'L');
-      wasSlow |= pace.isSlow(now);
+      pace.check(check == '.' ? onDisk : onDisk + 1, onDisk, check == 'L');
+      wasSlow |= pace.isSlow();
     }
     return wasSlow;
   }
