@@ -28,6 +28,7 @@ final class DiskPace {
 
   private long flushed;
   private int stalls;
+  private boolean wasLate;
   private int score;
   private int recovery;
   private long quickChecks = Integer.MAX_VALUE; // since it was last seen to be slow
@@ -43,6 +44,7 @@ final class DiskPace {
   void check(long written, long onDisk, boolean isLate) {
     stalls = written > onDisk && onDisk == flushed ? stalls + 1 : 0;
     flushed = onDisk;
+    wasLate = isLate;
     score = isLate ? Math.min(SCORE_MAX, score + 1) : Math.max(0, score - 2);
     if (stalls >= STALLS_MAX || (isLate && score >= (isSlow ? SCORE_STILL_SLOW : SCORE_MAX))) {
       if (!isSlow) {
@@ -54,6 +56,11 @@ final class DiskPace {
       quickChecks++;
     }
     isSlow = quickChecks < recovery;
+  }
+
+  /** For how long the disk has made no progress, if it was late at the last check; else 0. */
+  long holdUpMillis() {
+    return wasLate ? (long) stalls * CHECK_MILLIS : 0;
   }
 
   /** Whether the disk is slow, or has been so recently. */

@@ -22,6 +22,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
@@ -56,7 +57,6 @@ final class ReplicaGroup {
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
-  private static final long YIELD_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
@@ -66,6 +66,10 @@ final class ReplicaGroup {
   private static final Executor AFTER_PAUSE =
       CompletableFuture.delayedExecutor(25, TimeUnit.MILLISECONDS);
 
+  private static final Executor AFTER_YIELD =
+      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+
+  private final int number;
   private final RaftGroupId id;
   private volatile int entryBytesMax;
   private final long answeredMillis; // a follower that has answered within this time lives
@@ -74,6 +78,8 @@ final class ReplicaGroup {
   private final long run = ThreadLocalRandom.current().nextLong();
   private final ClientId directClient = ClientId.randomId();
   private final Map<Long, Proposal> proposals = new ConcurrentHashMap<>();
+  private final long holdUpMillisMax;
+  private final AtomicBoolean isYielding = new AtomicBoolean();
   private final DiskPace pace = new DiskPace();
   private final ExecutorService proposer; // one thread
 
@@ -86,7 +92,6 @@ final class ReplicaGroup {
 
   private RaftServer server;
   private RaftTransport transport;
-  private long yieldNanos = System.nanoTime(); // for the watching thread: the next attempt
   private volatile boolean isDiskFailing;
   private volatile boolean isDiskSlow;
   private volatile boolean isStopping;
@@ -99,9 +104,12 @@ final class ReplicaGroup {
       int entryBytesMax,
       Duration failureAfter,
       Runnable leaderHasChanged) {
+    this.number = number;
     this.id = id;
     this.entryBytesMax = entryBytesMax;
     this.answeredMillis = failureAfter.toMillis() / 3; // Raft's leader asks twice as often
+    // The first group renews the leases of all nodes, which must not expire because of one disk.
+    this.holdUpMillisMax = number == 0 ? failureAfter.toMillis() / 4 : Long.MAX_VALUE;
     this.electionNanos = 2 * failureAfter.toNanos();
     this.leaderSince = System.nanoTime() - electionNanos;
     this.leaderHasChanged = leaderHasChanged;
@@ -319,6 +327,11 @@ final class ReplicaGroup {
     return isDiskFailing || isDiskSlow;
   }
 
+  /** Whether another node should lead; for the thread that calls {@link #watchDisk}. */
+  boolean holdsUpOthers() {
+    return hasBadDisk() || pace.holdUpMillis() >= holdUpMillisMax;
+  }
+
   /** What this node is good for, if its copy is intact. */
   Fitness fitness() {
     if (isDiskFailing || (isDiskSlow && isStopping)) {
@@ -336,14 +349,25 @@ final class ReplicaGroup {
         || (isStopping && others.stream().anyMatch(any -> transferLeadershipIf(Fitness.SLOW, any)));
   }
 
-  /** The same, but not again at once, because each attempt can block writes. */
+  /**
+   * The same because of this disk; but not again at once, because each attempt can block writes.
+   */
   boolean yieldLeadership(List<Member> others) {
-    if (System.nanoTime() - yieldNanos < 0) {
+    if (!isYielding.compareAndSet(false, true)) {
       return false;
     }
-    boolean hasYielded = transferLeadershipToAny(others);
-    yieldNanos = System.nanoTime() + YIELD_PAUSE_NANOS;
-    return hasYielded;
+    try {
+      boolean hasYielded = transferLeadershipToAny(others);
+      if (hasYielded) {
+        LOG.warn(
+            "This node's disk is slow, full or failing; transferred the leadership of Raft group {}"
+                + " to another node",
+            number);
+      }
+      return hasYielded;
+    } finally {
+      AFTER_YIELD.execute(() -> isYielding.set(false));
+    }
   }
 
   /** This node is about to stop: others no longer transfer leadership to it. */

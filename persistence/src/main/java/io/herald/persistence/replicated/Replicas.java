@@ -419,11 +419,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           continue;
         }
         group.watchDisk(disk.isFailing(), isSlow);
-        if (group.hasBadDisk() && each.leads() && group.yieldLeadership(each.others())) {
-          LOG.warn(
-              "This node's disk is slow, full or failing; transferred the leadership of Raft group"
-                  + " {} to another node",
-              each.number());
+        if (group.holdsUpOthers() && each.leads()) {
+          // Takes seconds if the disk hangs. Meanwhile this thread must see that the leader is
+          // gone.
+          var unused = connections.async(() -> group.yieldLeadership(each.others()));
         }
         if (each.machine().isPresent()) {
           each.machine().get().resume();
