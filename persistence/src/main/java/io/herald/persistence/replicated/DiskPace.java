@@ -18,9 +18,6 @@ final class DiskPace {
    */
   private static final int SCORE_MAX = 5000 / CHECK_MILLIS;
 
-  /** A disk that is slow stays so at this score. */
-  private static final int SCORE_STILL_SLOW = 3;
-
   /** How long a slow disk has to be quick; doubled at each relapse, as it may only be idle. */
   private static final int RECOVERY_MIN = 60_000 / CHECK_MILLIS;
 
@@ -32,7 +29,6 @@ final class DiskPace {
   private int score;
   private int recovery;
   private long quickChecks = Integer.MAX_VALUE; // since it was last seen to be slow
-  private volatile boolean isSlow;
 
   /**
    * Notes how far the disk is.
@@ -46,8 +42,8 @@ final class DiskPace {
     flushed = onDisk;
     wasLate = isLate;
     score = isLate ? Math.min(SCORE_MAX, score + 1) : Math.max(0, score - 2);
-    if (stalls >= STALLS_MAX || (isLate && score >= (isSlow ? SCORE_STILL_SLOW : SCORE_MAX))) {
-      if (!isSlow) {
+    if (hangs() || score == SCORE_MAX) {
+      if (!isSlow()) {
         boolean isRelapse = quickChecks < recovery + RECOVERY_MAX;
         recovery = isRelapse ? Math.min(RECOVERY_MAX, 2 * recovery) : RECOVERY_MIN;
       }
@@ -55,7 +51,6 @@ final class DiskPace {
     } else {
       quickChecks++;
     }
-    isSlow = quickChecks < recovery;
   }
 
   /** For how long the disk has made no progress, if it was late at the last check; else 0. */
@@ -63,8 +58,12 @@ final class DiskPace {
     return wasLate ? (long) stalls * CHECK_MILLIS : 0;
   }
 
+  boolean hangs() {
+    return stalls >= STALLS_MAX;
+  }
+
   /** Whether the disk is slow, or has been so recently. */
   boolean isSlow() {
-    return isSlow;
+    return quickChecks < recovery;
   }
 }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,11 @@ final class DiskWatch {
 
   boolean isFailing() {
     return hasRepairFailed || hasSyncFailed || hasYielded;
+  }
+
+  /** Whether a group of this node says so about the disk; for the thread that watches them. */
+  boolean inAnyGroup(Predicate<DiskPace> test) {
+    return groups.stream().anyMatch(each -> test.test(each.group().pace()) && each.isMember());
   }
 
   /** The space that other nodes may count on. */

@@ -100,8 +100,9 @@ record Members(
     if (isOwn && group.leads()) {
       var unused =
           group
-              .group()
-              .transferLeadershipTo(group.member(placement.preferredLeader(group.number())));
+                  .group()
+                  .transferLeadershipTo(group.member(placement.preferredLeader(group.number())))
+              || group.group().transferLeadershipToAny(group.others());
     } else if (isOwn && !isUsed(group)) {
       group.remove(self.node());
       leave(group);

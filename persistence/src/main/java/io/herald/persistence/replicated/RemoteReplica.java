@@ -24,7 +24,7 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     STOPPING,
     /** Its disk is slow. */
     SLOW,
-    /** It is damaged or incomplete, or its disk is full or fails; or it is slow and stopping. */
+    /** It is damaged or incomplete, or its disk is full, fails or hangs; or slow and stopping. */
     UNFIT;
 
     boolean mayKeepTopics() {

@@ -67,7 +67,7 @@ final class ReplicaGroup {
       CompletableFuture.delayedExecutor(25, TimeUnit.MILLISECONDS);
 
   private static final Executor AFTER_YIELD =
-      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
   private final int number;
   private final RaftGroupId id;
@@ -109,7 +109,10 @@ final class ReplicaGroup {
     this.entryBytesMax = entryBytesMax;
     this.answeredMillis = failureAfter.toMillis() / 3; // Raft's leader asks twice as often
     // The first group renews the leases of all nodes, which must not expire because of one disk.
-    this.holdUpMillisMax = number == 0 ? failureAfter.toMillis() / 4 : Long.MAX_VALUE;
+    this.holdUpMillisMax =
+        number == 0
+            ? Math.max(2 * DiskPace.CHECK_MILLIS, failureAfter.toMillis() / 4)
+            : Long.MAX_VALUE;
     this.electionNanos = 2 * failureAfter.toNanos();
     this.leaderSince = System.nanoTime() - electionNanos;
     this.leaderHasChanged = leaderHasChanged;
@@ -286,8 +289,8 @@ final class ReplicaGroup {
   /**
    * Checks whether this node's disk keeps pace with Raft's log ({@link DiskPace}).
    *
-   * @param isFailing whether it refuses writes now, of whichever group
-   * @param isSlow whether {@link #findsDiskSlow} holds for any group
+   * @param isFailing whether it refuses writes now or hangs, in whichever group
+   * @param isSlow whether the pace of any group says so
    */
   void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
     isDiskFailing = isFailing;
@@ -318,8 +321,9 @@ final class ReplicaGroup {
                 > followers.length + 1);
   }
 
-  boolean findsDiskSlow() {
-    return pace.isSlow();
+  /** For the thread that calls {@link #watchDisk}. */
+  DiskPace pace() {
+    return pace;
   }
 
   /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
@@ -341,23 +345,27 @@ final class ReplicaGroup {
   }
 
   /**
-   * Transfers the leadership to the first follower that can take it; returns whether one did. For a
-   * node that stops, a slow one is better than none.
+   * Transfers the leadership to the first follower that can take it; returns whether one did. A
+   * slow one is better than none.
    */
   boolean transferLeadershipToAny(List<Member> others) {
     return others.stream().anyMatch(this::transferLeadershipTo)
-        || (isStopping && others.stream().anyMatch(any -> transferLeadershipIf(Fitness.SLOW, any)));
+        || others.stream().anyMatch(any -> transferLeadershipIf(Fitness.SLOW, any));
   }
 
   /**
-   * The same because of this disk; but not again at once, because each attempt can block writes.
+   * The same because of this disk, but not from one slow disk to another; and not again at once,
+   * because each attempt can block writes.
    */
   boolean yieldLeadership(List<Member> others) {
     if (!isYielding.compareAndSet(false, true)) {
       return false;
     }
     try {
-      boolean hasYielded = transferLeadershipToAny(others);
+      boolean hasYielded =
+          isDiskFailing
+              ? transferLeadershipToAny(others)
+              : others.stream().anyMatch(this::transferLeadershipTo);
       if (hasYielded) {
         LOG.warn(
             "This node's disk is slow, full or failing; transferred the leadership of Raft group {}"
@@ -365,6 +373,9 @@ final class ReplicaGroup {
             number);
       }
       return hasYielded;
+    } catch (RuntimeException e) {
+      LOG.debug("cannot transfer the leadership of group {}", number, e);
+      return false;
     } finally {
       AFTER_YIELD.execute(() -> isYielding.set(false));
     }

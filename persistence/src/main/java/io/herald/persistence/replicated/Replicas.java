@@ -403,8 +403,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
   private void watch() {
     boolean hasLeft = false;
-    boolean isSlow =
-        groups.stream().anyMatch(each -> each.group().findsDiskSlow() && each.isMember());
+    boolean isFailing = disk.isFailing() || disk.inAnyGroup(DiskPace::hangs);
+    boolean isSlow = disk.inAnyGroup(DiskPace::isSlow);
     for (Membership each : groups) {
       ReplicaGroup group = each.group();
       try {
@@ -418,7 +418,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(disk.isFailing(), isSlow);
+        group.watchDisk(isFailing, isSlow);
         if (group.holdsUpOthers() && each.leads()) {
           // Takes seconds if the disk hangs. Meanwhile this thread must see that the leader is
           // gone.

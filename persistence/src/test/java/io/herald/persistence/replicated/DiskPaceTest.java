@@ -33,7 +33,12 @@ class DiskPaceTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"., 239, true", "., 240, false", "LLL........., 1000, true", "L..., 1000, false"})
+  @CsvSource({
+    "., 239, true",
+    "., 240, false",
+    "LLLL., 1000, true",
+    "LLLLLLLLLLLL........, 1000, false"
+  })
   void aSlowDiskHasToBeQuickForAMinute(String checks, int times, boolean isSlow) {
     run("L".repeat(20) + checks.repeat(times));
     assertThat(pace.isSlow()).isEqualTo(isSlow);

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.Await;
+import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -17,9 +18,12 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("fast")
 class ReplicaGroupTest {
@@ -59,6 +63,53 @@ class ReplicaGroupTest {
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
         new RaftTransport(behind.node(), null, null, null));
     assertThat(group.transferLeadershipTo(behind)).isFalse();
+  }
+
+  /** A slow disk holds up no removal of another node; one that hangs or fails is no copy. */
+  @ParameterizedTest
+  @CsvSource({
+    "false, false, false, true, true",
+    "false, false, true, true, false",
+    "false, true, false, false, true",
+    "false, true, true, false, false",
+    "true, true, false, false, false"
+  })
+  void whatANodeIsGoodFor(
+      boolean isFailing, boolean isSlow, boolean stops, boolean keepsTopics, boolean isCopy)
+      throws IOException {
+    startWithEntry(7, new long[] {7, 7});
+    group.watchDisk(isFailing, isSlow);
+    if (stops) {
+      group.retire();
+    }
+    assertThat(group.fitness().mayKeepTopics()).isEqualTo(keepsTopics);
+    assertThat(group.fitness().countsAsCopy()).isEqualTo(isCopy);
+  }
+
+  /** Otherwise the leases of all nodes would expire. Without this disk there must be a quorum. */
+  @ParameterizedTest
+  @CsvSource({"7, 7, true", "7, 6, false", "6, 6, false"})
+  void theLeaderOfTheLeasesYieldsIfOnlyItsOwnDiskLacksAnEntry(long one, long other, boolean yields)
+      throws IOException {
+    startWithEntry(6, new long[] {one, other});
+    for (int check = 0; check < 3; check++) {
+      assertThat(group.holdsUpOthers()).isFalse();
+      group.watchDisk(false, false);
+    }
+    assertThat(group.holdsUpOthers()).isEqualTo(yields);
+    assertThat(group.hasBadDisk()).isFalse();
+  }
+
+  /** As the leader, whose last entry is the seventh. */
+  private void startWithEntry(long flushed, long[] confirmed) {
+    Map<String, Object> log =
+        Map.of("getLastEntryTermIndex", TermIndex.valueOf(1, 7), "getFlushIndex", flushed);
+    Map<String, Object> info = Map.of("isLeader", true, "getFollowerMatchIndices", confirmed);
+    Map<String, Object> division =
+        Map.of("getInfo", stub(DivisionInfo.class, info), "getRaftLog", stub(RaftLog.class, log));
+    group.start(
+        stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
+        null);
   }
 
   /** Raft has ended here before this node could apply it. */
