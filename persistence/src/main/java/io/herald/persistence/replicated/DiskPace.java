@@ -10,11 +10,12 @@ final class DiskPace {
   /** How often one thread calls {@link #check}. */
   static final int CHECK_MILLIS = 250;
 
-  private static final int STALLS_MAX = 2000 / CHECK_MILLIS;
+  /** About 2 s, because a check of a slow disk takes time itself. */
+  private static final int STALLS_MAX = 7;
 
   /**
-   * A late check scores one, and any other takes two away. This takes 5 s, so that the store's
-   * periodic sync cannot reach it.
+   * A late check scores one. The next check may find any disk between two writes; each further one
+   * that is not late takes three away. Reaching this takes longer than the store's periodic sync.
    */
   private static final int SCORE_MAX = 5000 / CHECK_MILLIS;
 
@@ -40,9 +41,13 @@ final class DiskPace {
   void check(long written, long onDisk, boolean isLate) {
     stalls = written > onDisk && onDisk == flushed ? stalls + 1 : 0;
     flushed = onDisk;
+    if (isLate) {
+      score = Math.min(SCORE_MAX, score + 1);
+    } else if (!wasLate) {
+      score = Math.max(0, score - 3);
+    }
     wasLate = isLate;
-    score = isLate ? Math.min(SCORE_MAX, score + 1) : Math.max(0, score - 2);
-    if (hangs() || score == SCORE_MAX) {
+    if (hangs() || (isLate && score == SCORE_MAX)) {
       if (!isSlow()) {
         boolean isRelapse = quickChecks < recovery + RECOVERY_MAX;
         recovery = isRelapse ? Math.min(RECOVERY_MAX, 2 * recovery) : RECOVERY_MIN;

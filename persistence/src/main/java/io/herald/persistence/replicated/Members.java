@@ -98,11 +98,10 @@ record Members(
       return;
     }
     if (isOwn && group.leads()) {
-      var unused =
-          group
-                  .group()
-                  .transferLeadershipTo(group.member(placement.preferredLeader(group.number())))
-              || group.group().transferLeadershipToAny(group.others());
+      Member preferred = group.member(placement.preferredLeader(group.number()));
+      if (!group.group().transferLeadershipTo(preferred)) {
+        var unused = group.group().transferLeadershipToAny(group.others());
+      }
     } else if (isOwn && !isUsed(group)) {
       group.remove(self.node());
       leave(group);

@@ -293,14 +293,14 @@ final class ReplicaGroup {
    * @param isSlow whether the pace of any group says so
    */
   void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
-    isDiskFailing = isFailing;
-    isDiskSlow = isSlow;
     RaftServer.Division own = server.getDivision(id);
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
     boolean isLate = isLate(own, written);
     pace.check(written, log.getFlushIndex(), isLate);
+    isDiskFailing = isFailing || pace.hangs();
+    isDiskSlow = isSlow || pace.isSlow();
   }
 
   /**

@@ -420,8 +420,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         }
         group.watchDisk(isFailing, isSlow);
         if (group.holdsUpOthers() && each.leads()) {
-          // Takes seconds if the disk hangs. Meanwhile this thread must see that the leader is
-          // gone.
+          // Takes seconds if the disk hangs, and this thread must see the leader change.
           var unused = connections.async(() -> group.yieldLeadership(each.others()));
         }
         if (each.machine().isPresent()) {

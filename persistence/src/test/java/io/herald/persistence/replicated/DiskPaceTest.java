@@ -22,11 +22,11 @@ class DiskPaceTest {
     "idle, ., 1000, false",
     "late for less than 5 s, L, 19, false",
     "late for 5 s, L, 20, true",
-    "late most of the time, LLLL., 10, true",
+    "late most of the time, LLL., 7, true",
     "late half of the time, LLLL...., 1000, false",
     "late for 3 s in each sync of the store, LLLLLLLLLLLL........, 1000, false",
-    "no progress for 2 s, _, 8, true",
-    "no progress for less again and again, _______., 1000, false",
+    "no progress for 2 s, _, 7, true",
+    "no progress for less again and again, ______., 1000, false",
   })
   void onlyADiskThatStaysBehindIsSlow(String name, String checks, int times, boolean isSlow) {
     assertThat(run(checks.repeat(times))).isEqualTo(isSlow);
