@@ -74,6 +74,14 @@ groups:
         annotations:
           summary: "some messages may have only {{ $value }} of 3 copies"
 
+      - alert: HeraldDiskSlow
+        # Likewise. After a single pause of the disk, it is 1 for a minute.
+        expr: herald_disk_slow == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a slow disk; other nodes run its topics"
+
       - alert: HeraldLeaseFails
         # Nodes that share a store have leases, and renew theirs every two seconds.
         expr: increase(herald_lease_renewal_failures_total[5m]) > 5 or increase(herald_leases_lost_total[15m]) > 0

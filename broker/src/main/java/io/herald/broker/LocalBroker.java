@@ -128,6 +128,7 @@ public final class LocalBroker implements Broker {
     this.connections = new Connections(ClientMemory.ofThisProcess());
     this.reserve = new DiskReserve(store.disk(), settings.store().minFreeSpace());
     stats.leases(store.leases()::figures);
+    store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
     startDiskKeeper();
     this.sharding =

@@ -39,6 +39,7 @@ class MonitoringTest {
   static final Set<String> SHARED_STORE =
       Set.of(
           "herald_complete_copies",
+          "herald_disk_slow",
           "herald_lease_renewal_failures_total",
           "herald_leases_lost_total");
   private static final Pattern NAME = Pattern.compile("\\b(herald|jvm|process)_[a-z0-9_]+");
@@ -90,7 +91,11 @@ class MonitoringTest {
         NsqConnection consumer = NsqConnection.open(node.tcp())) {
       consumer.sub(BROKER.topic(), "channel");
       Set<String> absent =
-          Set.of("herald_complete_copies", "herald_disk_free_bytes", "herald_disk_min_free_bytes");
+          Set.of(
+              "herald_complete_copies",
+              "herald_disk_slow",
+              "herald_disk_free_bytes",
+              "herald_disk_min_free_bytes");
       assertThat(missing(metrics(new HttpProbe(node.http())))).isEqualTo(absent);
       assertPrometheusWatches(List.of(node), absent);
     }

@@ -1,12 +1,25 @@
 package io.herald.broker.stats;
 
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /** The disk of the node's data directory. All zero if the store has none. */
 public final class DiskStats {
   private final AtomicLong freeBytes = new AtomicLong();
   private final AtomicLong minFreeBytes = new AtomicLong();
   private final AtomicLong earlyDeletedBytes = new AtomicLong();
+  private volatile Optional<BooleanSupplier> slowness = Optional.empty();
+
+  /** Sets who knows {@link #isSlow}. */
+  public void slowness(BooleanSupplier source) {
+    slowness = Optional.of(source);
+  }
+
+  /** Whether other nodes run the topics because this disk is slow; empty without copies. */
+  public Optional<Boolean> isSlow() {
+    return slowness.map(BooleanSupplier::getAsBoolean);
+  }
 
   /** Sets the free space, and the part of it that must stay free. */
   public void measured(long free, long minFree) {

@@ -79,6 +79,11 @@ class HomeAllocationTest {
     }
 
     @Override
+    public boolean isDiskSlow() {
+      return false;
+    }
+
+    @Override
     public boolean takeOverIf(boolean isFull, long roomBytes) {
       return false;
     }

@@ -153,6 +153,8 @@ public final class NodeMetrics {
             "Size of finished messages deleted early, because the disk was nearly full.",
             disk.earlyDeletedBytes());
       }
+      String help = "1 while the node leaves its topics to others, because its disk is slow.";
+      disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 
     /** Only if nodes share a store, and own topics by leases. */

@@ -31,6 +31,9 @@ public interface StoreParts {
    */
   CompletionStage<Boolean> isFit(String node, int part);
 
+  /** Whether this node leaves topics to others because its disk is slow; does not block. */
+  boolean isDiskSlow();
+
   /**
    * Tells whether this node's disk is full, about once a second; does not block.
    *

@@ -30,6 +30,7 @@ final class DiskWatch {
   private volatile boolean hasRepairFailed; // the last time, because of this disk
   private volatile boolean hasSyncFailed; // likewise
   private volatile boolean hasYielded; // its topics to other nodes, because it is full
+  private volatile boolean isSlow;
   private volatile long othersFreeBytes; // the least; 0 if they are no majority with room
 
   /** {@code giveUp} is told when repairs have failed for a minute. */
@@ -50,6 +51,23 @@ final class DiskWatch {
   /** Whether a group of this node says so about the disk; for the thread that watches them. */
   boolean inAnyGroup(Predicate<DiskPace> test) {
     return groups.stream().anyMatch(each -> test.test(each.group().pace()) && each.isMember());
+  }
+
+  /** Finds out {@link #isSlow} and logs changes; for the same thread. */
+  void checkPace() {
+    boolean wasSlow = isSlow;
+    isSlow = inAnyGroup(DiskPace::isSlow);
+    if (isSlow && !wasSlow) {
+      LOG.warn(
+          "This node's disk is slow: a write has taken 2 s, or it keeps lagging behind the other"
+              + " nodes. They take over its topics until it has been quick for a while");
+    } else if (wasSlow && !isSlow) {
+      LOG.info("This node's disk is no longer slow; its topics come back within a minute");
+    }
+  }
+
+  boolean isSlow() {
+    return isSlow;
   }
 
   /** The space that other nodes may count on. */

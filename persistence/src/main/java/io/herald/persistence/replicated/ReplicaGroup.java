@@ -367,10 +367,7 @@ final class ReplicaGroup {
               ? transferLeadershipToAny(others)
               : others.stream().anyMatch(this::transferLeadershipTo);
       if (hasYielded) {
-        LOG.warn(
-            "This node's disk is slow, full or failing; transferred the leadership of Raft group {}"
-                + " to another node",
-            number);
+        LOG.info("Another node leads Raft group {} now, because of this node's disk", number);
       }
       return hasYielded;
     } catch (RuntimeException e) {

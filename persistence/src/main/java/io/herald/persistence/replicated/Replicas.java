@@ -404,7 +404,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private void watch() {
     boolean hasLeft = false;
     boolean isFailing = disk.isFailing() || disk.inAnyGroup(DiskPace::hangs);
-    boolean isSlow = disk.inAnyGroup(DiskPace::isSlow);
+    disk.checkPace();
     for (Membership each : groups) {
       ReplicaGroup group = each.group();
       try {
@@ -418,7 +418,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(isFailing, isSlow);
+        group.watchDisk(isFailing, disk.isSlow());
         if (group.holdsUpOthers() && each.leads()) {
           // Takes seconds if the disk hangs, and this thread must see the leader change.
           var unused = connections.async(() -> group.yieldLeadership(each.others()));
@@ -466,6 +466,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (group.group().isStableLeader() && !preferred.equals(settings.self())) {
       var unused = group.group().transferLeadershipTo(group.member(preferred));
     }
+  }
+
+  @Override
+  public boolean isDiskSlow() {
+    return disk.isSlow();
   }
 
   @Override
