@@ -75,7 +75,8 @@ class DiskPaceTest {
   /** Returns whether the disk was slow at any time. */
   private boolean run(String checks) {
     boolean wasSlow = false;
-    for (char check : checks.toCharArray()) {
+    for (int i = 0; i < checks.length(); i++) {
+      char check = checks.charAt(i);
       onDisk += check == '_' ? 0 : 1;
       pace.check(check == '.' ? onDisk : onDisk + 1, onDisk, check == 'L');
       wasSlow |= pace.isSlow();
