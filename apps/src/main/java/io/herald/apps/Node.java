@@ -11,6 +11,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
 import io.herald.apps.cluster.AkkaStartupLog;
+import io.herald.apps.cluster.ClusterAgreement;
 import io.herald.apps.cluster.ClusterConfig;
 import io.herald.apps.cluster.ClusterView;
 import io.herald.apps.cluster.LocalNodeStatus;
@@ -162,7 +163,8 @@ final class Node {
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // what fails after that only follows from it
       stop();
-      throw cause.isPresent() ? new CutOffException(cause.get()) : failure;
+      boolean isMisfit = failure.getCause() instanceof ClusterAgreement.MisfitException;
+      throw cause.isPresent() && !isMisfit ? new CutOffException(cause.get()) : failure;
     }
   }
 

@@ -59,6 +59,15 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
   private static final Duration SAME_AGAIN_AFTER = Duration.ofMinutes(1);
   private static final AtomicReference<Refusal> LAST_LOGGED = new AtomicReference<>();
 
+  /** This node does not fit the cluster. Akka shuts it down as well, but names no setting. */
+  public static final class MisfitException extends IllegalStateException {
+    private static final long serialVersionUID = 1;
+
+    MisfitException(String reason) {
+      super(reason);
+    }
+  }
+
   private record Refusal(String differences, long nanos) {}
 
   /** The values to compare, as part of a node's configuration. */

@@ -110,7 +110,7 @@ final class ClusterMembership {
   }
 
   private void refuse(String reason) {
-    up.completeExceptionally(new IllegalStateException(reason));
+    up.completeExceptionally(new ClusterAgreement.MisfitException(reason));
   }
 
   /**
