@@ -1,33 +1,47 @@
 package io.herald.broker.cluster;
 
+import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.partition.TopicPartition.Append;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
 /**
  * Queues appends for a partition on another node. A limited number and size of them are in flight;
  * the others wait in order. Each gets exactly one answer, from the partition or at its deadline.
+ *
+ * <p>If nothing is in flight and little waits, it goes as one call ({@link AppendCalls}). Nothing
+ * else is sent until that has ended, because it could overtake.
  */
 final class AppendWindow {
+  /** More than this comes from publishers that do not wait, and keeps flowing as messages. */
+  static final int CALL_BYTES_MAX = 64 << 10;
+
   private final RemoteSettings settings;
   private final Sender sender;
+  private final ActorRef<AppendReply> answers;
   private final Map<Long, Outstanding> sent =
       new LinkedHashMap<>(); // in flight, by token, oldest first
   private final Deque<Outstanding> waiting = new ArrayDeque<>();
   private long sentBytes;
   private long lastToken;
+  private List<Append> calling = List.of(); // empty unless a call is under way
 
   /** First token refused by the partition, which writes none of the appends after it. */
   private long turnedAwayFrom = Long.MAX_VALUE;
 
   interface Sender {
-    /** Sends an append. The answer has the same token and must be passed to {@link #answered}. */
-    void send(long token, Append append);
+    /** Sends an append as a message. The answer must be passed to {@link #answered}. */
+    void send(Append append);
+
+    /** Begins a call, whose end must be passed to {@link #callEnded}; false if it cannot. */
+    boolean call(List<Append> appends);
   }
 
   private record Outstanding(Append append, long deadlineNanos) {
@@ -36,7 +50,8 @@ final class AppendWindow {
     }
   }
 
-  AppendWindow(RemoteSettings settings, Sender sender) {
+  AppendWindow(RemoteSettings settings, ActorRef<AppendReply> answers, Sender sender) {
+    this.answers = answers;
     this.settings = settings;
     this.sender = sender;
   }
@@ -58,6 +73,16 @@ final class AppendWindow {
       turnedAwayFrom = Math.min(turnedAwayFrom, reply.token());
     }
     answered.append().replyTo().tell(withToken(reply, answered.append().token()));
+    sendNext();
+  }
+
+  /** Appends that were sent and have no reply are like messages that were lost. */
+  void callEnded(AppendCalls.Ended end) {
+    end.replies().forEach(this::answered);
+    if (!end.isSent()) {
+      calling.stream().filter(append -> sent.containsKey(append.token())).forEach(sender::send);
+    }
+    calling = List.of();
     sendNext();
   }
 
@@ -110,7 +135,7 @@ final class AppendWindow {
 
   /** Whether all appends have been answered. */
   boolean isEmpty() {
-    return sent.isEmpty();
+    return sent.isEmpty() && waiting.isEmpty();
   }
 
   /**
@@ -133,12 +158,22 @@ final class AppendWindow {
   }
 
   private void sendNext() {
+    if (waiting.isEmpty() || !calling.isEmpty()) {
+      return;
+    }
+    boolean isIdle = sent.isEmpty();
+    List<Append> appends = new ArrayList<>();
     while (!waiting.isEmpty() && hasRoomFor(waiting.peek().bytes())) {
       Outstanding next = waiting.remove();
       long token = ++lastToken;
       sent.put(token, next);
       sentBytes += next.bytes();
-      sender.send(token, next.append());
+      appends.add(next.append().answeredTo(token, answers));
+    }
+    if (isIdle && sentBytes <= CALL_BYTES_MAX && sender.call(appends)) {
+      calling = appends;
+    } else {
+      appends.forEach(sender::send);
     }
   }
 

@@ -148,7 +148,11 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
 
   private String node(ActorRef region) {
     Address address = region.path().address();
-    Address node = address.hasLocalScope() ? self : address;
-    return node.getHost().orElse("") + ":" + node.getPort().orElse(0);
+    return node(address.hasLocalScope() ? self : address);
+  }
+
+  /** The cluster address of a node, as the store knows it. */
+  static String node(Address address) {
+    return address.getHost().orElse("") + ":" + address.getPort().orElse(0);
   }
 }

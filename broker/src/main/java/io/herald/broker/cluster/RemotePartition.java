@@ -32,6 +32,8 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.partition.TopicPartition.Subscribe;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 
 /**
  * Represents a partition on another node and accepts the same commands. Appends go through an
@@ -92,6 +94,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       TimerScheduler<TopicPartition.Command> timers,
       int index,
       ActorRef<TopicPartition.Command> partition,
+      Optional<AppendCalls> calls,
       ActorRef<Silence> gateway) {
     super(context);
     context.setLoggerName(RemotePartition.class);
@@ -102,9 +105,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     this.signsOfLife = context.messageAdapter(ActorIdentity.class, identity -> SignOfLife.INSTANCE);
     this.settings = RemoteSettings.of(context.getSystem().settings().config());
     ActorRef<AppendReply> answers = context.messageAdapter(AppendReply.class, Answered::new);
-    this.appends =
-        new AppendWindow(
-            settings, (token, append) -> partition.tell(append.answeredTo(token, answers)));
+    this.appends = new AppendWindow(settings, answers, sender(calls, context.getSelf()));
     context.watchWith(partition, PartitionGone.INSTANCE);
     Cluster.get(context.getSystem())
         .subscriptions()
@@ -116,11 +117,29 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   static Behavior<TopicPartition.Command> create(
-      int index, ActorRef<TopicPartition.Command> partition, ActorRef<Silence> gateway) {
+      int index,
+      ActorRef<TopicPartition.Command> partition,
+      Optional<AppendCalls> calls,
+      ActorRef<Silence> gateway) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
-                timers -> new RemotePartition(context, timers, index, partition, gateway)));
+                timers -> new RemotePartition(context, timers, index, partition, calls, gateway)));
+  }
+
+  private AppendWindow.Sender sender(
+      Optional<AppendCalls> calls, ActorRef<TopicPartition.Command> self) {
+    return new AppendWindow.Sender() {
+      @Override
+      public void send(Append append) {
+        partition.tell(append);
+      }
+
+      @Override
+      public boolean call(List<Append> all) {
+        return calls.isPresent() && calls.get().call(partition, all, self::tell);
+      }
+    };
   }
 
   /**
@@ -144,6 +163,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       onAppend(append);
     } else if (command instanceof Answered answered) {
       appends.answered(answered.reply());
+      return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
+    } else if (command instanceof AppendCalls.Ended ended) {
+      appends.callEnded(ended);
       return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
     } else if (command instanceof Subscribe subscribe) {
       getContext()

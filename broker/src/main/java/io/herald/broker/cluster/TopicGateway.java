@@ -343,7 +343,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     ActorRef<TopicPartition.Command> standIn =
         getContext()
             .spawnAnonymous(
-                RemotePartition.create(index, actor, getContext().getSelf().narrow()),
+                RemotePartition.create(
+                    index, actor, sharding.calls(), getContext().getSelf().narrow()),
                 DispatcherSelector.sameAsParent());
     return new PartitionRef(index, standIn, false);
   }

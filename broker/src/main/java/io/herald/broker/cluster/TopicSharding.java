@@ -91,6 +91,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
   private final Supplier<Optional<String>> storeTrouble;
   private final Map<TopicName, Set<TopicGateway.Hosted>> hosted = new HashMap<>(); // guards itself
   private final LoadPlacement placement;
+  private final Optional<AppendCalls> calls;
   private final EntityRoute<Topic.Command> topics;
   private final EntityRoute<PartitionEntity.Command> partitions;
 
@@ -105,6 +106,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
     this.leases = leases;
     this.storeTrouble = storeTrouble;
     this.placement = LoadPlacement.start(system, shared.stats());
+    this.calls = parts.map(each -> AppendCalls.start(system, each.calls()));
     int shards = ClusterShardingSettings.create(system).numberOfShards();
     this.topics =
         new EntityRoute<>(
@@ -401,6 +403,11 @@ public final class TopicSharding implements Topics.ClusterTopics {
   /** Why this node cannot use the store; empty if it can. */
   Optional<String> storeTrouble() {
     return storeTrouble.get();
+  }
+
+  /** Empty unless the store has connections between the nodes. */
+  Optional<AppendCalls> calls() {
+    return calls;
   }
 
   boolean isLocal(ActorRef<?> actor) {

@@ -21,7 +21,9 @@ class AppendWindowTest {
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
   private final TestInbox<AppendReply> publisher = TestInbox.create();
-  private final List<Long> sent = new ArrayList<>();
+  private final List<Integer> sent = new ArrayList<>(); // as messages, by the publisher's token
+  private final List<List<Long>> calls = new ArrayList<>(); // by the window's tokens
+  private boolean mayCall;
   private final List<Long> tokens = new ArrayList<>();
   private final AppendWindow window =
       new AppendWindow(
@@ -32,9 +34,18 @@ class AppendWindowTest {
               1000,
               4,
               Duration.ofSeconds(5)),
-          (token, append) -> {
-            tokens.add(token);
-            sent.add(append.token());
+          TestInbox.<AppendReply>create().getRef(),
+          new AppendWindow.Sender() {
+            @Override
+            public void send(Append append) {
+              tokens.add(append.token());
+              sent.add(append.bodyBytes());
+            }
+
+            @Override
+            public boolean call(List<Append> appends) {
+              return mayCall && calls.add(appends.stream().map(Append::token).toList());
+            }
           });
 
   private void append(long token, int bytes, long now) {
@@ -43,7 +54,7 @@ class AppendWindowTest {
             token,
             new byte[bytes],
             1,
-            1,
+            (int) token, // the window gives it another one
             Deferrals.NONE,
             PublishMetadata.UNKNOWN,
             publisher.getRef()),
@@ -73,9 +84,9 @@ class AppendWindowTest {
     append(1, 600, 0);
     append(2, 600, 0);
     append(3, 10, 0);
-    assertThat(sent).containsExactly(1L);
+    assertThat(sent).containsExactly(1);
     window.answered(new Appended(tokens.get(0), 0, false));
-    assertThat(sent).containsExactly(1L, 2L, 3L);
+    assertThat(sent).containsExactly(1, 2, 3);
   }
 
   @Test
@@ -83,16 +94,16 @@ class AppendWindowTest {
     for (int n = 1; n <= 6; n++) {
       append(n, 1, 0);
     }
-    assertThat(sent).containsExactly(1L, 2L, 3L, 4L);
+    assertThat(sent).containsExactly(1, 2, 3, 4);
     window.answered(new Appended(tokens.get(2), 0, false));
-    assertThat(sent).containsExactly(1L, 2L, 3L, 4L, 5L);
+    assertThat(sent).containsExactly(1, 2, 3, 4, 5);
   }
 
   @Test
   void anAppendLargerThanTheWindowGoesAlone() {
     append(1, 5000, 0);
     append(2, 1, 0);
-    assertThat(sent).containsExactly(1L);
+    assertThat(sent).containsExactly(1);
   }
 
   @Test
@@ -118,7 +129,7 @@ class AppendWindowTest {
     window.expire(11 * SECOND, "no answer");
     assertThat(publisher.getAllReceived())
         .containsExactly(new Unconfirmed(1, "no answer"), new Rejected(2, "no answer"));
-    assertThat(sent).containsExactly(1L, 3L);
+    assertThat(sent).containsExactly(1, 3);
   }
 
   @Test
@@ -137,6 +148,66 @@ class AppendWindowTest {
     window.partitionGone("gone");
     assertThat(publisher.getAllReceived())
         .containsExactly(new Unconfirmed(1, "gone"), new TopicGone(2));
+  }
+
+  private void endCall(boolean isSent, AppendReply... replies) {
+    window.callEnded(new AppendCalls.Ended(isSent, List.of(replies)));
+  }
+
+  @Test
+  void whatComesDuringACallIsTheNextCall() {
+    mayCall = true;
+    for (int n = 71; n <= 73; n++) {
+      append(n, 10, 0);
+    }
+    assertThat(calls).containsExactly(List.of(1L));
+    endCall(true, new Appended(1, 0, false));
+    assertThat(publisher.getAllReceived()).containsExactly(new Appended(71, 0, false));
+    assertThat(calls).containsExactly(List.of(1L), List.of(2L, 3L));
+    assertThat(sent).isEmpty();
+  }
+
+  @Test
+  void aCallNeverOvertakesAMessage() {
+    append(1, 10, 0);
+    mayCall = true;
+    append(2, 10, 0);
+    window.answered(new Appended(1, 0, false));
+    window.answered(new Appended(2, 0, false));
+    append(3, AppendWindow.CALL_BYTES_MAX + 1, 0);
+    assertThat(sent).containsExactly(1, 2, 3);
+    assertThat(calls).isEmpty();
+  }
+
+  @Test
+  void onlyACallThatWasNeverSentIsRepeatedAsMessages() {
+    mayCall = true;
+    append(1, 10, 0);
+    append(2, 10, 0);
+    endCall(false);
+    assertThat(sent).containsExactly(1, 2);
+    window.answered(new Appended(1, 0, false));
+    window.answered(new Appended(2, 0, false));
+    publisher.getAllReceived();
+    append(3, 10, 0);
+    endCall(true);
+    window.expire(10 * SECOND, "no answer");
+    assertThat(sent).containsExactly(1, 2);
+    assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
+  }
+
+  /** It may still arrive. The window is not empty meanwhile, so its deadlines are checked. */
+  @Test
+  void nothingOvertakesACallThatWasGivenUp() {
+    mayCall = true;
+    append(1, 10, 0);
+    window.giveUpSent("silent");
+    append(2, 10, 0);
+    assertThat(window.isEmpty()).isFalse();
+    assertThat(calls).hasSize(1);
+    endCall(false);
+    assertThat(calls).containsExactly(List.of(1L), List.of(2L));
+    assertThat(sent).isEmpty();
   }
 
   @Test

@@ -40,6 +40,7 @@ class EveryMessageHasItsPlaceTest {
   /** Told by an actor's parent, its children, or others that always share its node. */
   private static final Set<String> NODE_LOCAL =
       Set.of(
+          "AppendCalls$Ended",
           "Channel$Ask",
           "Channel$Close",
           "Channel$CloseIfDeserted",

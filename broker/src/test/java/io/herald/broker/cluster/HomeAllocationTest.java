@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import akka.actor.Address;
+import io.herald.persistence.lease.NodeCalls;
 import io.herald.persistence.lease.StoreParts;
 import java.util.List;
 import java.util.Map;
@@ -76,6 +77,11 @@ class HomeAllocationTest {
     @Override
     public CompletionStage<Boolean> isFit(String node, int part) {
       return CompletableFuture.completedFuture(!node.equals(unfit));
+    }
+
+    @Override
+    public NodeCalls calls() {
+      return null; // placement makes none
     }
 
     @Override

@@ -22,17 +22,26 @@ import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.stats.ClientStats;
+import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Publisher;
+import io.herald.persistence.lease.NodeCalls;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
+import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -114,11 +123,78 @@ class RemotePartitionTest {
   @Test
   void whatWaitsForAnAnswerIsRefusedWhenItsNodeStopsUsingTheTopic() {
     TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
-    remote = world.other.spawn(RemotePartition.create(0, silent.ref(), world.silences.ref()));
+    remote = world.remotePartition(silent.ref(), Optional.empty());
     append(7, List.of("hello".getBytes(US_ASCII)));
     silent.receiveMessage(PATIENCE);
     world.other.stop(remote, PATIENCE);
     assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).token()).isEqualTo(7);
+  }
+
+  /** Joins both nodes without sockets; RaftConnectionsTest and ThreeCopiesTest have real ones. */
+  private final class Calls implements NodeCalls {
+    final AtomicInteger made = new AtomicInteger();
+    volatile boolean isReachable = true;
+    private Handler owner;
+
+    Calls(ActorRef<TopicPartition.Command> partition) {
+      AppendCalls.start(world.owner.kit.system(), this);
+      AppendCalls caller = AppendCalls.start(world.other.system(), this);
+      remote = world.remotePartition(world.fromOther(partition), Optional.of(caller));
+    }
+
+    @Override
+    public void answerWith(Handler handler) {
+      owner = owner == null ? handler : owner;
+    }
+
+    @Override
+    public CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit) {
+      made.incrementAndGet();
+      return CompletableFuture.supplyAsync(
+          () -> {
+            try {
+              if (!isReachable) {
+                throw new NotSentException(new IOException("refused"));
+              }
+              return owner.answer(request);
+            } catch (IOException failure) {
+              throw new CompletionException(failure);
+            }
+          });
+    }
+  }
+
+  @Test
+  void aWaitingPublisherIsServedByCallsAndByMessagesOnceTheyFail() {
+    Calls calls = new Calls(world.owner.partition());
+    int called = AppendCalls.AT_ONCE + 1; // each has given its place back
+    for (int n = 0; n < called + 3; n++) {
+      calls.isReachable = n < called;
+      publish(n, n + 1);
+    }
+    assertThat(calls.made).hasValue(called + 1);
+    TestConsumer consumer = consumer().ready(100);
+    for (int n = 0; n < called + 3; n++) {
+      assertThat(consumer.next().body()).isEqualTo("m" + n);
+    }
+  }
+
+  /** So a move gives the publisher no error: its connection finds the new place. */
+  @Test
+  void aCallToAPartitionThatHasStoppedIsTurnedAway() {
+    world.owner.kit.spawn(LostLetters.create());
+    TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
+    Calls calls = new Calls(stopped.ref());
+    AppendCalls caller = AppendCalls.start(world.other.system(), calls);
+    stopped.stop();
+    world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), PATIENCE);
+    Publisher.Layout one = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
+    var append =
+        new TopicPartition.Append(
+            7, one.frames(), 1, 1, Deferrals.NONE, one.metadata(), publisher.ref());
+    TestProbe<AppendCalls.Ended> ended = world.other.createTestProbe();
+    caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
+    assertThat(ended.receiveMessage(PATIENCE).replies()).containsExactly(new TopicGone(7));
   }
 
   @Test

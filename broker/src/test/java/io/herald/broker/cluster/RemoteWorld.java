@@ -19,6 +19,7 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.stream.StreamSupport;
 
 /** A partition on one node, and another node that joins it over TCP; both in this JVM. */
@@ -86,7 +87,12 @@ final class RemoteWorld implements AutoCloseable {
 
   /** The partition as connections of the other node reach it. */
   ActorRef<TopicPartition.Command> remotePartition() {
-    return other.spawn(RemotePartition.create(0, fromOther(owner.partition()), silences.ref()));
+    return remotePartition(fromOther(owner.partition()), Optional.empty());
+  }
+
+  ActorRef<TopicPartition.Command> remotePartition(
+      ActorRef<TopicPartition.Command> partition, Optional<AppendCalls> calls) {
+    return other.spawn(RemotePartition.create(0, partition, calls, silences.ref()));
   }
 
   /** An actor of the owner's node as the other node sees it. */

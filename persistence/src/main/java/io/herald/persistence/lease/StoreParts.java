@@ -42,6 +42,9 @@ public interface StoreParts {
    */
   boolean takeOverIf(boolean isFull, long roomBytes);
 
+  /** Calls to the other nodes that have parts. */
+  NodeCalls calls();
+
   /** Transfers the leadership of all parts to other nodes, because this one is about to stop. */
   CompletionStage<Done> leave();
 

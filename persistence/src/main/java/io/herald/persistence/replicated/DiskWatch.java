@@ -30,6 +30,7 @@ final class DiskWatch {
   private volatile boolean hasRepairFailed; // the last time, because of this disk
   private volatile boolean hasSyncFailed; // likewise
   private volatile boolean hasYielded; // its topics to other nodes, because it is full
+  private volatile boolean hangs;
   private volatile boolean isSlow;
   private volatile long othersFreeBytes; // the least; 0 if they are no majority with room
 
@@ -44,17 +45,18 @@ final class DiskWatch {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
+  /** Whether the disk refuses writes, hangs, or is too full for this node's topics. */
   boolean isFailing() {
-    return hasRepairFailed || hasSyncFailed || hasYielded;
+    return hasRepairFailed || hasSyncFailed || hangs || hasYielded;
   }
 
-  /** Whether a group of this node says so about the disk; for the thread that watches them. */
-  boolean inAnyGroup(Predicate<DiskPace> test) {
+  private boolean inAnyGroup(Predicate<DiskPace> test) {
     return groups.stream().anyMatch(each -> test.test(each.group().pace()) && each.isMember());
   }
 
-  /** Finds out {@link #isSlow} and logs changes; for the same thread. */
+  /** Asks the groups whether the disk hangs or is slow; for the thread that watches them. */
   void checkPace() {
+    hangs = inAnyGroup(DiskPace::hangs);
     boolean wasSlow = isSlow;
     isSlow = inAnyGroup(DiskPace::isSlow);
     if (isSlow && !wasSlow) {

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.lease.NodeCalls;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutorService;
@@ -32,8 +34,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,7 +54,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Sockets have no timeouts, which would not limit writes. One thread closes those that are late.
  */
-final class RaftConnections implements AutoCloseable {
+final class RaftConnections implements NodeCalls, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
 
   /** For calls that wait neither for much data nor for a slow disk. */
@@ -90,7 +94,9 @@ final class RaftConnections implements AutoCloseable {
     READ_INDEX,
     REQUEST,
     MEMBERS,
-    SUCCESSION;
+    SUCCESSION,
+    /** One of {@link NodeCalls}. */
+    BROKER;
 
     @SuppressWarnings("EnumOrdinal") // as said above
     int code() {
@@ -118,6 +124,10 @@ final class RaftConnections implements AutoCloseable {
   private final Set<Endpoint> probed = ConcurrentHashMap.newKeySet();
   private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
   private volatile long messageBytesMax = MESSAGE_BYTES;
+  private volatile Handler broker =
+      request -> {
+        throw new IOException("this node runs no topics");
+      };
   private volatile ServerSocketChannel listener; // null before this node listens
 
   /**
@@ -149,7 +159,12 @@ final class RaftConnections implements AutoCloseable {
     Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
     for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
       var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
-      Connection connection = old == null ? connect(node, call) : old;
+      Connection connection;
+      try {
+        connection = old == null ? connect(node, call) : old;
+      } catch (IOException failure) { // Raft's callers look at its type
+        throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
+      }
       Frame answer;
       try {
         connection.endAfter(limit);
@@ -159,7 +174,8 @@ final class RaftConnections implements AutoCloseable {
       } catch (IOException | RuntimeException failure) {
         connection.close();
         // A node that has restarted has closed all connections that were waiting here.
-        if (old != null && !connection.isGivenUp && !Thread.currentThread().isInterrupted()) {
+        boolean isStale = old != null && !connection.isGivenUp;
+        if (isStale && kind != Kind.BROKER && !Thread.currentThread().isInterrupted()) {
           continue;
         }
         if (System.nanoTime() - connection.deadline > 0) {
@@ -178,6 +194,30 @@ final class RaftConnections implements AutoCloseable {
     }
   }
 
+  /** Raft's regular calls have found the connections that a restart of that node has closed. */
+  @Override
+  public CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit) {
+    return async(() -> unwrap(call(Endpoint.parse(node), Kind.BROKER, wrap(request), limit)));
+  }
+
+  @Override
+  public void answerWith(Handler handler) {
+    broker = handler;
+  }
+
+  /** For the {@link Service}. */
+  MessageLite answerBroker(byte[] request) throws IOException {
+    return wrap(broker.answer(unwrap(request)));
+  }
+
+  private static MessageLite wrap(byte[] bytes) {
+    return BytesValue.of(UnsafeByteOperations.unsafeWrap(bytes));
+  }
+
+  private static byte[] unwrap(byte[] message) throws IOException {
+    return BytesValue.parseFrom(message).getValue().toByteArray();
+  }
+
   /** Makes calls on another thread. */
   <T> CompletableFuture<T> async(Blocking<T> calls) {
     try {
@@ -191,7 +231,7 @@ final class RaftConnections implements AutoCloseable {
           },
           threads);
     } catch (RejectedExecutionException | OutOfMemoryError noThread) {
-      return CompletableFuture.failedFuture(new IOException("cannot start a thread", noThread));
+      return CompletableFuture.failedFuture(new NotSentException(noThread));
     }
   }
 

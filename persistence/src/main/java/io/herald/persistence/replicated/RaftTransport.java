@@ -394,6 +394,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       case SUCCESSION -> confirmEnd(StartLeaderElectionRequestProto.parseFrom(request));
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
+      case BROKER -> connections.answerBroker(request);
       case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
     };
   }

@@ -8,6 +8,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.lease.LeaseTable;
+import io.herald.persistence.lease.NodeCalls;
 import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.replicated.Identity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
@@ -403,7 +404,6 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
   private void watch() {
     boolean hasLeft = false;
-    boolean isFailing = disk.isFailing() || disk.inAnyGroup(DiskPace::hangs);
     disk.checkPace();
     for (Membership each : groups) {
       ReplicaGroup group = each.group();
@@ -418,7 +418,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
           continue;
         }
-        group.watchDisk(isFailing, disk.isSlow());
+        group.watchDisk(disk.isFailing(), disk.isSlow());
         if (group.holdsUpOthers() && each.leads()) {
           // Takes seconds if the disk hangs, and this thread must see the leader change.
           var unused = connections.async(() -> group.yieldLeadership(each.others()));
@@ -466,6 +466,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (group.group().isStableLeader() && !preferred.equals(settings.self())) {
       var unused = group.group().transferLeadershipTo(group.member(preferred));
     }
+  }
+
+  @Override
+  public NodeCalls calls() {
+    return connections;
   }
 
   @Override

@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.lease.NodeCalls;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.security.KeyStore;
@@ -62,6 +64,26 @@ class RaftConnectionsTest {
     before.close();
     start(second);
     assertThat(call(caller, "two")).isEqualTo("two");
+  }
+
+  /** A second one could store a message twice. */
+  @Test
+  void aCallOfTheBrokerIsNotRepeatedAndSaysIfItWasNeverSent() throws Exception {
+    RaftConnections caller = start(first);
+    assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
+    assertThatThrownBy(() -> call(caller, "one")).isInstanceOf(ConnectException.class);
+    RaftConnections before = start(second);
+    assertThat(callOnce(caller)).containsExactly(7);
+    before.close();
+    start(second);
+    assertThatThrownBy(() -> callOnce(caller)).hasCauseExactlyInstanceOf(IOException.class);
+  }
+
+  private byte[] callOnce(RaftConnections caller) {
+    return caller
+        .callOnce(second.toString(), new byte[] {7}, FOR_EVER)
+        .toCompletableFuture()
+        .join();
   }
 
   @Test
