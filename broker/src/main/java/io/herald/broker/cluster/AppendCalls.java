@@ -46,8 +46,8 @@ final class AppendCalls {
   /** Limits the threads on both nodes. So many busy partitions fill Akka's batches anyway. */
   static final int AT_ONCE = 16;
 
-  /** How long a node gets no calls after one has failed. */
-  private static final long PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+  /** After a call has failed, an empty one finds out so often whether they work again. */
+  private static final long PROBE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /**
    * The end of a call.
@@ -91,8 +91,14 @@ final class AppendCalls {
       ActorRef<TopicPartition.Command> partition, List<Append> appends, Consumer<Ended> ended) {
     String node = HomeAllocation.node(partition.path().address());
     Long failed = failedNanos.get(node);
-    if ((failed != null && System.nanoTime() - failed < PAUSE_NANOS)
-        || free.availablePermits() == 0) {
+    long now = System.nanoTime();
+    if (failed != null && now - failed > PROBE_NANOS && failedNanos.replace(node, failed, now)) {
+      var unused =
+          calls
+              .callOnce(node, write(refs.toSerializationFormat(partition), List.of()), deadline)
+              .thenRun(() -> failedNanos.remove(node));
+    }
+    if (failed != null || free.availablePermits() == 0) {
       return false;
     }
     byte[] request = write(refs.toSerializationFormat(partition), appends);
@@ -123,8 +129,9 @@ final class AppendCalls {
     Contents<Append> call = read(request, Append.class);
     ActorRef<TopicPartition.Command> partition = refs.resolveActorRef(call.actor());
     List<CompletableFuture<Object>> replies = new ArrayList<>();
+    Timeout patience = Timeout.create(deadline.minus(deadline.dividedBy(10))); // the caller waits
     for (Append append : call.messages()) {
-      FutureRef<Object> reply = FutureRef.apply(system.classicSystem(), Timeout.create(deadline));
+      FutureRef<Object> reply = FutureRef.apply(system.classicSystem(), patience);
       partition.tell(append.answeredTo(append.token(), Adapter.toTyped(reply.ref())));
       replies.add(FutureConverters.asJava(reply.future()).toCompletableFuture());
     }

@@ -10,7 +10,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
 
 /**
  * Queues appends for a partition on another node. A limited number and size of them are in flight;
@@ -31,6 +31,7 @@ final class AppendWindow {
   private final Deque<Outstanding> waiting = new ArrayDeque<>();
   private long sentBytes;
   private long lastToken;
+  private long lastCalled; // token of the last call that was sent and has ended
   private List<Append> calling = List.of(); // empty unless a call is under way
 
   /** First token refused by the partition, which writes none of the appends after it. */
@@ -76,13 +77,28 @@ final class AppendWindow {
     sendNext();
   }
 
-  /** Appends that were sent and have no reply are like messages that were lost. */
+  /** Appends that were sent and have no reply stay in flight, until {@link #giveUpLost}. */
   void callEnded(AppendCalls.Ended end) {
     end.replies().forEach(this::answered);
-    if (!end.isSent()) {
+    if (end.isSent()) {
+      lastCalled = lastToken;
+    } else {
       calling.stream().filter(append -> sent.containsKey(append.token())).forEach(sender::send);
     }
     calling = List.of();
+    sendNext();
+  }
+
+  boolean isCalling() {
+    return !calling.isEmpty();
+  }
+
+  /**
+   * The partition's node lives, so nothing else would end the wait for a call that has failed. If
+   * the node has died, an early error would only lead its publisher into the next one.
+   */
+  void giveUpLost(String reason) {
+    giveUpSent((token, append) -> token <= lastCalled, reason);
     sendNext();
   }
 
@@ -112,20 +128,26 @@ final class AppendWindow {
    * safely repeat them at once.
    */
   void silent(String reason) {
+    turnAwayWaiting();
+    giveUpSent((token, append) -> append.metadata().key().isPresent(), reason);
+  }
+
+  /** Returns the appends that were never sent. */
+  void turnAwayWaiting() {
     waiting.forEach(each -> each.append().turnAway());
     waiting.clear();
-    giveUpSent(append -> append.metadata().key().isPresent(), reason);
   }
 
   /** Gives up all appends that were sent; it is unknown whether they are stored. */
   void giveUpSent(String reason) {
-    giveUpSent(append -> true, reason);
+    giveUpSent((token, append) -> true, reason);
   }
 
-  private void giveUpSent(Predicate<Append> which, String reason) {
-    for (Iterator<Outstanding> each = sent.values().iterator(); each.hasNext(); ) {
-      Outstanding next = each.next();
-      if (which.test(next.append())) {
+  private void giveUpSent(BiPredicate<Long, Append> which, String reason) {
+    for (var each = sent.entrySet().iterator(); each.hasNext(); ) {
+      Map.Entry<Long, Outstanding> entry = each.next();
+      Outstanding next = entry.getValue();
+      if (which.test(entry.getKey(), next.append())) {
         each.remove();
         sentBytes -= next.bytes();
         next.append().giveUp(reason);
@@ -151,14 +173,13 @@ final class AppendWindow {
             each.append().giveUp(reason);
           }
         });
-    waiting.forEach(each -> each.append().turnAway());
+    turnAwayWaiting();
     sent.clear();
-    waiting.clear();
     sentBytes = 0;
   }
 
   private void sendNext() {
-    if (waiting.isEmpty() || !calling.isEmpty()) {
+    if (waiting.isEmpty() || isCalling()) {
       return;
     }
     boolean isIdle = sent.isEmpty();

@@ -177,6 +177,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     } else if (command == SignOfLife.INSTANCE) {
       askedNanos = 0;
       silent(false);
+      appends.giveUpLost("the answer from " + node() + " was lost");
     } else if (command instanceof Unreachable unreachable) {
       if (unreachable.node().equals(partition.path().address())) {
         endSubscriptions();
@@ -184,7 +185,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     } else if (command == PartitionGone.INSTANCE) {
       return onPartitionGone();
     } else if (command == LateAnswersOver.INSTANCE) {
-      return Behaviors.stopped();
+      return appends.isCalling() ? onPartitionGone() : Behaviors.stopped(); // a call has a limit
     } else {
       partition.tell(command);
     }
@@ -255,6 +256,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     isGone = true;
     timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
+    appends.turnAwayWaiting();
     if (appends.isEmpty() || isUnreachable() || !isMember()) { // a dead node sends none
       return Behaviors.stopped();
     }

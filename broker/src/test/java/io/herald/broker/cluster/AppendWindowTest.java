@@ -190,9 +190,11 @@ class AppendWindowTest {
     window.answered(new Appended(2, 0, false));
     publisher.getAllReceived();
     append(3, 10, 0);
+    window.giveUpLost("too early");
     endCall(true);
-    window.expire(10 * SECOND, "no answer");
-    assertThat(sent).containsExactly(1, 2);
+    append(4, 10, 0);
+    window.giveUpLost("no answer");
+    assertThat(sent).containsExactly(1, 2, 4);
     assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
   }
 

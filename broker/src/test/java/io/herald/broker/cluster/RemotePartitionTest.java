@@ -134,6 +134,7 @@ class RemotePartitionTest {
   private final class Calls implements NodeCalls {
     final AtomicInteger made = new AtomicInteger();
     volatile boolean isReachable = true;
+    volatile boolean losesAnswers;
     private Handler owner;
 
     Calls(ActorRef<TopicPartition.Command> partition) {
@@ -156,7 +157,11 @@ class RemotePartitionTest {
               if (!isReachable) {
                 throw new NotSentException(new IOException("refused"));
               }
-              return owner.answer(request);
+              byte[] answer = owner.answer(request);
+              if (losesAnswers) {
+                throw new IOException("reset");
+              }
+              return answer;
             } catch (IOException failure) {
               throw new CompletionException(failure);
             }
@@ -177,6 +182,33 @@ class RemotePartitionTest {
     for (int n = 0; n < called + 3; n++) {
       assertThat(consumer.next().body()).isEqualTo("m" + n);
     }
+  }
+
+  @Test
+  void aLostAnswerIsReportedWithoutWaitingForTheDeadlineAndNothingIsStoredTwice() {
+    new Calls(world.owner.partition()).losesAnswers = true;
+    append(7, List.of("first".getBytes(US_ASCII)));
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).reason())
+        .endsWith("was lost");
+    publish(8, 9);
+    TestConsumer consumer = consumer().ready(2);
+    assertThat(List.of(consumer.next().body(), consumer.next().body()))
+        .containsExactly("first", "m8");
+  }
+
+  /** Sent to a partition that has gone, it could end as unknown. */
+  @Test
+  void whatWaitsBehindACallIsTurnedAwayWhenThePartitionGoes() {
+    TestProbe<TopicPartition.Command> moving = world.owner.kit.createTestProbe();
+    Calls calls = new Calls(moving.ref());
+    append(1, List.of(new byte[1]));
+    append(2, List.of(new byte[1]));
+    var first = moving.expectMessageClass(TopicPartition.Append.class, PATIENCE);
+    moving.stop();
+    publisher.expectMessage(PATIENCE, new TopicGone(2));
+    first.replyTo().tell(new Appended(first.token(), 0, false));
+    expectAppended(1);
+    assertThat(calls.made).hasValue(1);
   }
 
   /** So a move gives the publisher no error: its connection finds the new place. */
