@@ -6,6 +6,7 @@ import io.herald.broker.partition.TopicPartition.Append;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -37,6 +38,11 @@ final class AppendWindow {
   /** First token refused by the partition, which writes none of the appends after it. */
   private long turnedAwayFrom = Long.MAX_VALUE;
 
+  /** The last token that each publisher was given back, until it has had time to notice. */
+  private final Map<ActorRef<AppendReply>, Long> returned = new HashMap<>();
+
+  private boolean hasReturned; // since the last check of deadlines
+
   interface Sender {
     /** Sends an append as a message. The answer must be passed to {@link #answered}. */
     void send(Append append);
@@ -57,10 +63,25 @@ final class AppendWindow {
     this.sender = sender;
   }
 
-  /** Adds an append, which is sent now or after earlier ones are answered. */
+  /**
+   * Adds an append, which is sent now or after earlier ones are answered. It is returned if it
+   * would overtake one that its publisher is about to send again.
+   */
   void add(Append append, long nowNanos) {
+    Long lastReturned = returned.remove(append.replyTo());
+    if (lastReturned != null && append.token() > lastReturned) {
+      turnAway(append);
+      return;
+    }
     waiting.add(new Outstanding(append, nowNanos + settings.appendDeadline().toNanos()));
     sendNext();
+  }
+
+  /** Returns an append that was never sent. Its publisher sends it again with the same token. */
+  void turnAway(Append append) {
+    returned.put(append.replyTo(), append.token());
+    hasReturned = true;
+    append.turnAway();
   }
 
   /** Handles an answer of the partition; ignores late ones. */
@@ -107,6 +128,10 @@ final class AppendWindow {
    * for the others, that is unknown.
    */
   void expire(long nowNanos, String reason) {
+    if (!hasReturned) {
+      returned.clear();
+    }
+    hasReturned = false;
     for (Iterator<Outstanding> oldest = sent.values().iterator(); oldest.hasNext(); ) {
       Outstanding next = oldest.next();
       if (nowNanos - next.deadlineNanos() < 0) {
@@ -134,7 +159,7 @@ final class AppendWindow {
 
   /** Returns the appends that were never sent. */
   void turnAwayWaiting() {
-    waiting.forEach(each -> each.append().turnAway());
+    waiting.forEach(each -> turnAway(each.append()));
     waiting.clear();
   }
 
@@ -153,6 +178,11 @@ final class AppendWindow {
         next.append().giveUp(reason);
       }
     }
+  }
+
+  /** Whether {@link #expire} has nothing left to do. */
+  boolean isIdle() {
+    return isEmpty() && returned.isEmpty();
   }
 
   /** Whether all appends have been answered. */
@@ -182,7 +212,7 @@ final class AppendWindow {
     if (waiting.isEmpty() || isCalling()) {
       return;
     }
-    boolean isIdle = sent.isEmpty();
+    boolean mayCall = sent.isEmpty();
     List<Append> appends = new ArrayList<>();
     while (!waiting.isEmpty() && hasRoomFor(waiting.peek().bytes())) {
       Outstanding next = waiting.remove();
@@ -191,7 +221,7 @@ final class AppendWindow {
       sentBytes += next.bytes();
       appends.add(next.append().answeredTo(token, answers));
     }
-    if (isIdle && sentBytes <= CALL_BYTES_MAX && sender.call(appends)) {
+    if (mayCall && sentBytes <= CALL_BYTES_MAX && sender.call(appends)) {
       calling = appends;
     } else {
       appends.forEach(sender::send);

@@ -132,7 +132,11 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     return new AppendWindow.Sender() {
       @Override
       public void send(Append append) {
-        partition.tell(append);
+        if (isGone) { // meanwhile, while a call could not be sent
+          append.turnAway();
+        } else {
+          partition.tell(append);
+        }
       }
 
       @Override
@@ -199,7 +203,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       silent(isUnreachable());
     }
     if (isGone || isSilent) {
-      append.turnAway();
+      appends.turnAway(append);
     } else {
       appends.add(append, System.nanoTime());
     }
@@ -210,7 +214,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     appends.expire(
         now,
         "no answer from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
-    if (askedNanos == 0 && appends.isEmpty() && !isSilent) {
+    if (askedNanos == 0 && appends.isIdle() && !isSilent) {
       timers.cancel(AppendTick.INSTANCE);
     } else if (askedNanos == 0) {
       askedNanos = now;

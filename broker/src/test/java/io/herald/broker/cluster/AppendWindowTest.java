@@ -198,6 +198,36 @@ class AppendWindowTest {
     assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
   }
 
+  /** The node was silent for a moment, and the publisher had sent the third one already. */
+  @Test
+  void nothingOvertakesAnAppendThatItsPublisherSendsAgain() {
+    append(1, 900, 0);
+    append(2, 900, 0);
+    window.silent("silent");
+    window.answered(new Appended(1, 0, false));
+    window.expire(0, "no answer");
+    append(3, 10, 0);
+    assertThat(publisher.getAllReceived())
+        .containsExactly(new TopicGone(2), new Appended(1, 0, false), new TopicGone(3));
+    append(2, 900, 0);
+    append(3, 10, 0);
+    assertThat(sent).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void aPublisherThatWentElsewhereIsForgotten() {
+    append(1, 900, 0);
+    append(2, 900, 0);
+    window.silent("silent");
+    window.answered(new Appended(1, 0, false));
+    window.expire(0, "no answer");
+    assertThat(window.isIdle()).isFalse();
+    window.expire(0, "no answer");
+    assertThat(window.isIdle()).isTrue();
+    append(9, 10, 0);
+    assertThat(sent).containsExactly(1, 9);
+  }
+
   /** It may still arrive. The window is not empty meanwhile, so its deadlines are checked. */
   @Test
   void nothingOvertakesACallThatWasGivenUp() {

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Channel;
@@ -206,6 +207,7 @@ class RemotePartitionTest {
     var first = moving.expectMessageClass(TopicPartition.Append.class, PATIENCE);
     moving.stop();
     publisher.expectMessage(PATIENCE, new TopicGone(2));
+    publisher.expectNoMessage(Duration.ofMillis(600)); // longer than late messages are waited for
     first.replyTo().tell(new Appended(first.token(), 0, false));
     expectAppended(1);
     assertThat(calls.made).hasValue(1);
@@ -224,6 +226,13 @@ class RemotePartitionTest {
     var append =
         new TopicPartition.Append(
             7, one.frames(), 1, 1, Deferrals.NONE, one.metadata(), publisher.ref());
+    TestInbox<AppendReply> early = TestInbox.create();
+    Await.until(
+        "lost letters are answered",
+        () -> {
+          stopped.ref().tell(append.answeredTo(1, early.getRef()));
+          return early.hasMessages();
+        });
     TestProbe<AppendCalls.Ended> ended = world.other.createTestProbe();
     caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
     assertThat(ended.receiveMessage(PATIENCE).replies()).containsExactly(new TopicGone(7));
