@@ -75,6 +75,7 @@ final class Failover {
       publishers.forEach(
           each -> runs.add(threads.submit(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE))));
       publishers.forEach(each -> runs.add(threads.submit(each::consume)));
+      Await.until("the first deliveries", () -> publishers.stream().allMatch(each -> each.isFed));
       Await.pass(BEFORE_SIGNAL);
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
@@ -98,6 +99,7 @@ final class Failover {
     private final String topic;
     private final Histogram micros = new Histogram(2);
     private volatile boolean isDone;
+    private volatile boolean isFed; // before that, the consumer waits for its channel to be created
     private final BitSet received = new BitSet();
     private long lastDelivery;
     private long deliveryGap;
@@ -174,7 +176,8 @@ final class Failover {
             if (message.isPresent()) {
               received.set(ByteBuffer.wrap(message.get().body()).getInt());
               long now = System.nanoTime();
-              deliveryGap = Math.max(deliveryGap, now - lastDelivery);
+              deliveryGap = isFed ? Math.max(deliveryGap, now - lastDelivery) : 0;
+              isFed = true;
               lastDelivery = now;
               connection.fin(message.get().id());
             }

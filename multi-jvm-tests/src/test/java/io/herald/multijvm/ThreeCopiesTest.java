@@ -150,6 +150,10 @@ class ThreeCopiesTest {
 
     nodes[0].kill9();
     publish(1, "the first machine is gone");
+    assertThat(nodes[1].dataPath().resolve("journal").toFile().list())
+        .as("each new owner goes on in the open segment")
+        .filteredOn(log -> log.startsWith("segment"))
+        .hasSize(1);
     assertAllArrive(2);
     assertSoundCopy(0);
   }

@@ -8,6 +8,7 @@ import com.typesafe.config.Config;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -129,7 +130,7 @@ final class ClusterMembership {
   private void pollLiveNodes(ClusterLease.Leases leases) {
     CompletionStage<Boolean> claimed =
         isItsTurn()
-            ? leases.claimBeginning(ClusterView.endpoint(cluster.selfAddress()))
+            ? leases.claimBeginning(NodeActors.endpoint(cluster.selfAddress()))
             : CompletableFuture.completedFuture(false);
     CompletionStage<Void> unused =
         claimed.thenCompose(
@@ -210,7 +211,7 @@ final class ClusterMembership {
     }
     String unreachable =
         StreamSupport.stream(cluster.state().getUnreachable().spliterator(), false)
-            .map(member -> ClusterView.endpoint(member.address()))
+            .map(member -> NodeActors.endpoint(member.address()))
             .collect(Collectors.joining(", "));
     return unreachable.isEmpty()
         ? "admitted, waiting for the other nodes to confirm"
@@ -231,7 +232,7 @@ final class ClusterMembership {
     }
     String silence =
         noAnswerFrom(
-            others().stream().map(ClusterView::endpoint).map(Endpoint::parse).toList(), settings);
+            others().stream().map(NodeActors::endpoint).map(Endpoint::parse).toList(), settings);
     boolean isDown = serving.isPresent() && serving.get().isEmpty();
     if (serving.isEmpty() || (isDown && turn.isPresent())) {
       return silence;

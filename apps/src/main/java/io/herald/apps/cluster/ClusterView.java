@@ -11,6 +11,7 @@ import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
 import java.util.List;
@@ -59,17 +60,12 @@ public interface ClusterView {
   /** The other nodes that can be reached now. */
   default List<Address> others(Address self) {
     return answer().members().stream()
-        .filter(member -> member.reachable() && !member.address().equals(endpoint(self)))
+        .filter(member -> member.reachable() && !member.address().equals(NodeActors.endpoint(self)))
         .map(member -> address(self, Endpoint.parse(member.address())))
         .toList();
   }
 
-  /** {@code host:port}; empty for a node that others cannot reach. */
-  static String endpoint(Address address) {
-    return address.hasGlobalScope() ? address.getHost().get() + ":" + address.getPort().get() : "";
-  }
-
-  /** The same for an address as text. */
+  /** {@link NodeActors#endpoint} for an address as text. */
   static String endpoint(String address) {
     int at = address.indexOf('@');
     return at < 0 ? "" : address.substring(at + 1);

@@ -100,7 +100,7 @@ public final class EarlyRemoval {
     timers.startSingleTimer(Message.CHECK, isCalm ? INTERVAL : SOON); // first: a check may fail
     lostSince.keySet().retainAll(cluster.state().getUnreachable());
     for (Member member : cluster.state().getMembers()) {
-      Endpoint node = Endpoint.parse(ClusterView.endpoint(member.address()));
+      Endpoint node = Endpoint.parse(NodeActors.endpoint(member.address()));
       if (cluster.state().getUnreachable().contains(member)) {
         removeIfLost(member, node);
       } else {

@@ -5,6 +5,7 @@ import akka.cluster.Cluster;
 import akka.cluster.Member;
 import io.herald.apps.cluster.ClusterView.NodeProfile;
 import io.herald.config.Endpoint;
+import io.herald.lookup.actor.NodeActors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,7 +56,7 @@ final class KnownMembers {
     }
     // A node that was removed sees no members, but must find them after its restart.
     if (members.remove(cluster.selfAddress())) {
-      write(directory.resolve(FILE), members.stream().map(ClusterView::endpoint).sorted().toList());
+      write(directory.resolve(FILE), members.stream().map(NodeActors::endpoint).sorted().toList());
     }
   }
 

@@ -79,6 +79,6 @@ final class MemberLog {
   }
 
   private static String name(Member member) {
-    return "Node " + ClusterView.endpoint(member.address());
+    return "Node " + NodeActors.endpoint(member.address());
   }
 }

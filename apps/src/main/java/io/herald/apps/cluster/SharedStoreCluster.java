@@ -140,8 +140,8 @@ final class SharedStoreCluster implements ClusterView {
     Address leader = state.getLeader();
     return new ClusterAnswer(
         name,
-        ClusterView.endpoint(cluster.selfAddress()),
-        leader == null ? "" : ClusterView.endpoint(leader),
+        NodeActors.endpoint(cluster.selfAddress()),
+        leader == null ? "" : NodeActors.endpoint(leader),
         members);
   }
 
@@ -155,7 +155,7 @@ final class SharedStoreCluster implements ClusterView {
     boolean isRemoving = false;
     CurrentClusterState state = cluster.state();
     for (Member member : state.getMembers()) {
-      if (ClusterView.endpoint(member.address()).equals(node)
+      if (NodeActors.endpoint(member.address()).equals(node)
           || profile(member).name().equals(node)) {
         if (state.getUnreachable().contains(member)) {
           isRemoving = true;
@@ -189,7 +189,7 @@ final class SharedStoreCluster implements ClusterView {
   private MemberAnswer answer(Member member, boolean reachable) {
     return profile(member)
         .answer(
-            ClusterView.endpoint(member.address()),
+            NodeActors.endpoint(member.address()),
             word(member.status()),
             member.getRoles().stream()
                 .filter(role -> !role.startsWith(DATA_CENTRE))

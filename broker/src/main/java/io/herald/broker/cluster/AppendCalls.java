@@ -10,6 +10,7 @@ import akka.util.Timeout;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.lease.NodeCalls;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -24,8 +25,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.jdk.javaapi.FutureConverters;
@@ -46,9 +47,6 @@ final class AppendCalls {
   /** Limits the threads on both nodes. So many busy partitions fill Akka's batches anyway. */
   static final int AT_ONCE = 16;
 
-  /** After a call has failed, an empty one finds out so often whether they work again. */
-  private static final long PROBE_NANOS = TimeUnit.SECONDS.toNanos(10);
-
   /**
    * The end of a call.
    *
@@ -63,11 +61,13 @@ final class AppendCalls {
   private final NodeCalls calls;
   private final BrokerSerializer serializer;
   private final ActorRefResolver refs;
+  private final LongSupplier nanoTime;
   private final Duration deadline;
   private final Semaphore free = new Semaphore(AT_ONCE);
   private final Map<String, Long> failedNanos = new ConcurrentHashMap<>(); // by node
 
-  private AppendCalls(ActorSystem<?> system, NodeCalls calls) {
+  private AppendCalls(ActorSystem<?> system, NodeCalls calls, LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
     this.system = system;
     this.calls = calls;
     this.serializer = new BrokerSerializer((ExtendedActorSystem) system.classicSystem());
@@ -76,8 +76,8 @@ final class AppendCalls {
   }
 
   /** Begins to answer the calls of other nodes. */
-  static AppendCalls start(ActorSystem<?> system, NodeCalls calls) {
-    var started = new AppendCalls(system, calls);
+  static AppendCalls start(ActorSystem<?> system, NodeCalls calls, LongSupplier nanoTime) {
+    var started = new AppendCalls(system, calls, nanoTime);
     calls.answerWith(started::answer);
     return started;
   }
@@ -89,25 +89,14 @@ final class AppendCalls {
    */
   boolean call(
       ActorRef<TopicPartition.Command> partition, List<Append> appends, Consumer<Ended> ended) {
-    String node = HomeAllocation.node(partition.path().address());
-    Long failed = failedNanos.get(node);
-    long now = System.nanoTime();
-    if (failed != null && now - failed > PROBE_NANOS && failedNanos.replace(node, failed, now)) {
-      var unused =
-          calls
-              .callOnce(node, write(refs.toSerializationFormat(partition), List.of()), deadline)
-              .thenRun(() -> failedNanos.remove(node));
-    }
-    if (failed != null || free.availablePermits() == 0) {
-      return false;
-    }
-    byte[] request = write(refs.toSerializationFormat(partition), appends);
-    if (!free.tryAcquire()) {
+    String node = NodeActors.endpoint(partition.path().address());
+    String actor = refs.toSerializationFormat(partition);
+    if (!isWorking(node, actor) || !free.tryAcquire()) {
       return false;
     }
     var unused =
         calls
-            .callOnce(node, request, deadline)
+            .callOnce(node, write(actor, appends), deadline)
             .thenApply(answer -> new Ended(true, read(answer, AppendReply.class).messages()))
             .exceptionally(failure -> failed(node, failure.getCause()))
             .thenAccept(
@@ -118,9 +107,24 @@ final class AppendCalls {
     return true;
   }
 
+  /** After a call has failed, an empty one finds out now and then whether they work again. */
+  private boolean isWorking(String node, String actor) {
+    Long failed = failedNanos.get(node);
+    long now = nanoTime.getAsLong();
+    if (failed != null
+        && now - failed > deadline.toNanos()
+        && failedNanos.replace(node, failed, now)) {
+      var unused =
+          calls
+              .callOnce(node, write(actor, List.of()), deadline)
+              .thenRun(() -> failedNanos.remove(node));
+    }
+    return failed == null;
+  }
+
   private Ended failed(String node, Throwable cause) {
     LOG.debug("a call to {} has failed; publishes go there as Akka's messages", node, cause);
-    failedNanos.put(node, System.nanoTime());
+    failedNanos.put(node, nanoTime.getAsLong());
     return new Ended(!(cause instanceof NodeCalls.NotSentException), List.of());
   }
 

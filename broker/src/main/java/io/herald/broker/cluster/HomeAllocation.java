@@ -6,6 +6,7 @@ import akka.actor.typed.ActorSystem;
 import akka.cluster.sharding.ShardCoordinator;
 import akka.cluster.sharding.typed.ClusterShardingSettings;
 import com.typesafe.config.ConfigFactory;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.lease.StoreParts;
 import java.time.Duration;
 import java.util.Collection;
@@ -105,8 +106,11 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
     return FutureConverters.asScala(round);
   }
 
-  private static Set<String> logged(Set<String> shards) {
-    LOG.info("Moving the topics of Raft groups {} to the nodes that lead them", shards);
+  private Set<String> logged(Set<String> shards) {
+    for (String shard : shards) {
+      String home = parts.home(Integer.parseInt(shard)).orElse("the node");
+      LOG.info("Moving the topics of Raft group {} to {}, which leads it", shard, home);
+    }
     return shards;
   }
 
@@ -148,11 +152,6 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
 
   private String node(ActorRef region) {
     Address address = region.path().address();
-    return node(address.hasLocalScope() ? self : address);
-  }
-
-  /** The cluster address of a node, as the store knows it. */
-  static String node(Address address) {
-    return address.getHost().orElse("") + ":" + address.getPort().orElse(0);
+    return NodeActors.endpoint(address.hasLocalScope() ? self : address);
   }
 }

@@ -12,6 +12,7 @@ import io.herald.broker.placement.PlacementRule.Limits;
 import io.herald.broker.placement.PlacementRule.Move;
 import io.herald.broker.placement.ShardLoads;
 import io.herald.broker.placement.ShardReport;
+import io.herald.lookup.actor.NodeActors;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -45,7 +46,7 @@ final class LoadAllocation extends ShardCoordinator.AbstractShardAllocationStrat
 
   private record Region(ActorRef actor, Member member, Set<Integer> shards) {
     String node() {
-      return member.address().getHost().orElse("") + ":" + member.address().getPort().orElse(0);
+      return NodeActors.endpoint(member.address());
     }
   }
 

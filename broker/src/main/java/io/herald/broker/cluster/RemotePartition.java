@@ -31,6 +31,7 @@ import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.partition.TopicPartition.Subscribe;
+import io.herald.lookup.actor.NodeActors;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -274,7 +275,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   private String node() {
-    return partition.path().address().hostPort();
+    return NodeActors.endpoint(partition.path().address());
   }
 
   /**

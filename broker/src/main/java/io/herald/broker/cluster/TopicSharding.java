@@ -106,7 +106,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
     this.leases = leases;
     this.storeTrouble = storeTrouble;
     this.placement = LoadPlacement.start(system, shared.stats());
-    this.calls = parts.map(each -> AppendCalls.start(system, each.calls()));
+    this.calls = parts.map(each -> AppendCalls.start(system, each.calls(), System::nanoTime));
     int shards = ClusterShardingSettings.create(system).numberOfShards();
     this.topics =
         new EntityRoute<>(

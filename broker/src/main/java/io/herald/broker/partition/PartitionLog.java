@@ -98,7 +98,7 @@ final class PartitionLog {
   private String segmentId; // the persistence id of the open segment; null after a purge
   private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
   private long lastSequenceNr;
-  private long snapshotSequenceNr; // or that of the recovery
+  private long snapshotSequenceNr; // 0 until this run has saved one of the open segment
   private long segmentNumber; // 0 until the first one has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
@@ -108,7 +108,10 @@ final class PartitionLog {
   /** Whether the last attempt to recover the manifest or the open segment has failed. */
   private boolean isUnreadable;
 
-  /** Whether only this actor can have written to the open segment. */
+  /**
+   * Whether no earlier write can still arrive in the open segment. Three copies refuse those of a
+   * former owner ({@code FencedLeases}), so only with Cassandra does each owner begin a new one.
+   */
   private boolean isOpenSegmentOurs;
 
   private boolean rollFailed;
@@ -134,6 +137,7 @@ final class PartitionLog {
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
     this.reserve = shared.reserve();
     this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
+    this.isOpenSegmentOurs = writer != null;
     this.cache = new TailCache(shared.cacheBudget(), messagesMax, isEphemeral);
     ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
         context.spawn(
@@ -256,7 +260,7 @@ final class PartitionLog {
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
     lastSequenceNr = reply.lastSequenceNr();
-    snapshotSequenceNr = lastSequenceNr;
+    snapshotSequenceNr = 0;
     if (writer != null) {
       stopSegmentActor();
     }
@@ -273,7 +277,7 @@ final class PartitionLog {
     writesFrom = Math.max(writesFrom, recovered.nextOffset());
     tail = Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
     if (isShared && !isOpenSegmentOurs) {
-      roll(); // late writes of a former owner come after the end and are not read
+      roll(); // late writes come after the end and are not read
     } else {
       isDown = false;
     }

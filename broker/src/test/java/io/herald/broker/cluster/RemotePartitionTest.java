@@ -134,13 +134,15 @@ class RemotePartitionTest {
   /** Joins both nodes without sockets; RaftConnectionsTest and ThreeCopiesTest have real ones. */
   private final class Calls implements NodeCalls {
     final AtomicInteger made = new AtomicInteger();
+    final AppendCalls caller;
+    volatile long nanos;
     volatile boolean isReachable = true;
     volatile boolean losesAnswers;
     private Handler owner;
 
     Calls(ActorRef<TopicPartition.Command> partition) {
-      AppendCalls.start(world.owner.kit.system(), this);
-      AppendCalls caller = AppendCalls.start(world.other.system(), this);
+      AppendCalls.start(world.owner.kit.system(), this, () -> nanos);
+      caller = AppendCalls.start(world.other.system(), this, () -> nanos);
       remote = world.remotePartition(world.fromOther(partition), Optional.of(caller));
     }
 
@@ -186,6 +188,21 @@ class RemotePartitionTest {
   }
 
   @Test
+  void callsBeginAgainWhenAnEmptyOneHasSucceeded() {
+    Calls calls = new Calls(world.owner.partition());
+    calls.isReachable = false;
+    publish(0, 1);
+    calls.isReachable = true;
+    calls.nanos += Duration.ofMinutes(1).toNanos();
+    Await.until(
+        "a call follows the failed one and the empty one",
+        () -> {
+          publish(1, 2);
+          return calls.made.get() > 2;
+        });
+  }
+
+  @Test
   void aLostAnswerIsReportedWithoutWaitingForTheDeadlineAndNothingIsStoredTwice() {
     new Calls(world.owner.partition()).losesAnswers = true;
     append(7, List.of("first".getBytes(US_ASCII)));
@@ -219,7 +236,6 @@ class RemotePartitionTest {
     world.owner.kit.spawn(LostLetters.create());
     TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
     Calls calls = new Calls(stopped.ref());
-    AppendCalls caller = AppendCalls.start(world.other.system(), calls);
     stopped.stop();
     world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), PATIENCE);
     Publisher.Layout one = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
@@ -234,7 +250,7 @@ class RemotePartitionTest {
           return early.hasMessages();
         });
     TestProbe<AppendCalls.Ended> ended = world.other.createTestProbe();
-    caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
+    calls.caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
     assertThat(ended.receiveMessage(PATIENCE).replies()).containsExactly(new TopicGone(7));
   }
 

@@ -1,6 +1,7 @@
 package io.herald.lookup.actor;
 
 import akka.actor.ActorIdentity;
+import akka.actor.Address;
 import akka.actor.Identify;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
@@ -63,6 +64,11 @@ public final class NodeActors implements Extension {
   /** The actor that a node has started under this name; {@code node} is its cluster address. */
   public static <M> ActorRef<M> on(ActorSystem<?> system, String node, String name) {
     return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
+  }
+
+  /** A node's {@code host:port}, as in {@code --cluster-address}; empty if it has none. */
+  public static String endpoint(Address node) {
+    return node.hasGlobalScope() ? node.getHost().get() + ":" + node.getPort().get() : "";
   }
 
   /** Adds an actor to those that {@link #trouble} checks. */
