@@ -68,11 +68,12 @@ final class AppendWindow {
    * would overtake one that its publisher is about to send again.
    */
   void add(Append append, long nowNanos) {
-    Long lastReturned = returned.remove(append.replyTo());
+    Long lastReturned = returned.get(append.replyTo());
     if (lastReturned != null && append.token() > lastReturned) {
-      turnAway(append);
+      append.turnAway(); // without prolonging that: HTTP's publisher never sends a token again
       return;
     }
+    returned.remove(append.replyTo());
     waiting.add(new Outstanding(append, nowNanos + settings.appendDeadline().toNanos()));
     sendNext();
   }

@@ -276,8 +276,8 @@ final class PartitionLog {
     segmentState = recovered;
     writesFrom = Math.max(writesFrom, recovered.nextOffset());
     tail = Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
-    if (isShared && !isOpenSegmentOurs) {
-      roll(); // late writes come after the end and are not read
+    if (isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId)))) {
+      roll(); // late writes, and what a longer copy has, come after the end and are not read
     } else {
       isDown = false;
     }
@@ -533,14 +533,12 @@ final class PartitionLog {
 
   /** Checks the recovered manifest for the events of the failed write. */
   private void afterFailedRoll() {
-    if (manifest.state().openSegment().number() == segmentNumber) {
-      if (isShared && !isOpenSegmentOurs) {
-        roll();
-      } else {
-        isDown = false; // continue with the old segment and try again with the next batch
-      }
-    } else {
+    if (manifest.state().openSegment().number() != segmentNumber) {
       nextSegment();
+    } else if (isShared) {
+      roll(); // the failed write may still arrive, and cut off what this segment gets meanwhile
+    } else {
+      isDown = false; // continue with the old segment and try again with the next batch
     }
   }
 

@@ -198,14 +198,18 @@ class AppendWindowTest {
     assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
   }
 
-  /** The node was silent for a moment, and the publisher had sent the third one already. */
-  @Test
-  void nothingOvertakesAnAppendThatItsPublisherSendsAgain() {
+  private void turnAwayTheSecond() {
     append(1, 900, 0);
     append(2, 900, 0);
     window.silent("silent");
     window.answered(new Appended(1, 0, false));
     window.expire(0, "no answer");
+  }
+
+  /** The node was silent for a moment, and the publisher had sent the third one already. */
+  @Test
+  void nothingOvertakesAnAppendThatItsPublisherSendsAgain() {
+    turnAwayTheSecond();
     append(3, 10, 0);
     assertThat(publisher.getAllReceived())
         .containsExactly(new TopicGone(2), new Appended(1, 0, false), new TopicGone(3));
@@ -214,13 +218,11 @@ class AppendWindowTest {
     assertThat(sent).containsExactly(1, 2, 3);
   }
 
+  /** HTTP's publisher repeats an append through another actor, and goes on with new ones. */
   @Test
-  void aPublisherThatWentElsewhereIsForgotten() {
-    append(1, 900, 0);
-    append(2, 900, 0);
-    window.silent("silent");
-    window.answered(new Appended(1, 0, false));
-    window.expire(0, "no answer");
+  void aPublisherThatDoesNotSendItAgainIsForgotten() {
+    turnAwayTheSecond();
+    append(3, 10, 0);
     assertThat(window.isIdle()).isFalse();
     window.expire(0, "no answer");
     assertThat(window.isIdle()).isTrue();

@@ -42,6 +42,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -63,7 +64,7 @@ class FailingJournalTest {
     kit.shutdownTestKit();
   }
 
-  private PartitionWorld world(Limits limits) {
+  private PartitionWorld world(Limits limits, String... flags) {
     PersistenceTestKitReadJournal history =
         PersistenceQuery.get(kit.system())
             .getReadJournalFor(
@@ -78,7 +79,8 @@ class FailingJournalTest {
         },
         history,
         "orders",
-        limits);
+        limits,
+        flags);
   }
 
   @Test
@@ -92,6 +94,26 @@ class FailingJournalTest {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       refusesOneAppend(world, world::failNextWrite);
     }
+  }
+
+  /**
+   * In a shared store, the write that closes it may arrive later and cut off the second message.
+   */
+  @Test
+  void nothingIsWrittenToASegmentThatMayHaveBeenClosed() {
+    PartitionWorld world =
+        world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra");
+    world.start(false);
+    world.open("c");
+    AtomicBoolean hasFailed = new AtomicBoolean();
+    journal.withPolicy(
+        (id, operation) ->
+            operation.toString().contains("SegmentSealed") && !hasFailed.getAndSet(true)
+                ? StorageFailure.create()
+                : ProcessingSuccess.getInstance());
+    world.publish("fills the segment", "next");
+    assertThat(hasFailed).isTrue();
+    assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(1))).hasSize(1);
   }
 
   /** This is why a publisher is told that the outcome is unknown. */

@@ -332,5 +332,10 @@ public final class PartitionWorld implements AutoCloseable {
         String persistenceId, long sequenceNr, Object state) {
       return store.saveSnapshot(persistenceId, sequenceNr, state);
     }
+
+    @Override
+    public boolean isDamaged(String persistenceId) {
+      return store.isDamaged(persistenceId);
+    }
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -34,6 +35,26 @@ class SharedStoreTest {
       TestConsumer consumer = world.subscribe("channel", 60_000);
       consumer.ready(10);
       assertThat(consumer.consume(3)).containsExactly("one", "two", "three");
+    }
+  }
+
+  /** Another node's damaged copy may be longer, and would refuse the next events. */
+  @Test
+  void aNewOwnerOfThreeCopiesGoesOnInTheOpenSegmentUnlessAllAreDamaged() throws Exception {
+    String[] flags =
+        "--store=replicated --cluster-address=127.0.0.1:4550 --cluster-seed=127.0.0.1:4550 --cluster-seed=127.0.0.1:5550 --cluster-seed=127.0.0.1:6550"
+            .split(" ");
+    try (var world = PartitionWorld.embedded(directory, "t", PartitionWorld.Limits.WIDE, flags)) {
+      for (int owner = 1; owner <= 3; owner++) {
+        if (owner == 3) {
+          EmbeddedStore.of(world.kit.system()).accept(world.id.segmentPersistenceId(1));
+        }
+        world.start(false, "c");
+        world.publish("of owner " + owner);
+        world.stop();
+        assertThat(world.storedLogs().contains(world.id.segmentPersistenceId(2)))
+            .isEqualTo(owner == 3);
+      }
     }
   }
 

@@ -86,6 +86,10 @@ final class DamagedLogs {
     highest.remove(persistenceId);
   }
 
+  boolean isAccepted(String persistenceId) {
+    return accepted.contains(persistenceId);
+  }
+
   /** Reverses {@link #accept}, because there is a better copy after all. */
   void reject(String persistenceId) {
     accepted.remove(persistenceId);

@@ -242,6 +242,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     damaged.accept(persistenceId);
   }
 
+  boolean isAccepted(String persistenceId) {
+    return damaged.isAccepted(persistenceId);
+  }
+
   /** A blocking operation. */
   public interface Blocking<T> {
     T run() throws IOException;

@@ -26,6 +26,9 @@ public interface EventWriter {
   /** Stores the state after all events up to a sequence number. */
   CompletableFuture<Done> saveSnapshot(String persistenceId, long sequenceNr, Object state);
 
+  /** Whether no node has an undamaged copy of a log, so that its copies may differ in length. */
+  boolean isDamaged(String persistenceId);
+
   /** Writes to the embedded store of an actor system. */
   static EventWriter of(ActorSystem<?> system) {
     var classic = (ExtendedActorSystem) Adapter.toClassic(system);
@@ -44,6 +47,11 @@ public interface EventWriter {
           String persistenceId, long sequenceNr, Object state) {
         return store.saveSnapshot(
             persistenceId, record(sequenceNr, state), System.currentTimeMillis());
+      }
+
+      @Override
+      public boolean isDamaged(String persistenceId) {
+        return store.isAccepted(persistenceId);
       }
 
       private LogRecord record(long sequenceNr, Object payload) {
