@@ -232,11 +232,7 @@ final class ChannelCursor {
   }
 
   void setPaused(boolean paused, Consumer<StatusReply<Done>> done) {
-    if (kept != null && !kept.isWriting() && kept.state().paused() == paused) {
-      done.accept(StatusReply.ack());
-    } else {
-      store(new ChannelPaused(paused), done);
-    }
+    store(new ChannelPaused(paused), done); // also if it seems so: a failed write may still arrive
   }
 
   void empty(long upTo, Consumer<StatusReply<Done>> done) {

@@ -76,7 +76,7 @@ final class TimelineRecorder implements MessageObserver {
                 Timeline::apply,
                 replies);
     kept =
-        new KeptState<>(
+        KeptState.outlivingLease(
             context.actor().spawn(keeper, "timeline", DispatcherSelector.sameAsParent()),
             context.ownership());
   }

@@ -23,8 +23,8 @@ import io.herald.persistence.lease.OwnedEvents;
 import io.herald.persistence.lease.Ownership;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
-import java.util.Queue;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -278,10 +278,18 @@ public final class EventKeeper<E, S>
   /**
    * The owner's side of an {@link EventKeeper}: the stored state and a queue of events to be
    * written.
+   *
+   * <p>In a shared store, a failed write may still arrive after the keeper has recovered. So the
+   * next write is one that changes nothing and takes its sequence number; see {@link #isInDoubt}.
    */
   public static final class KeptState<E, S> {
     private final ActorRef<EventKeeper.Command<E>> keeper;
-    private final Queue<Write<E>> writes = new ArrayDeque<>();
+    private final Deque<Write<E>> writes = new ArrayDeque<>();
+
+    @SuppressWarnings("unchecked") // OwnedEvents does not pass it on
+    private final Write<E> barrier =
+        new Write<>(List.of((E) OwnedEvents.NoOpEvent.INSTANCE), () -> {}, () -> {});
+
     private final Ownership ownership;
     private final boolean mayOutliveLease;
     private S state;
@@ -324,6 +332,11 @@ public final class EventKeeper<E, S>
     /** Whether events are being written or waiting. */
     public boolean isWriting() {
       return !writes.isEmpty();
+    }
+
+    /** Whether a failed write may still change the stored state. */
+    public boolean isInDoubt() {
+      return barrier.equals(writes.peek());
     }
 
     /**
@@ -370,6 +383,11 @@ public final class EventKeeper<E, S>
         done.onFailed().run();
       }
       writes.remove();
+      if (reply instanceof EventKeeper.PersistFailed
+          && !mayOutliveLease
+          && ownership.epoch() != 0) {
+        writes.addFirst(barrier);
+      }
       if (!writes.isEmpty()) {
         writeNext();
       }

@@ -250,6 +250,9 @@ final class PartitionChannels {
                 opened,
                 () -> {
                   channels.remove(name);
+                  if (!isHeld()) { // the last other channel may have gone meanwhile
+                    hold();
+                  }
                   opening.settled(); // waiting callers try again
                   done.accept(
                       StatusReply.error(
@@ -508,10 +511,10 @@ final class PartitionChannels {
     boolean shouldHold = isPaused || !hasChannels;
     if (shouldHold && !isHeld()) {
       heldFrom = log.tail();
-      store(List.of(new ManifestEvent.MessagesHeld(heldFrom)), () -> {});
+      storeHeld(() -> {});
     } else if (!shouldHold && isHeld()) {
       heldFrom = NOT_HELD;
-      store(List.of(ManifestEvent.MessagesReleased.INSTANCE), () -> {});
+      storeHeld(() -> {});
       tellReadable();
     }
   }
@@ -603,8 +606,17 @@ final class PartitionChannels {
 
   private void holdFrom(long offset, Runnable stored) {
     heldFrom = offset;
-    store(List.of(new ManifestEvent.MessagesHeld(heldFrom)), stored);
+    storeHeld(stored);
     tellReadable();
+  }
+
+  /** A repetition comes after later writes, so it stores what is true then. */
+  private void storeHeld(Runnable stored) {
+    ManifestEvent held =
+        isHeld()
+            ? new ManifestEvent.MessagesHeld(heldFrom)
+            : ManifestEvent.MessagesReleased.INSTANCE;
+    log.persist(List.of(held), stored, () -> storeHeld(stored));
   }
 
   /** Repeats the write until it succeeds. */

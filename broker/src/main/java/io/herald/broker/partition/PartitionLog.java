@@ -187,12 +187,12 @@ final class PartitionLog {
     }
     manifest.replied(reply); // runs callbacks, which use the summary
     isUnreadable = reply instanceof EventKeeper.Unreadable;
-    if (!(reply instanceof EventKeeper.Recovered)) {
+    if (isUnreadable || reply instanceof EventKeeper.PersistFailed) {
       return;
     }
-    if (segmentNumber == 0) {
+    if (segmentNumber == 0 && !manifest.isWriting()) {
       openSegment();
-    } else if (rollFailed) {
+    } else if (rollFailed && !manifest.isInDoubt()) { // a late seal would cut off new messages
       rollFailed = false;
       afterFailedRoll();
     }
@@ -276,11 +276,16 @@ final class PartitionLog {
     segmentState = recovered;
     writesFrom = Math.max(writesFrom, recovered.nextOffset());
     tail = Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
-    if (isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId)))) {
-      roll(); // late writes, and what a longer copy has, come after the end and are not read
+    if (needsOwnSegment()) {
+      roll();
     } else {
       isDown = false;
     }
+  }
+
+  /** Late writes, and what a longer copy has, come after the end of a closed segment. */
+  private boolean needsOwnSegment() {
+    return isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId)));
   }
 
   KeyLog keys() {
@@ -535,8 +540,8 @@ final class PartitionLog {
   private void afterFailedRoll() {
     if (manifest.state().openSegment().number() != segmentNumber) {
       nextSegment();
-    } else if (isShared) {
-      roll(); // the failed write may still arrive, and cut off what this segment gets meanwhile
+    } else if (needsOwnSegment()) {
+      roll();
     } else {
       isDown = false; // continue with the old segment and try again with the next batch
     }

@@ -479,6 +479,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     log.manifestReplied(reply);
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
+    } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
+      reject("the message log cannot be written"); // they could wait for very long
     }
     writeNext();
     purgeIfIdle();

@@ -193,7 +193,7 @@ class RemotePartitionTest {
     calls.isReachable = false;
     publish(0, 1);
     calls.isReachable = true;
-    calls.nanos += Duration.ofMinutes(1).toNanos();
+    calls.nanos = Duration.ofMinutes(1).toNanos();
     Await.until(
         "a call follows the failed one and the empty one",
         () -> {

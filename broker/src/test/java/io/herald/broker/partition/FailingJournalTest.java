@@ -12,6 +12,7 @@ import akka.persistence.testkit.PersistenceTestKitPlugin;
 import akka.persistence.testkit.PersistenceTestKitSnapshotPlugin;
 import akka.persistence.testkit.ProcessingSuccess;
 import akka.persistence.testkit.StorageFailure;
+import akka.persistence.testkit.WriteEvents;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import akka.persistence.testkit.query.javadsl.PersistenceTestKitReadJournal;
 import com.typesafe.config.Config;
@@ -25,8 +26,10 @@ import io.herald.broker.keeper.EventKeeper.Recovered;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
 import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicEvent.TopicCreated;
 import io.herald.persistence.topic.TopicEvent.TopicPaused;
@@ -42,11 +45,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import scala.jdk.javaapi.CollectionConverters;
 
 /** Writes that fail, over Akka's in-memory journal, which fails when it is told to. */
 class FailingJournalTest {
@@ -96,24 +101,81 @@ class FailingJournalTest {
     }
   }
 
-  /**
-   * In a shared store, the write that closes it may arrive later and cut off the second message.
-   */
+  /** The write that closes it arrives just before the next one of the manifest. */
   @Test
-  void nothingIsWrittenToASegmentThatMayHaveBeenClosed() {
+  void nothingIsWrittenToASegmentThatAFailedWriteMayStillClose() {
     PartitionWorld world =
-        world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra");
-    world.start(false);
-    world.open("c");
-    AtomicBoolean hasFailed = new AtomicBoolean();
+        world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra")
+            .ownedBy(new PlayedOwnership(7));
+    world.start(false, "c");
+    String manifest = world.id.manifestPersistenceId();
+    List<List<Object>> failed = new CopyOnWriteArrayList<>();
+    journal.withPolicy(
+        (id, operation) -> {
+          if (!id.equals(manifest)
+              || !(operation instanceof WriteEvents write)
+              || failed.size() == 2
+              || (failed.isEmpty() && !write.toString().contains("SegmentSealed"))) {
+            return ProcessingSuccess.getInstance();
+          }
+          failed.add(CollectionConverters.asJava(write.batch()));
+          if (failed.size() == 2) {
+            journal.persistForRecovery(manifest, failed.get(0));
+          }
+          return StorageFailure.create();
+        });
+    world.publish("fills the segment");
+    Await.until(
+        "the partition takes messages again",
+        () -> {
+          world.append(0, List.of("next"));
+          return world.publisher.receiveMessage(PATIENCE) instanceof AppendReply.Appended;
+        });
+    assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(1))).hasSize(1);
+    assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(2))).hasSize(1);
+    assertThat(failed).hasSize(2);
+  }
+
+  @Test
+  void theFirstSegmentIsOpenedOnceHoweverOftenTheStoreFails() {
+    PartitionWorld world = world(Limits.WIDE, "--store=cassandra").ownedBy(new PlayedOwnership(7));
+    AtomicInteger writes = new AtomicInteger();
     journal.withPolicy(
         (id, operation) ->
-            operation.toString().contains("SegmentSealed") && !hasFailed.getAndSet(true)
+            operation instanceof WriteEvents && writes.incrementAndGet() <= 2
                 ? StorageFailure.create()
                 : ProcessingSuccess.getInstance());
-    world.publish("fills the segment", "next");
-    assertThat(hasFailed).isTrue();
-    assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(1))).hasSize(1);
+    world.start(false, "c");
+    assertThat(journal.persistedInStorage(world.id.manifestPersistenceId()))
+        .filteredOn(ManifestEvent.SegmentOpened.class::isInstance)
+        .hasSize(1);
+  }
+
+  /** A pause ends and begins again; the failed write of its end is repeated after the next one. */
+  @Test
+  void messagesStayHeldWhenAnEarlierReleaseIsRepeated() {
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(true, "c");
+    world.open("other"); // is stored behind all that the start has stored
+    CompletableFuture<Done> isPausedAgain = new CompletableFuture<>();
+    AtomicBoolean hasFailed = new AtomicBoolean();
+    journal.withPolicy(
+        (id, operation) -> {
+          if (id.equals(world.id.manifestPersistenceId()) && !hasFailed.getAndSet(true)) {
+            isPausedAgain.join();
+            return StorageFailure.create();
+          }
+          return ProcessingSuccess.getInstance();
+        });
+    world.apply(new PauseTopic(false));
+    world.apply(new PauseTopic(true));
+    isPausedAgain.complete(Done.getInstance());
+    world.open("third");
+    world.open("fourth"); // behind the repetition
+    world.publish("held");
+    world.stop();
+    world.start(true, "c");
+    world.subscribe("c", 60_000).ready(1).expectNothing();
   }
 
   /** This is why a publisher is told that the outcome is unknown. */
