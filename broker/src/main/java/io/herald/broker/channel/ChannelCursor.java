@@ -232,7 +232,11 @@ final class ChannelCursor {
   }
 
   void setPaused(boolean paused, Consumer<StatusReply<Done>> done) {
-    store(new ChannelPaused(paused), done); // also if it seems so: a failed write may still arrive
+    if (kept != null && !kept.isWriting() && !kept.isInDoubt() && kept.state().paused() == paused) {
+      done.accept(StatusReply.ack());
+    } else {
+      store(new ChannelPaused(paused), done);
+    }
   }
 
   void empty(long upTo, Consumer<StatusReply<Done>> done) {

@@ -293,6 +293,7 @@ public final class EventKeeper<E, S>
     private final Ownership ownership;
     private final boolean mayOutliveLease;
     private S state;
+    private boolean isInDoubt;
 
     private record Write<E>(List<E> events, Runnable onPersisted, Runnable onFailed) {}
 
@@ -334,9 +335,9 @@ public final class EventKeeper<E, S>
       return !writes.isEmpty();
     }
 
-    /** Whether a failed write may still change the stored state. */
+    /** Whether a failed write may still change the stored state, because none has followed it. */
     public boolean isInDoubt() {
-      return barrier.equals(writes.peek());
+      return isInDoubt;
     }
 
     /**
@@ -375,6 +376,7 @@ public final class EventKeeper<E, S>
         return false;
       }
       Write<E> done = writes.element(); // removed after its callback, which may add further writes
+      isInDoubt = reply instanceof EventKeeper.PersistFailed && ownership.epoch() != 0;
       if (reply instanceof EventKeeper.Persisted<S> persisted) {
         checkLease();
         state = persisted.state();
@@ -383,9 +385,7 @@ public final class EventKeeper<E, S>
         done.onFailed().run();
       }
       writes.remove();
-      if (reply instanceof EventKeeper.PersistFailed
-          && !mayOutliveLease
-          && ownership.epoch() != 0) {
+      if (isInDoubt && !mayOutliveLease) {
         writes.addFirst(barrier);
       }
       if (!writes.isEmpty()) {

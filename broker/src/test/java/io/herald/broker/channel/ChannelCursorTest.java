@@ -21,6 +21,7 @@ import io.herald.broker.keeper.StoreTrouble;
 import io.herald.broker.partition.PlayedOwnership;
 import io.herald.broker.request.StoredCursor;
 import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
@@ -204,6 +205,19 @@ class ChannelCursorTest {
     assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
     assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
     assertThat(JOURNAL.persistedInStorage(id)).hasSize(2);
+    life.stop();
+  }
+
+  /** In a shared store, the pause may still arrive. */
+  @Test
+  void theEndOfAPauseThatHasFailedIsWritten() {
+    Life life = new Life(0, 100, new PlayedOwnership(5));
+    life.state();
+    JOURNAL.failNextPersisted(id);
+    assertThat(life.change(Life::pause).isError()).isTrue();
+    assertThat(life.change(it -> it.cursor.setPaused(false, it.answers.ref()::tell)))
+        .isEqualTo(StatusReply.ack());
+    assertThat(JOURNAL.persistedInStorage(id)).contains(new CursorEvent.ChannelPaused(false));
     life.stop();
   }
 
