@@ -254,11 +254,12 @@ final class CommitLog {
   private void flush(LogFile file, EventLog log, AtomicInteger failures) {
     try {
       log.sync(file);
-    } catch (NoSuchFileException e) {
-      // The log was deleted, so its batches are not needed any more.
-    } catch (Throwable e) { // also an OutOfMemoryError: the batches are still needed
-      failures.incrementAndGet();
-      monitor.failed("fsync of " + file.path(), e);
+    } catch (Throwable e) { // also an OutOfMemoryError
+      boolean isDeleted = e instanceof NoSuchFileException && Files.notExists(file.path());
+      if (!isDeleted) { // its batches are still needed
+        failures.incrementAndGet();
+        monitor.failed("fsync of " + file.path(), e);
+      }
     }
   }
 

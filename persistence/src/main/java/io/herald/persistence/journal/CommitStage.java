@@ -202,6 +202,7 @@ interface CommitStage extends AutoCloseable {
     /** Writes batches into their log file, and adds a task that makes them durable and confirms. */
     private void write(EventLog log, List<Commit> commits, List<Runnable> tasks) {
       var part = new Part();
+      int failedBefore = log.failedFsyncs();
       for (Commit commit : commits) {
         try {
           part.add(commit, log.append(commit.batch()));
@@ -218,6 +219,10 @@ interface CommitStage extends AutoCloseable {
               for (LogFile file :
                   part.marks.stream().map(EventLog.Mark::file).distinct().toList()) {
                 log.force(file);
+              }
+              // That may have destroyed these batches, and the commit log cannot restore them.
+              if (log.failedFsyncs() != failedBefore) {
+                throw new IOException("another fsync of the same log has just failed");
               }
             };
         tasks.add(() -> part.confirm("fsync in " + log.directory(), force));

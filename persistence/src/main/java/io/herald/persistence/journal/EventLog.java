@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +38,7 @@ final class EventLog {
   private LogFile
       toTruncate; // the last file, if bytes after its end could not be removed; else null
 
+  private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
   private volatile boolean directoryDurable;
   private volatile boolean closed; // purged, or never written to
@@ -345,6 +347,7 @@ final class EventLog {
         lease.file().force();
       } catch (IOException e) {
         file.markFsyncFailed();
+        failedFsyncs.incrementAndGet();
         throw e;
       }
       if (!file.isNameDurable()) {
@@ -360,6 +363,11 @@ final class EventLog {
       }
       return end;
     }
+  }
+
+  /** How often {@link #force} has failed, on whichever thread. */
+  int failedFsyncs() {
+    return failedFsyncs.get();
   }
 
   /**

@@ -121,7 +121,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private final BlockingQueue<Connection> handshakes = new LinkedBlockingQueue<>();
   private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
   private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
-  private final Set<Endpoint> probed = ConcurrentHashMap.newKeySet();
+  private final Map<Endpoint, Integer> probesLeft = new ConcurrentHashMap<>();
   private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
   private volatile long messageBytesMax = MESSAGE_BYTES;
   private volatile Handler broker =
@@ -354,21 +354,25 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     }
   }
 
-  /** A process that ends may close its port a moment after its connections. */
+  /**
+   * A process that ends may close its port a moment after its connections. One thread probes, for
+   * as long as the last connection that has ended demands.
+   */
   private boolean hasEnded(Endpoint node) {
-    if (!listener.isOpen() || !probed.add(node)) {
+    if (!listener.isOpen() || probesLeft.put(node, PROBES) != null) {
       return false;
     }
     try {
-      for (int probe = 0; probe < PROBES; probe++) {
+      do {
         if (refuses(node)) {
           return true;
         }
         LockSupport.parkNanos(PAUSE_NANOS);
-      }
+      } while (probesLeft.computeIfPresent(node, (same, left) -> left > 1 ? left - 1 : null)
+          != null);
       return false;
     } finally {
-      probed.remove(node);
+      probesLeft.remove(node);
     }
   }
 

@@ -4,6 +4,7 @@ import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -76,9 +77,7 @@ final class RaftFiles implements StateMachine.DataApi {
         file.force(true);
       }
     }
-    if (isIntact(directory.resolve(VOTE))) {
-      replace(directory.resolve(KEPT_VOTE), directory.resolve(VOTE));
-    }
+    var unused = keepVote(directory);
     Path group = directory.getParent();
     for (Path changed : List.of(directory, group, group.getParent())) {
       names.sync(changed);
@@ -269,10 +268,9 @@ final class RaftFiles implements StateMachine.DataApi {
 
   /** Makes this node's last vote durable, whether for itself or for another node. */
   void syncVote() throws IOException {
-    if (!isIntact(directory.resolve(VOTE))) {
+    if (!keepVote(directory)) {
       throw new IOException("the vote could not be written");
     }
-    replace(directory.resolve(KEPT_VOTE), directory.resolve(VOTE));
     names.sync(directory);
   }
 
@@ -283,8 +281,8 @@ final class RaftFiles implements StateMachine.DataApi {
   static void restoreVote(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     Path kept = current.resolve(KEPT_VOTE);
-    if (Files.exists(kept) && !isIntact(current.resolve(VOTE))) {
-      replace(current.resolve(VOTE), kept);
+    if (Files.exists(kept) && intactVote(current).isEmpty()) {
+      PrivateDirectory.replace(current.resolve(VOTE), Files.readAllBytes(kept));
     }
   }
 
@@ -300,13 +298,22 @@ final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  private static boolean isIntact(Path vote) throws IOException {
-    String lines = Files.exists(vote) ? Files.readString(vote) : "";
-    return lines.contains("\nterm=") && lines.endsWith("\n");
+  private static Optional<String> intactVote(Path current) throws IOException {
+    Path vote = current.resolve(VOTE);
+    return Optional.of(Files.exists(vote) ? Files.readString(vote) : "")
+        .filter(lines -> lines.contains("\nterm=") && lines.endsWith("\n"));
   }
 
-  /** One at a time, because a node may vote for another one just when it becomes the leader. */
-  private static synchronized void replace(Path file, Path by) throws IOException {
-    PrivateDirectory.replace(file, Files.readAllBytes(by));
+  /**
+   * Copies the vote and returns true, if it is intact. One at a time, because a node may vote for
+   * another one just when it becomes the leader.
+   */
+  private static synchronized boolean keepVote(Path current) throws IOException {
+    Optional<String> vote = intactVote(current);
+    if (vote.isPresent()) {
+      PrivateDirectory.replace(
+          current.resolve(KEPT_VOTE), vote.get().getBytes(StandardCharsets.UTF_8));
+    }
+    return vote.isPresent();
   }
 }

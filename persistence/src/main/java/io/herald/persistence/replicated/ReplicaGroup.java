@@ -191,8 +191,11 @@ final class ReplicaGroup {
   void withdraw() {
     onLeaderChanged("");
     var ended = new IOException("this node has stopped keeping copies");
-    proposals.values().forEach(proposal -> proposal.failed(ended));
-    proposals.clear();
+    for (Proposal proposal :
+        proposals.values()) { // one that is added meanwhile fails when it is sent
+      proposals.remove(proposal.number());
+      proposal.failed(ended);
+    }
   }
 
   /**

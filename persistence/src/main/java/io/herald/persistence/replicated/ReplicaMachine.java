@@ -93,7 +93,8 @@ final class ReplicaMachine extends BaseStateMachine {
   private Path mark;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
   private long bytes; // of all entries applied
-  private long bytesAtTrim; // when it was decided where the next one ends
+  private volatile long bytesDurable; // up to the last durable entry
+  private long bytesAtTrim; // up to where the next one ends
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
   private int trims; // used by one thread, as is the next one
@@ -261,10 +262,11 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /** The state after an entry of Raft's log; the store has it when {@code applying} completes. */
-  private record State(TermIndex applied, CompletableFuture<?> applying, byte[] leases) {}
+  private record State(
+      TermIndex applied, CompletableFuture<?> applying, byte[] leases, long bytes) {}
 
   private synchronized State state() {
-    return new State(getLastAppliedTermIndex(), applying, leases.toBytes());
+    return new State(getLastAppliedTermIndex(), applying, leases.toBytes(), bytes);
   }
 
   /** Forces the store to the disk and records the last entry that it contains. */
@@ -281,6 +283,7 @@ final class ReplicaMachine extends BaseStateMachine {
         division().getRaftLog().getFlushIndex() >= applied.getIndex();
     if (isInLog && isIntact()) { // else Raft's log must keep what may be missing
       writeMark(applied, now.leases(), lengths);
+      bytesDurable = now.bytes();
     }
   }
 
@@ -341,7 +344,7 @@ final class ReplicaMachine extends BaseStateMachine {
         return;
       }
       bytesTrimmed = bytesAtTrim;
-      bytesAtTrim = bytes;
+      bytesAtTrim = bytesDurable;
       end = nextTrim;
       nextTrim = durable.getIndex();
     }

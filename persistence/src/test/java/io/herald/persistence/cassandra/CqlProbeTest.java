@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.net.Socket;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -19,11 +19,11 @@ class CqlProbeTest {
 
   @Test
   void nobodyListens() throws IOException {
-    InetSocketAddress address;
-    try (ServerSocket closed = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      address = (InetSocketAddress) closed.getLocalSocketAddress();
+    try (var bound = new Socket()) { // so that nobody else takes the port
+      bound.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+      assertThat(CqlProbe.problem((InetSocketAddress) bound.getLocalSocketAddress()))
+          .contains("Connection refused");
     }
-    assertThat(CqlProbe.problem(address)).contains("Connection refused");
   }
 
   @Test

@@ -43,10 +43,21 @@ final class CommitLogTest {
   }
 
   private static void writeAll(RawStore store, long nr) {
+    writeAll(store, nr, () -> {});
+  }
+
+  /** At most two groups, however quick the disk is: it waits until all have been submitted. */
+  private static void writeTogether(RawStore store, FaultyStorage storage, long nr) {
+    storage.stall();
+    writeAll(store, nr, storage::answer);
+  }
+
+  private static void writeAll(RawStore store, long nr, Runnable whenSubmitted) {
     var writes = new ArrayList<CompletableFuture<Done>>();
     for (int i = 0; i < LOGS; i++) {
       writes.add(store.write("log-" + i, nr, payload(nr)));
     }
+    whenSubmitted.run();
     writes.forEach(CompletableFuture::join);
   }
 
@@ -67,7 +78,7 @@ final class CommitLogTest {
       begin(store);
       int before = storage.forces();
       for (long nr = 2; nr <= 11; nr++) {
-        writeAll(store, nr);
+        writeTogether(store, storage, nr);
       }
       // 200 events; the writers of a round wait for each other, so there are few groups. The files
       // of the commit log (8 KiB here) become full now and then and have the log files forced.
@@ -99,10 +110,10 @@ final class CommitLogTest {
       begin(store);
       int before = storage.forces();
       for (long nr = 2; nr <= 51; nr++) {
-        writeAll(store, nr);
+        writeTogether(store, storage, nr);
       }
       // 1,000 events, each of which would have been an fsync of its own.
-      assertThat(storage.forces() - before).isLessThanOrEqualTo(50 * 4);
+      assertThat(storage.forces() - before).isLessThanOrEqualTo(50 * 2);
       check(store, 51);
     }
   }

@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +36,7 @@ final class PowerCutStorage implements Storage {
 
   private final AtomicInteger forcesToFail = new AtomicInteger();
   private volatile boolean isCacheLost;
+  private volatile Runnable whileFailing = () -> {};
   private volatile String failing = ""; // see failForceOf
 
   /** What the disk has of a file, and what the page cache has written since. */
@@ -176,7 +178,11 @@ final class PowerCutStorage implements Storage {
   }
 
   private Optional<Content> contentOf(Path path) throws IOException {
-    return Files.exists(path) ? Optional.ofNullable(contents.get(keyOf(path))) : Optional.empty();
+    try {
+      return Optional.ofNullable(contents.get(keyOf(path)));
+    } catch (FileSystemException gone) { // the store also forces /tmp, where others come and go
+      return Optional.empty();
+    }
   }
 
   /** The next force of a file or directory of this name fails, although the disk has all of it. */
@@ -203,6 +209,11 @@ final class PowerCutStorage implements Storage {
   void failForces(int count, boolean losesCache) {
     isCacheLost = losesCache;
     forcesToFail.set(count);
+  }
+
+  /** Runs in a force that is about to fail. */
+  void whileFailing(Runnable action) {
+    whileFailing = action;
   }
 
   /** Copies to another directory what a power cut at this moment would leave. */
@@ -305,6 +316,7 @@ final class PowerCutStorage implements Storage {
       cut.readLock().lock();
       try {
         if (forcesToFail.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+          whileFailing.run();
           if (isCacheLost) {
             content.evict(file);
           }

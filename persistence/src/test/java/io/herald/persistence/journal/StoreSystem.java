@@ -9,6 +9,7 @@ import akka.testkit.javadsl.TestKit;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.config.Durability;
+import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.util.Optional;
 import scala.concurrent.duration.Duration;
@@ -78,6 +79,6 @@ final class StoreSystem implements AutoCloseable {
 
   @Override
   public void close() {
-    TestKit.shutdownActorSystem(system, Duration.create(20, "s"), true);
+    TestKit.shutdownActorSystem(system, Duration.create(Await.limitMillis(), "ms"), true);
   }
 }

@@ -3,9 +3,12 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Durability;
+import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,6 +35,16 @@ final class WriteFailureTest {
     assertThat(store.store().repairReports()).isEmpty();
   }
 
+  /** Work in the background may report its failure late; only a write restores the health. */
+  private static void awaitHealth(RawStore store) {
+    Await.until(
+        "the store is healthy",
+        () -> {
+          store.write("other", store.highest("other") + 1, new byte[1]).join();
+          return store.store().health().isHealthy();
+        });
+  }
+
   @ParameterizedTest
   @EnumSource(Durability.class)
   void aFullDiskFailsTheWriteAndLeavesNoHalfRecord(Durability durability) {
@@ -48,7 +61,7 @@ final class WriteFailureTest {
       assertIsWhole(store, 1);
       disk.fullAfter(Long.MAX_VALUE);
       store.write("p", 2, new byte[100]).join();
-      assertThat(store.store().health().isHealthy()).isTrue();
+      awaitHealth(store);
       assertIsWhole(store, 2);
     }
     try (RawStore store = open(durability)) {
@@ -165,7 +178,7 @@ final class WriteFailureTest {
       disk.failForce(false);
       assertIsWhole(store, before);
       store.write("p", before + 1, new byte[100]).join();
-      assertThat(store.store().health().isHealthy()).isTrue();
+      awaitHealth(store);
       assertIsWhole(store, before + 1);
     }
     try (RawStore store = open(Durability.POWER)) {
@@ -204,6 +217,32 @@ final class WriteFailureTest {
       cut.failForces(1, true);
       store.store().syncAll();
       assertIsWhole(store, 2);
+    }
+  }
+
+  /** Linux reports a failure to one caller only, and the commit log lacks a large batch. */
+  @Test
+  void aWriteThatAnotherThreadsFsyncHasDestroyedIsNotConfirmed() throws IOException {
+    var cut = new PowerCutStorage(directory);
+    try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), cut)) {
+      store.write("p", 1, new byte[100]).join();
+      store.write("p", 2, new byte[100]).join();
+      assertIsWhole(store, 2);
+      Path file =
+          LiveFiles.below(directory).filter(any -> any.endsWith(LogFile.name(1))).findAny().get();
+      var large = new CompletableFuture<CompletableFuture<?>>();
+      cut.whileFailing(
+          () -> {
+            large.complete(store.write("p", 3, new byte[2000]));
+            Await.until("it is in the file", () -> LiveFiles.bytes(file) > 2200);
+          });
+      cut.failForces(1, true);
+      store.store().syncAll();
+
+      assertThat(large.getNow(null)).failsWithin(LIMIT);
+      assertIsWhole(store, 2);
+      store.write("p", 3, new byte[2000]).join();
+      assertIsWhole(store, 3);
     }
   }
 

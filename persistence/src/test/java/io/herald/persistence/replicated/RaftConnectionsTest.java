@@ -106,7 +106,7 @@ class RaftConnectionsTest {
     assertThatThrownBy(() -> caller.call(second, STATUS, large, Duration.ofMillis(50)))
         .hasMessageContaining("does not answer");
     assertThatThrownBy(() -> caller.call(second, STATUS, large, FOR_EVER, () -> false))
-        .hasMessageContaining("does not answer");
+        .isInstanceOf(IOException.class); // perhaps while it still connects
     var interrupted = new CompletableFuture<Thread>();
     CompletableFuture<byte[]> call =
         caller.async(

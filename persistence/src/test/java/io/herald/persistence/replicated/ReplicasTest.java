@@ -198,7 +198,7 @@ class ReplicasTest extends ThreeMachines {
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
     Await.until("it has no trouble any more", full::trouble, Optional::isEmpty);
-    Await.until("it is fit again", () -> isFit(1, 0) && isFit(0, 0));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
   }
 
   @Test
@@ -212,7 +212,7 @@ class ReplicasTest extends ThreeMachines {
     assertThat(full.takeOverIf(true, Long.MAX_VALUE)).as("it stays so").isTrue();
     assertThat(full.takeOverIf(false, 1)).isFalse();
     assertThat(full.takeOverIf(true, Long.MAX_VALUE)).isFalse();
-    Await.until("it is fit again", () -> isFit(1, 0));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0));
 
     stop(2);
     Await.until(
@@ -226,7 +226,7 @@ class ReplicasTest extends ThreeMachines {
     store(0, 1, "one");
     lead(0);
     assertThat(machines[0].replicas().leave()).succeedsWithin(LIMIT);
-    Await.until("it is fit", () -> isFit(1, 0) && isFit(0, 0));
+    Await.until(() -> "it is fit", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
   }
 
   /** One of the followers rests most of the time then, and lacks the newest entries. */
@@ -318,9 +318,12 @@ class ReplicasTest extends ThreeMachines {
     assertThat(differences()).isEmpty();
 
     for (int lacking = 0; lacking < 2; lacking++) { // the one that compares, and another one
+      lead(0);
       machines[lacking].store().purgeHere(ID).join();
-      assertThat(differences())
-          .containsExactly(members.get(lacking) + " " + ID + " 1 to 2: missing");
+      String copy = members.get(lacking) + " " + ID;
+      assertThat(differences()) // its successor as the leader may report the same copy again
+          .contains(copy + " 1 to 2: missing")
+          .allMatch(any -> any.startsWith(copy));
       awaitAllOrNothing(machines[lacking], "one", "two");
     }
   }
@@ -328,14 +331,7 @@ class ReplicasTest extends ThreeMachines {
   /** Silence would have to last for hours. */
   @Test
   void aLeaderThatHasEndedIsReplacedWithoutWaitingForSilence() throws Exception {
-    stopAll();
-    for (int i = 0; i < machines.length; i++) {
-      Path data = directory.resolve("node" + i);
-      machines[i] =
-          new Machine(
-              data, members.get(i), members, changeBytesMax, Machine.LOG_BYTES, Duration.ofDays(1));
-    }
-    awaitAll();
+    Await.until(() -> "all have started", LIMIT, this::restartsWithPatience);
     int leader = home(ID);
     store(leader, 1, "one");
     for (Machine machine : machines) {
@@ -346,6 +342,22 @@ class ReplicasTest extends ThreeMachines {
     int next = (leader + 1) % machines.length;
     store(next, 2, "two");
     awaitEvents(machines[next], "one", "two");
+  }
+
+  /** False after a split vote, because the next election would come after hours. */
+  private boolean restartsWithPatience() throws Exception {
+    stopAll();
+    for (int i = 0; i < machines.length; i++) {
+      Path data = directory.resolve("node" + i);
+      machines[i] =
+          new Machine(
+              data, members.get(i), members, changeBytesMax, Machine.LOG_BYTES, Duration.ofDays(1));
+    }
+    return Await.isMetWithin(
+        LIMIT.dividedBy(4),
+        () ->
+            Stream.of(machines)
+                .allMatch(any -> any.replicas().whenComplete().toCompletableFuture().isDone()));
   }
 
   @Test

@@ -33,6 +33,9 @@ abstract class ThreeMachines {
   static final int LIMIT_SECONDS = 60;
   static final Duration LIMIT = Duration.ofSeconds(LIMIT_SECONDS);
 
+  /** A real disk that pauses for 2 s counts as slow for a minute ({@link DiskPace}). */
+  static final Duration UNTIL_FIT = LIMIT.multipliedBy(3);
+
   @TempDir Path directory;
   final List<Endpoint> members = new ArrayList<>();
   Machine[] machines = new Machine[3];
@@ -102,7 +105,8 @@ abstract class ThreeMachines {
 
   void lead(int leader) {
     Await.until(
-        "machine " + leader + " leads",
+        () -> "machine " + leader + " leads",
+        UNTIL_FIT,
         () -> {
           Optional<String> home =
               machines[leader].replicas().home(machines[leader].replicas().partOf(ID));
