@@ -191,8 +191,8 @@ final class ReplicaGroup {
   void withdraw() {
     onLeaderChanged("");
     var ended = new IOException("this node has stopped keeping copies");
-    for (Proposal proposal :
-        proposals.values()) { // one that is added meanwhile fails when it is sent
+    // One that is added meanwhile fails when it is sent.
+    for (Proposal proposal : List.copyOf(proposals.values())) {
       proposals.remove(proposal.number());
       proposal.failed(ended);
     }
