@@ -2,15 +2,12 @@ package io.herald.persistence.journal;
 
 import io.herald.config.Durability;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Forces every written file to disk within the sync interval and completes its sparse index, so
@@ -18,8 +15,6 @@ import org.slf4j.LoggerFactory;
  * recovery must scan both stay small.
  */
 final class BackgroundSync {
-  private static final Logger LOG = LoggerFactory.getLogger(BackgroundSync.class);
-
   private final StoreMonitor monitor;
   private final Runnable writeBack;
   private final Map<LogFile, EventLog> written = new ConcurrentHashMap<>();
@@ -58,8 +53,6 @@ final class BackgroundSync {
     written.remove(file);
     try {
       log.sync(file);
-    } catch (NoSuchFileException e) {
-      LOG.debug("{} was deleted before it was synced", file.path(), e);
     } catch (IOException | RuntimeException e) {
       written.putIfAbsent(file, log);
       log.noteDamage(e);

@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -254,12 +253,9 @@ final class CommitLog {
   private void flush(LogFile file, EventLog log, AtomicInteger failures) {
     try {
       log.sync(file);
-    } catch (Throwable e) { // also an OutOfMemoryError
-      boolean isDeleted = e instanceof NoSuchFileException && Files.notExists(file.path());
-      if (!isDeleted) { // its batches are still needed
-        failures.incrementAndGet();
-        monitor.failed("fsync of " + file.path(), e);
-      }
+    } catch (Throwable e) { // also an OutOfMemoryError: the batches are still needed
+      failures.incrementAndGet();
+      monitor.failed("fsync of " + file.path(), e);
     }
   }
 

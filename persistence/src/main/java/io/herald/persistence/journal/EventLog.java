@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,6 +38,7 @@ final class EventLog {
   private volatile long unwrittenBytes; // which only the commit log has; any thread may ask
   private LogFile
       toTruncate; // the last file, if bytes after its end could not be removed; else null
+  private volatile LogFile shortened; // until that is durable; else null
 
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
@@ -169,6 +171,8 @@ final class EventLog {
       try (FileHandles.Lease lease = context.handles().open(toTruncate.path())) {
         lease.file().truncate(writtenTo(toTruncate));
       }
+      toTruncate.markTruncated();
+      shortened = toTruncate;
       toTruncate = null;
     }
   }
@@ -183,6 +187,10 @@ final class EventLog {
   }
 
   private void discard(LogFile file) throws IOException {
+    synchronized (this) {
+      file.markDiscarded();
+      shortened = shortened == file ? null : shortened;
+    }
     context.handles().forget(file.path());
     Files.deleteIfExists(file.path());
   }
@@ -213,7 +221,9 @@ final class EventLog {
     return !closed
         && active != null
         && toTruncate == null
-        && (durability == Durability.POWER ? active.isDurable() : active.isCreated())
+        && (durability == Durability.POWER
+            ? active.isDurable() && shortened == null
+            : active.isCreated())
         && bytes <= LogRecord.Header.BODY_BYTES_MAX
         && active.end() + bytes <= fileBytesMax;
   }
@@ -333,11 +343,17 @@ final class EventLog {
    * @return up to which position
    */
   long force(LogFile file) throws IOException {
+    LogFile before = shortened;
+    if (before != null && before.firstSequenceNr() < file.firstSequenceNr()) {
+      force(before); // or a power cut would bring back failed writes with this file's numbers
+    }
     synchronized (file) { // the operating system reports a failure to only one of several callers
       long end;
       int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
-        if (file.mustBeRewritten()) {
+        if (file.isDiscarded()) { // the next one of this name must hear of its own failures
+          throw new NoSuchFileException(file.path().toString());
+        } else if (file.mustBeRewritten()) {
           restore(file);
         }
         synchronized (this) {
@@ -347,7 +363,7 @@ final class EventLog {
         lease.file().force();
       } catch (IOException e) {
         file.markFsyncFailed();
-        failedFsyncs.incrementAndGet();
+        failedFsyncs.addAndGet(file.isDiscarded() ? 0 : 1);
         throw e;
       }
       if (!file.isNameDurable()) {
@@ -359,7 +375,9 @@ final class EventLog {
         file.markNameDurable();
       }
       synchronized (this) {
-        file.markDurable(end, truncations);
+        if (file.markDurable(end, truncations) && shortened == file) {
+          shortened = null;
+        }
       }
       return end;
     }
@@ -416,24 +434,32 @@ final class EventLog {
     }
   }
 
-  /** Forces a file and completes its sparse index on disk; for {@link BackgroundSync}. */
+  /** Forces a file and completes its sparse index on disk, unless it has been deleted. */
   void sync(LogFile file) throws IOException {
     synchronized (deletion) {
       if (purged) {
         return;
       }
-      writeBack();
-      boolean isSealed = isSealed(file);
-      long end = force(file);
-      if (isClosed()) {
-        return;
-      }
-      LogFile.SparseIndex index = file.index();
-      if (isSealed || index.hasUnflushed(end)) {
-        index.flush(context.storage(), file.indexPath(), end);
-      }
-      if (isSealed) {
-        index.releaseMemory();
+      try {
+        writeBack();
+        boolean isSealed = isSealed(file);
+        long end = force(file);
+        if (isClosed()) {
+          return;
+        }
+        LogFile.SparseIndex index = file.index();
+        if (isSealed || index.hasUnflushed(end)) {
+          index.flush(context.storage(), file.indexPath(), end);
+        }
+        if (isSealed) {
+          index.releaseMemory();
+        }
+      } catch (IOException e) {
+        boolean isGone = e instanceof NoSuchFileException && Files.notExists(file.path());
+        if (!isGone && !file.isDiscarded()) {
+          throw e;
+        }
+        LOG.debug("{} was deleted before it was synced", file.path(), e);
       }
     }
   }

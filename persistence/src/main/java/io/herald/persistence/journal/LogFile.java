@@ -48,6 +48,7 @@ final class LogFile {
   // Written by the thread that forces the file.
   private volatile boolean nameDurable;
   private volatile boolean mustBeRewritten;
+  private volatile boolean discarded;
 
   LogFile(String persistenceId, Path directory, long firstSequenceNr, int indexIntervalBytes) {
     this.path = directory.resolve(name(firstSequenceNr));
@@ -168,7 +169,12 @@ final class LogFile {
     cachedTo = end;
   }
 
-  /** The number of times that the file has been shortened. */
+  /** Notes that bytes after the end have been removed from the file. */
+  void markTruncated() {
+    truncations++;
+  }
+
+  /** Changes whenever the file is shortened. */
   int truncations() {
     return truncations;
   }
@@ -178,13 +184,14 @@ final class LogFile {
    *
    * @param position the end of the file when the fsync began
    * @param truncationsBefore {@link #truncations} at that time; if it has changed since, the end of
-   *     the file may have other content
+   *     the file may have other content, and the answer is false
    */
-  void markDurable(long position, int truncationsBefore) {
+  boolean markDurable(long position, int truncationsBefore) {
     if (truncations == truncationsBefore) {
       durableTo = Math.max(durableTo, position);
       mustBeRewritten = false;
     }
+    return truncations == truncationsBefore;
   }
 
   /** The position up to which the file is on the disk. */
@@ -218,6 +225,15 @@ final class LogFile {
 
   void markCreated() {
     created = true;
+  }
+
+  /** True once it is being deleted. Its path may be another file's then. */
+  boolean isDiscarded() {
+    return discarded;
+  }
+
+  void markDiscarded() {
+    discarded = true;
   }
 
   /** True once the directory entry has been forced to disk. */
@@ -350,6 +366,7 @@ final class LogFile {
       if (onDiskOnly) {
         return;
       }
+      flushed = Files.exists(sidecar) ? flushed : 0;
       int until = flushed;
       while (until < size && positions[until] < durableEnd) {
         until++;

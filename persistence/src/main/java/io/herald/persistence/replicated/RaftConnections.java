@@ -362,17 +362,18 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     if (!listener.isOpen() || probesLeft.put(node, PROBES) != null) {
       return false;
     }
+    boolean isProbing = true;
     try {
-      do {
-        if (refuses(node)) {
-          return true;
-        }
+      while (isProbing && !refuses(node)) {
         LockSupport.parkNanos(PAUSE_NANOS);
-      } while (probesLeft.computeIfPresent(node, (same, left) -> left > 1 ? left - 1 : null)
-          != null);
-      return false;
+        isProbing =
+            probesLeft.computeIfPresent(node, (same, left) -> left > 1 ? left - 1 : null) != null;
+      }
+      return isProbing;
     } finally {
-      probesLeft.remove(node);
+      if (isProbing) { // else the entry may be the next thread's
+        probesLeft.remove(node);
+      }
     }
   }
 

@@ -6,6 +6,7 @@ import io.herald.config.Durability;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -243,6 +244,73 @@ final class WriteFailureTest {
       assertIsWhole(store, 2);
       store.write("p", 3, new byte[2000]).join();
       assertIsWhole(store, 3);
+    }
+  }
+
+  /** The next file has the same name, and only one of the two would hear of a failed fsync. */
+  @Test
+  void aFileThatWasTakenBackIsNotForcedAnyMore() {
+    try (RawStore store = open(Durability.POWER)) {
+      disk.failForce(true);
+      assertThat(store.write("p", 1, new byte[2000])).failsWithin(LIMIT);
+      disk.failForce(false);
+      store.write("p", 1, new byte[100]).join();
+      int before = disk.forces();
+      store.store().syncAll();
+      assertThat(store.store().health().isHealthy()).isTrue();
+      assertThat(disk.forces() - before).isOne();
+    }
+  }
+
+  /** It would fail a write that happens at the same time. */
+  @Test
+  void aFileThatIsDeletedBeforeItsFsyncIsNoFailure() throws IOException {
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[9000]).join();
+      store.write("p", 2, new byte[100]).join();
+      store.deleteTo("p", 1);
+      store.store().syncAll();
+      assertThat(store.log("p").failedFsyncs()).isZero();
+    }
+  }
+
+  @Test
+  void anIndexThatIsDeletedWhileItGrowsIsWrittenAgain() throws IOException {
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[300]).join();
+      store.write("p", 2, new byte[300]).join();
+      store.store().syncAll();
+      Path index = store.log("p").view().files().get(0).indexPath();
+      Files.delete(index);
+      store.write("p", 3, new byte[2000]).join();
+      store.store().syncAll();
+      assertThat(store.store().health().isHealthy()).isTrue();
+      assertThat(index).exists();
+    }
+  }
+
+  /** A failed write is on the disk at the end of one file, and its number begins the next one. */
+  @Test
+  void aPowerCutDoesNotBringBackAWriteThatWasTakenBack(@TempDir Path image) throws IOException {
+    var cut = new PowerCutStorage(directory);
+    try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), cut)) {
+      store.write("p", 1, new byte[100]).join();
+      var group = new CompletableFuture<CompletableFuture<?>>();
+      cut.whileFailing( // which holds up the store, so that these two are written together
+          () -> {
+            var unused = store.write("p", 2, new byte[100]);
+            group.complete(store.write("p", 3, new byte[9000]));
+          });
+      cut.failForces(1, false);
+      cut.failForceOf(LogFile.name(3));
+      assertThat(store.write("other", 1, new byte[100])).failsWithin(LIMIT);
+      assertThat(group.getNow(null)).failsWithin(LIMIT);
+      store.write("p", 2, new byte[200]).join();
+      cut.copyDurable(directory, image);
+    }
+    try (var store = new RawStore(RawStore.settings(image, Durability.POWER), disk)) {
+      assertThat(store.read("p", 1).get(2L)).hasSize(200);
+      assertIsWhole(store, 2);
     }
   }
 
