@@ -289,8 +289,9 @@ final class CommitLog {
     }
     CommitFile damaged = active;
     if (damaged != null) {
-      flush(damaged).delete();
+      Files.deleteIfExists(flush(damaged).path); // while it is open, because this may be repeated
       active = null;
+      damaged.file.close();
     }
     storage.syncDirectory(directory); // or a power cut could bring the file back
     broken = false;

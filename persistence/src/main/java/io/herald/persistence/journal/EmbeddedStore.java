@@ -447,8 +447,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           if (events.isPresent()) {
             events.get().purge(removal);
           } else {
-            context.handles().forgetAll(data.journal().resolve(name));
-            removal.run();
+            try {
+              removal.run();
+            } finally {
+              context.handles().forgetAll(data.journal().resolve(name));
+            }
           }
           return Done.getInstance();
         });

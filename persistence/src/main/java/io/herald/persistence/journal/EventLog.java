@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -36,9 +37,11 @@ final class EventLog {
   private long writtenSequenceNr;
   private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // end of the active file
   private volatile long unwrittenBytes; // which only the commit log has; any thread may ask
-  private LogFile
-      toTruncate; // the last file, if bytes after its end could not be removed; else null
-  private volatile LogFile shortened; // until that is durable; else null
+
+  // What is left of failed writes; also guarded by this.
+  private LogFile toTruncate; // the last file, if bytes after its end could not be removed
+  private final List<LogFile> toDelete = new ArrayList<>(); // new files
+  private final List<LogFile> shortened = new ArrayList<>(); // until that is durable
 
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
@@ -107,7 +110,7 @@ final class EventLog {
       throw new IOException("the log of " + persistenceId + " has been closed");
     }
     checkIsNext(batch);
-    truncatePending();
+    undoPending();
     writeBack();
     rollIfFull(batch);
     if (active == null) {
@@ -137,11 +140,12 @@ final class EventLog {
       return buffer.finish();
     } catch (Throwable e) {
       if (file.isCreated()) {
-        truncate(file, e);
+        toTruncate = file;
       } else {
         active = null;
-        discard(file, e);
+        toDelete.add(file);
       }
+      undo(e);
       throw e;
     }
   }
@@ -156,43 +160,40 @@ final class EventLog {
     return context.handles().create(file.path());
   }
 
-  /** Removes the bytes after the end of the last file, at the latest before the next write. */
-  private void truncate(LogFile file, Throwable cause) {
-    toTruncate = file;
+  /** Removes what is left of failed writes, at the latest before the next write. */
+  private void undo(Throwable cause) {
     try {
-      truncatePending();
+      undoPending();
     } catch (IOException e) {
       cause.addSuppressed(e);
     }
   }
 
-  private void truncatePending() throws IOException {
+  private void undoPending() throws IOException {
+    while (!toDelete.isEmpty()) { // the newest first, so that a crash leaves no hole
+      discard(toDelete.get(toDelete.size() - 1));
+      toDelete.remove(toDelete.size() - 1);
+    }
     if (toTruncate != null) {
       try (FileHandles.Lease lease = context.handles().open(toTruncate.path())) {
         lease.file().truncate(writtenTo(toTruncate));
       }
       toTruncate.markTruncated();
-      shortened = toTruncate;
+      if (!shortened.contains(toTruncate)) {
+        shortened.add(toTruncate);
+      }
       toTruncate = null;
-    }
-  }
-
-  /** Removes a new file. If that fails, the next one of this name replaces it. */
-  private void discard(LogFile file, Throwable cause) {
-    try {
-      discard(file);
-    } catch (IOException e) {
-      cause.addSuppressed(e);
     }
   }
 
   private void discard(LogFile file) throws IOException {
     synchronized (this) {
       file.markDiscarded();
-      shortened = shortened == file ? null : shortened;
+      shortened.remove(file);
+      toTruncate = toTruncate == file ? null : toTruncate;
     }
-    context.handles().forget(file.path());
     Files.deleteIfExists(file.path());
+    context.handles().forget(file.path());
   }
 
   private void checkIsNext(LogRecord.Batch batch) {
@@ -222,7 +223,7 @@ final class EventLog {
         && active != null
         && toTruncate == null
         && (durability == Durability.POWER
-            ? active.isDurable() && shortened == null
+            ? active.isDurable() && shortened.isEmpty()
             : active.isCreated())
         && bytes <= LogRecord.Header.BODY_BYTES_MAX
         && active.end() + bytes <= fileBytesMax;
@@ -275,9 +276,8 @@ final class EventLog {
             .filter(batch -> batch.firstSequenceNr() <= confirmed.highestSequenceNr())
             .count();
     retainUnwritten((int) kept);
-    for (LogFile file : without(files, confirmed.files())) {
-      discard(file, cause);
-    }
+    toDelete.addAll(without(files, confirmed.files()));
+    toDelete.sort(Comparator.comparingLong(LogFile::firstSequenceNr));
     files = confirmed.files();
     active = active != null && files.contains(active) ? active : null;
     if (!files.isEmpty()) {
@@ -285,9 +285,10 @@ final class EventLog {
       last.end(confirmed.end());
       last.index().dropFrom(confirmed.end());
       if (last != active || writtenTo > confirmed.end()) {
-        truncate(last, cause);
+        toTruncate = last;
       }
     }
+    undo(cause);
   }
 
   /** The end of a file without the batches that are only in the {@link CommitLog}. */
@@ -343,9 +344,9 @@ final class EventLog {
    * @return up to which position
    */
   long force(LogFile file) throws IOException {
-    LogFile before = shortened;
-    if (before != null && before.firstSequenceNr() < file.firstSequenceNr()) {
-      force(before); // or a power cut would bring back failed writes with this file's numbers
+    // Otherwise, a power cut would bring back failed writes with this file's numbers.
+    for (LogFile before : shortenedBefore(file)) {
+      unlessDeleted(before, () -> force(before));
     }
     synchronized (file) { // the operating system reports a failure to only one of several callers
       long end;
@@ -375,11 +376,30 @@ final class EventLog {
         file.markNameDurable();
       }
       synchronized (this) {
-        if (file.markDurable(end, truncations) && shortened == file) {
-          shortened = null;
+        if (file.markDurable(end, truncations)) {
+          shortened.remove(file);
         }
       }
       return end;
+    }
+  }
+
+  private synchronized List<LogFile> shortenedBefore(LogFile file) {
+    return shortened.isEmpty()
+        ? List.of()
+        : shortened.stream().filter(any -> any.firstSequenceNr() < file.firstSequenceNr()).toList();
+  }
+
+  /** Runs a task, which may fail if the file is not needed any more. */
+  private static void unlessDeleted(LogFile file, FileTask task) throws IOException {
+    try {
+      task.run();
+    } catch (IOException e) {
+      boolean isGone = e instanceof NoSuchFileException && Files.notExists(file.path());
+      if (!isGone && !file.isDiscarded()) {
+        throw e;
+      }
+      LOG.debug("{} was deleted before it was forced", file.path(), e);
     }
   }
 
@@ -437,30 +457,25 @@ final class EventLog {
   /** Forces a file and completes its sparse index on disk, unless it has been deleted. */
   void sync(LogFile file) throws IOException {
     synchronized (deletion) {
-      if (purged) {
-        return;
+      if (!purged) {
+        unlessDeleted(file, () -> forceWithIndex(file));
       }
-      try {
-        writeBack();
-        boolean isSealed = isSealed(file);
-        long end = force(file);
-        if (isClosed()) {
-          return;
-        }
-        LogFile.SparseIndex index = file.index();
-        if (isSealed || index.hasUnflushed(end)) {
-          index.flush(context.storage(), file.indexPath(), end);
-        }
-        if (isSealed) {
-          index.releaseMemory();
-        }
-      } catch (IOException e) {
-        boolean isGone = e instanceof NoSuchFileException && Files.notExists(file.path());
-        if (!isGone && !file.isDiscarded()) {
-          throw e;
-        }
-        LOG.debug("{} was deleted before it was synced", file.path(), e);
-      }
+    }
+  }
+
+  private void forceWithIndex(LogFile file) throws IOException {
+    writeBack();
+    boolean isSealed = isSealed(file);
+    long end = force(file);
+    if (isClosed()) {
+      return;
+    }
+    LogFile.SparseIndex index = file.index();
+    if (isSealed || index.hasUnflushed(end)) {
+      index.flush(context.storage(), file.indexPath(), end);
+    }
+    if (isSealed) {
+      index.releaseMemory();
     }
   }
 
@@ -531,10 +546,13 @@ final class EventLog {
         retainUnwritten(0);
       }
       purged = true;
-      for (LogFile file : allFiles()) {
-        context.handles().forget(file.path());
+      try {
+        removal.run();
+      } finally {
+        for (LogFile file : allFiles()) {
+          context.handles().forget(file.path());
+        }
       }
-      removal.run();
     }
   }
 

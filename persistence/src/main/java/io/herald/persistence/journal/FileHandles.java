@@ -75,7 +75,10 @@ final class FileHandles implements AutoCloseable {
     }
   }
 
-  /** Closes the handle of a file that is about to be deleted, as soon as it is not in use. */
+  /**
+   * Closes the handle of a deleted file, as soon as it is not in use. Call it after the deletion:
+   * otherwise a reader may open the file again, and the next one of its name would get that handle.
+   */
   void forget(Path path) throws IOException {
     Handle handle;
     synchronized (this) {

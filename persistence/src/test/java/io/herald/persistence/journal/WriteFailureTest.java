@@ -289,6 +289,31 @@ final class WriteFailureTest {
     }
   }
 
+  @Test
+  void aFileThatCannotBeCutBackIsForgottenWhenItIsDeleted() throws IOException {
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[2000]).join();
+      disk.fullAfter(70);
+      disk.failTruncate(true);
+      assertThat(store.write("p", 2, new byte[1600])).failsWithin(LIMIT);
+      disk.fullAfter(Long.MAX_VALUE);
+      disk.failTruncate(false);
+      store.deleteTo("p", 1);
+      assertThat(store.write("p", 2, new byte[100])).succeedsWithin(LIMIT);
+    }
+  }
+
+  /** Or the next log of this name would be written into the deleted file. */
+  @Test
+  void aReaderDuringAPurgeLeavesNoFileOpen() throws IOException {
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[100]).join();
+      EventLog log = store.log("p");
+      log.purge(() -> new LogReader(log, 1, 1).read((header, body) -> true));
+      assertThat(store.store().openFileCount()).isZero();
+    }
+  }
+
   /** A failed write is on the disk at the end of one file, and its number begins the next one. */
   @Test
   void aPowerCutDoesNotBringBackAWriteThatWasTakenBack(@TempDir Path image) throws IOException {
