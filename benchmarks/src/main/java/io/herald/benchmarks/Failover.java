@@ -77,6 +77,10 @@ final class Failover {
       publishers.forEach(each -> runs.add(threads.submit(each::consume)));
       Await.until("the first deliveries", () -> publishers.stream().allMatch(each -> each.isFed));
       Await.pass(BEFORE_SIGNAL);
+      Publisher affected = publishers.get(nodes.indexOf(victim));
+      if (affected.isDone || !victim.runs(affected.topic)) { // no gap would show
+        throw new IllegalStateException(name + " has lost its topic before the signal; try again");
+      }
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
         throw new IllegalArgumentException(kill + " has failed");

@@ -280,7 +280,8 @@ public final class EventKeeper<E, S>
    * written.
    *
    * <p>In a shared store, a failed write may still arrive after the keeper has recovered. So the
-   * next write is one that changes nothing and takes its sequence number; see {@link #isInDoubt}.
+   * next write is one that changes nothing and takes its sequence number. Owners that are {@link
+   * #outlivingLease} do without it, and ask {@link #isInDoubt}.
    */
   public static final class KeptState<E, S> {
     private final ActorRef<EventKeeper.Command<E>> keeper;

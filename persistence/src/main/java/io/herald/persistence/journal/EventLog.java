@@ -549,9 +549,7 @@ final class EventLog {
       try {
         removal.run();
       } finally {
-        for (LogFile file : allFiles()) {
-          context.handles().forget(file.path());
-        }
+        context.handles().forgetAll(directory);
       }
     }
   }
@@ -561,10 +559,6 @@ final class EventLog {
     synchronized (deletion) {
       return purged ? 0 : task.run();
     }
-  }
-
-  private synchronized List<LogFile> allFiles() {
-    return files;
   }
 
   interface FileTask {

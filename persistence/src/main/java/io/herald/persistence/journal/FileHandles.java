@@ -28,8 +28,9 @@ final class FileHandles implements AutoCloseable {
     return lease(path, false);
   }
 
-  /** Creates a file; there must be no handle of that path. */
+  /** Creates a file. A handle that is left of an earlier one of this name is not used again. */
   Lease create(Path path) throws IOException {
+    forget(path);
     return lease(path, true);
   }
 
@@ -77,7 +78,7 @@ final class FileHandles implements AutoCloseable {
 
   /**
    * Closes the handle of a deleted file, as soon as it is not in use. Call it after the deletion:
-   * otherwise a reader may open the file again, and the next one of its name would get that handle.
+   * otherwise a reader may open the file again.
    */
   void forget(Path path) throws IOException {
     Handle handle;
