@@ -297,8 +297,13 @@ final class CommitLog {
     broken = false;
   }
 
+  /** The first step of a shutdown: a commit may be waiting for a flush that keeps failing. */
+  void stopRetrying() {
+    closing = true;
+  }
+
   /**
-   * Empties and removes the files.
+   * Empties and removes the files, after {@link #stopRetrying}.
    *
    * @return false if a batch could not be written to its log file; then the files are kept
    */
@@ -306,7 +311,6 @@ final class CommitLog {
     boolean done = true;
     offering.lock();
     try {
-      closing = true;
       offersEnded = true;
     } finally {
       offering.unlock();

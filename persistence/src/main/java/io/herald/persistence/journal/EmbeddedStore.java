@@ -514,12 +514,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return;
     }
     closed = true;
+    commitLog.stopRetrying();
     stages.values().forEach(CommitStage::close);
-    boolean isEmptied = commitLog.close();
-    boolean allForced = context.sync().close() && isEmptied;
+    boolean isClean = commitLog.close();
+    for (LogSlot slot : slots.values()) {
+      isClean &= !slot.isOpen() || slot.opening().join().undoAtShutdown();
+    }
+    isClean &= context.sync().close();
     try {
       context.handles().close();
-      if (allForced) {
+      if (isClean) {
         CleanMark.write(context.storage(), data.cleanMark(), highestSequenceNrs());
       }
     } catch (IOException e) {

@@ -62,7 +62,7 @@ final class EventLog {
     this.view = recovered;
     this.writtenSequenceNr = recovered.highestSequenceNr();
     this.active = files.isEmpty() ? null : files.get(files.size() - 1);
-    this.directoryDurable = context.before().exists() && !files.isEmpty();
+    this.directoryDurable = active != null && active.isNameDurable();
   }
 
   /**
@@ -166,6 +166,26 @@ final class EventLog {
       undoPending();
     } catch (IOException e) {
       cause.addSuppressed(e);
+    }
+  }
+
+  /**
+   * Tries once more to remove what is left of failed writes, because no write will follow.
+   *
+   * @return false if something is still left
+   */
+  synchronized boolean undoAtShutdown() {
+    try {
+      if (!closed) {
+        undoPending();
+        shortened.forEach(file -> context.sync().written(this, file));
+      }
+      return true;
+    } catch (NoSuchFileException gone) { // which the next start reports, if it finds the mark
+      return true;
+    } catch (IOException e) {
+      context.monitor().failed("taking back a write to " + directory, e);
+      return false;
     }
   }
 

@@ -42,10 +42,8 @@ final class FileHandles implements AutoCloseable {
       handle.users++;
       evict(evicted);
     }
-    for (Handle idle : evicted) {
-      idle.close();
-    }
     try {
+      closeAll(evicted);
       return new Lease(handle, handle.file(storage, create));
     } catch (IOException | RuntimeException e) {
       release(handle);
@@ -81,28 +79,45 @@ final class FileHandles implements AutoCloseable {
    * otherwise a reader may open the file again.
    */
   void forget(Path path) throws IOException {
-    Handle handle;
-    synchronized (this) {
-      handle = handles.remove(path);
-      if (handle == null) {
-        return;
-      }
-      handle.forgotten = true;
-      if (handle.users > 0) {
-        return;
-      }
-    }
-    handle.close();
+    closeAll(remove(List.of(path)));
   }
 
   /** Like {@link #forget}, for all files in a directory. */
   void forgetAll(Path directory) throws IOException {
-    List<Path> open;
+    List<Handle> idle;
     synchronized (this) {
-      open = handles.keySet().stream().filter(path -> path.startsWith(directory)).toList();
+      idle = remove(handles.keySet().stream().filter(path -> path.startsWith(directory)).toList());
     }
-    for (Path path : open) {
-      forget(path);
+    closeAll(idle);
+  }
+
+  /** Returns the handles that are idle; the others are closed by their last user. */
+  private synchronized List<Handle> remove(List<Path> paths) {
+    List<Handle> idle = new ArrayList<>();
+    for (Path path : paths) {
+      Handle handle = handles.remove(path);
+      if (handle != null) {
+        handle.forgotten = true;
+        if (handle.users == 0) {
+          idle.add(handle);
+        }
+      }
+    }
+    return idle;
+  }
+
+  /** Goes on after a failure, because a deleted file keeps its space while it is open. */
+  private static void closeAll(List<Handle> all) throws IOException {
+    IOException failure = null;
+    for (Handle handle : all) {
+      try {
+        handle.close();
+      } catch (IOException e) {
+        failure = e;
+      }
+    }
+    if (failure != null) {
+      throw failure;
     }
   }
 
@@ -117,9 +132,7 @@ final class FileHandles implements AutoCloseable {
       all = new ArrayList<>(handles.values());
       handles.clear();
     }
-    for (Handle handle : all) {
-      handle.close();
-    }
+    closeAll(all);
   }
 
   /** A path with its file, which is opened outside the lock of the whole table. */

@@ -13,12 +13,16 @@ import java.util.OptionalInt;
  * Opens the log of a persistence id at its first use. Reads only the part of the newest file that
  * the sparse index does not cover; of older files, only the names.
  */
-record LogRecovery(EventLog.Context context, String persistenceId, Path directory) {
+record LogRecovery(
+    EventLog.Context context, String persistenceId, Path directory, boolean wasClosedCleanly) {
   static EventLog open(EventLog.Context context, String persistenceId, Path directory)
       throws IOException {
     long expected = context.before().take(persistenceId);
+    // The mark says nothing about a log that has not been opened since an earlier crash.
+    boolean wasClosedCleanly = context.before().exists() && expected > 0;
     try {
-      EventLog log = new LogRecovery(context, persistenceId, directory).open(expected);
+      EventLog log =
+          new LogRecovery(context, persistenceId, directory, wasClosedCleanly).open(expected);
       long highest = log.view().highestSequenceNr();
       if (highest < expected) {
         String what = "it ends at event " + highest + " instead of " + expected;
@@ -50,7 +54,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
     }
     var view = new EventLog.View(List.copyOf(files), end, highest, deletedTo);
     var log = new EventLog(context, persistenceId, directory, view);
-    if (!context.before().exists()) {
+    if (!wasClosedCleanly) {
       makeDurable(log, files);
     }
     return log;
@@ -95,7 +99,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
       var file =
           new LogFile(persistenceId, directory, first, context.settings().indexIntervalBytes());
       file.markCreated();
-      if (context.before().exists()) {
+      if (wasClosedCleanly) {
         file.markNameDurable();
       }
       files.add(file);
@@ -156,7 +160,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
           report(RepairReport.Kind.TORN_TAIL, keptEnd, bytes - keptEnd, to);
           target.truncate(keptEnd);
         }
-        if (!context.before().exists()) {
+        if (!wasClosedCleanly) {
           fillIsolated(target);
         }
         if (promised > highestSeen) {
@@ -165,7 +169,7 @@ record LogRecovery(EventLog.Context context, String persistenceId, Path director
         }
         file.end(keptEnd);
         file.markCached();
-        file.markDurable(context.before().exists() ? keptEnd : durableTo, file.truncations());
+        file.markDurable(wasClosedCleanly ? keptEnd : durableTo, file.truncations());
         return keptSequenceNr;
       }
     }

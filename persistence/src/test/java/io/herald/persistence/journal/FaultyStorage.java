@@ -15,6 +15,7 @@ public final class FaultyStorage implements Storage {
   private volatile boolean failsForce;
   private volatile boolean lacksMemory;
   private volatile boolean failsTruncate;
+  private volatile boolean failsClose;
   private volatile boolean skipsForce;
   private volatile CountDownLatch answer = new CountDownLatch(0);
 
@@ -46,6 +47,11 @@ public final class FaultyStorage implements Storage {
 
   void failTruncate(boolean fails) {
     failsTruncate = fails;
+  }
+
+  /** As with Linux, a file is closed even if that reports an error. */
+  void failClose(boolean fails) {
+    failsClose = fails;
   }
 
   /** From now on, writes and fsyncs wait until {@link #answer}. */
@@ -149,6 +155,9 @@ public final class FaultyStorage implements Storage {
     @Override
     public void close() throws IOException {
       file.close();
+      if (failsClose) {
+        throw new IOException("Input/output error");
+      }
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.herald.config.Durability;
 import io.herald.testkit.Await;
@@ -160,6 +161,60 @@ final class WriteFailureTest {
     }
     try (RawStore store = open(durability)) {
       assertIsWhole(store, 2);
+    }
+  }
+
+  /** A mark of a clean shutdown would tell the next start that these bytes are on the disk. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFileThatCannotBeCutBackIsCutAtTheShutdownOrTheShutdownIsNotClean(boolean recovers) {
+    Path cleanMark;
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[100]).join();
+      cleanMark = store.log("p").context().data().cleanMark();
+      disk.failForce(true);
+      disk.failTruncate(true);
+      assertThat(store.write("p", 2, new byte[2000])).failsWithin(LIMIT);
+      disk.failForce(false);
+      disk.failTruncate(!recovers);
+    }
+    assertThat(Files.exists(cleanMark)).isEqualTo(recovers);
+    try (RawStore store = open(Durability.POWER)) {
+      assertIsWhole(store, recovers ? 1 : 2);
+    }
+  }
+
+  @Test
+  void aCleanShutdownDoesNotVouchForALogThatWasNotOpenedSinceACrash() throws IOException {
+    Path cleanMark;
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[100]).join();
+      cleanMark = store.log("p").context().data().cleanMark();
+    }
+    Files.delete(cleanMark);
+    open(Durability.POWER).close();
+    for (boolean isForced : new boolean[] {true, false}) {
+      try (RawStore store = open(Durability.POWER)) {
+        int before = disk.forces();
+        assertIsWhole(store, 1);
+        assertThat(disk.forces() > before).isEqualTo(isForced);
+      }
+    }
+  }
+
+  @Test
+  void aFileThatFailsToCloseKeepsNoOtherOneOpen() throws IOException {
+    try (var handles = new FileHandles(disk, 2)) {
+      disk.failClose(true);
+      handles.create(directory.resolve("a")).close();
+      handles.create(directory.resolve("b")).close();
+      assertThatIOException().isThrownBy(() -> handles.forgetAll(directory));
+      assertThat(handles.openCount()).isZero();
+      handles.create(directory.resolve("a")).close();
+      handles.create(directory.resolve("b")).close();
+      assertThatIOException().isThrownBy(() -> handles.create(directory.resolve("c"))); // evicts a
+      assertThat(handles.openCount()).isOne();
+      disk.failClose(false);
     }
   }
 
