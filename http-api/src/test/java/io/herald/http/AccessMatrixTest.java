@@ -22,11 +22,13 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.aggregator.ArgumentsAccessor;
 import org.junit.jupiter.params.provider.CsvFileSource;
 
 /** Every route of both sites, and who may use it. */
+@Isolated("changes the log level of the JVM")
 class AccessMatrixTest {
   private static final String MATRIX = "/access-matrix.csv";
   private static final int PAGE_COLUMN = 9;
