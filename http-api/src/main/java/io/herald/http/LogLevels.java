@@ -13,8 +13,11 @@ import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -43,6 +46,10 @@ public final class LogLevels {
       List.of(LogLevel.ERROR, LogLevel.WARN, LogLevel.INFO, LogLevel.DEBUG, LogLevel.DEBUG);
 
   private static volatile LogLevel atStart = LogLevel.INFO;
+
+  /** The loggers that requests have changed, with the levels that they had of their own before. */
+  private static final Map<String, Optional<Level>> changed =
+      new HashMap<>(); // guarded by the class
 
   private LogLevels() {}
 
@@ -78,21 +85,32 @@ public final class LogLevels {
     return number(logger(exchange));
   }
 
-  /** PUT /config/log_level; {@code reset}, beside nsqd's words, removes a level. */
-  static int set(Exchange exchange, String word) {
+  /** PUT /config/log_level; {@code reset}, beside nsqd's words, takes changes back. */
+  static synchronized int set(Exchange exchange, String word) {
     String logger = logger(exchange);
     if (!logger.isEmpty() && !mayChange(logger)) {
       throw HttpError.invalid(LOGGER_RULE);
     }
     boolean isReset = word.equalsIgnoreCase("reset");
-    if (logger.isEmpty()) {
-      set(isReset ? atStart : parse(word));
-    } else if (!isReset) {
-      context().getLogger(logger).setLevel(toLogback(parse(word)));
-    } else if (context().exists(logger) != null) {
-      context().getLogger(logger).setLevel(null);
+    if (isReset && logger.isEmpty()) {
+      set(atStart);
+      List.copyOf(changed.keySet()).forEach(LogLevels::reset);
+    } else if (isReset) {
+      reset(logger);
+    } else if (logger.isEmpty()) {
+      set(parse(word));
+    } else {
+      Level level = toLogback(parse(word));
+      changed.putIfAbsent(logger, Optional.ofNullable(context().getLogger(logger).getLevel()));
+      context().getLogger(logger).setLevel(level);
     }
     return number(logger);
+  }
+
+  private static void reset(String logger) {
+    if (changed.containsKey(logger)) {
+      context().getLogger(logger).setLevel(changed.remove(logger).orElse(null));
+    }
   }
 
   /** POST /loglevel/set?loglevel=N. */

@@ -3,6 +3,8 @@ package io.herald.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
 import io.herald.config.LogLevel;
 import io.herald.http.HttpProbe.Reply;
 import org.junit.jupiter.api.AfterEach;
@@ -31,8 +33,7 @@ class LogLevelTest {
   @AfterEach
   void reset() {
     LogLevels.start(LogLevel.INFO);
-    put(ONE, "reset");
-    put(ONE + ".child", "reset");
+    put("/config/log_level", "reset");
   }
 
   @ParameterizedTest
@@ -74,6 +75,20 @@ class LogLevelTest {
     assertThat(put(ONE + ".child", "reset").text()).isEqualTo("4");
     assertThat(put(ONE, "Reset").text()).isEqualTo("2");
     assertThat(LoggerFactory.getLogger("some.logger.child").isInfoEnabled()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "?logger=some.library"})
+  void aResetRestoresTheLevelThatALibraryWasStartedWith(String query) {
+    ((Logger) LoggerFactory.getLogger("some.library")).setLevel(Level.WARN);
+    put("/config/log_level?logger=some.library", "info");
+    put("/config/log_level?logger=some.library", "debug");
+    put(ONE, "debug");
+
+    put("/config/log_level" + query, "reset");
+
+    assertThat(get("/config/log_level?logger=some.library")).isEqualTo("3");
+    assertThat(get(ONE)).isEqualTo(query.isEmpty() ? "2" : "1");
   }
 
   @ParameterizedTest

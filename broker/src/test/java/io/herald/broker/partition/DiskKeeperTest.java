@@ -90,7 +90,7 @@ class DiskKeeperTest {
   }
 
   private static Duration timeUntil(ManualTime time, Condition condition) {
-    Duration step = Duration.ofMillis(250);
+    Duration step = Duration.ofSeconds(1);
     var steps = new AtomicLong();
     Await.until(
         "the keeper has decided",

@@ -517,14 +517,20 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     commitLog.stopRetrying();
     stages.values().forEach(CommitStage::close);
     boolean isClean = commitLog.close();
-    for (LogSlot slot : slots.values()) {
-      isClean &= !slot.isOpen() || slot.opening().join().undoAtShutdown();
+    Set<String> synced = new HashSet<>(context.before().clean());
+    for (Map.Entry<String, LogSlot> slot : slots.entrySet()) {
+      if (slot.getValue().isOpen()) {
+        isClean &= slot.getValue().opening().join().undoAtShutdown();
+        synced.add(slot.getKey());
+      } else { // it may still be recovered or copied, too late for the last sync
+        synced.remove(slot.getKey());
+      }
     }
     isClean &= context.sync().close();
     try {
       context.handles().close();
       if (isClean) {
-        CleanMark.write(context.storage(), data.cleanMark(), highestSequenceNrs());
+        new CleanMark(synced, highestSequenceNrs()).write(context.storage(), data.cleanMark());
       }
     } catch (IOException e) {
       log.warn(

@@ -18,8 +18,7 @@ record LogRecovery(
   static EventLog open(EventLog.Context context, String persistenceId, Path directory)
       throws IOException {
     long expected = context.before().take(persistenceId);
-    // The mark says nothing about a log that has not been opened since an earlier crash.
-    boolean wasClosedCleanly = context.before().exists() && expected > 0;
+    boolean wasClosedCleanly = expected > 0 && context.before().clean().contains(persistenceId);
     try {
       EventLog log =
           new LogRecovery(context, persistenceId, directory, wasClosedCleanly).open(expected);

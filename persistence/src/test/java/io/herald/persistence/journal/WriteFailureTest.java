@@ -184,21 +184,43 @@ final class WriteFailureTest {
     }
   }
 
-  @Test
-  void aCleanShutdownDoesNotVouchForALogThatWasNotOpenedSinceACrash() throws IOException {
+  /** With three copies, Raft's state says at each start how long the logs are. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aCleanShutdownDoesNotVouchForALogThatWasNotOpenedSinceACrash(boolean isExpected)
+      throws IOException {
     Path cleanMark;
     try (RawStore store = open(Durability.POWER)) {
       store.write("p", 1, new byte[100]).join();
       cleanMark = store.log("p").context().data().cleanMark();
     }
     Files.delete(cleanMark);
-    open(Durability.POWER).close();
+    try (RawStore store = open(Durability.POWER)) {
+      if (isExpected) {
+        store.store().expect("p", 1);
+      }
+    }
     for (boolean isForced : new boolean[] {true, false}) {
       try (RawStore store = open(Durability.POWER)) {
+        if (isExpected) {
+          store.store().expect("p", 1);
+        }
         int before = disk.forces();
         assertIsWhole(store, 1);
         assertThat(disk.forces() > before).isEqualTo(isForced);
       }
+    }
+  }
+
+  /** After {@code cluster detach}, only the mark knows how long an unused log has been. */
+  @Test
+  void aCleanShutdownKeepsTheLengthOfALogThatWasNotOpened() {
+    try (RawStore store = open(Durability.POWER)) {
+      store.store().expect("p", 7);
+    }
+    open(Durability.POWER).close();
+    try (RawStore store = open(Durability.POWER)) {
+      assertThat(store.useAll()).extracting(RepairReport::toSequenceNr).containsExactly(7L);
     }
   }
 

@@ -26,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
@@ -72,6 +73,7 @@ class RotationTest {
 
   @BeforeEach
   void listen() {
+    warnings.list = new CopyOnWriteArrayList<>(); // other tests log at the same time
     warnings.start();
     log().addAppender(warnings);
   }
