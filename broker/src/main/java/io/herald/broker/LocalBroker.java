@@ -48,6 +48,8 @@ import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -126,7 +128,11 @@ public final class LocalBroker implements Broker {
             ? Optional.of(new AuthServers(settings.auth(), ClientTls.of(settings.tls())))
             : Optional.empty();
     this.connections = new Connections(ClientMemory.ofThisProcess());
-    this.reserve = new DiskReserve(store.disk(), settings.store().minFreeSpace());
+    this.reserve =
+        new DiskReserve(
+            store.disk(),
+            store.parts().map(StoreParts::otherDisks).orElse(OtherDisks.NONE),
+            settings.store().minFreeSpace());
     stats.leases(store.leases()::figures);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
@@ -174,9 +180,7 @@ public final class LocalBroker implements Broker {
   /** Must run before there are partitions, which need the keeper. */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
-      DiskKeeper.Others others =
-          store.parts().isPresent() ? store.parts().get()::takeOverIf : (isFull, room) -> false;
-      var keeper = DiskKeeper.create(reserve, others, stats.disk(), directory::localPartitions);
+      var keeper = DiskKeeper.create(reserve, stats.disk(), directory::localPartitions);
       reserve.keptBy(NodeActors.start(system, keeper, "herald-disk-keeper", ON_LOOP));
     }
   }

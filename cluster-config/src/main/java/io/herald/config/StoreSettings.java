@@ -81,7 +81,8 @@ public record StoreSettings(
               "Free space on the disk of --data-path below which finished messages are deleted"
                   + " early, oldest first; 0 = 5% of the disk, from 16MiB to 1GiB. Publishes are"
                   + " refused when that is not enough and half of it or 64MiB is left. With"
-                  + " three copies, the other nodes take over instead, if they have much room.");
+                  + " three copies, the other nodes delete for this disk, too, and take over"
+                  + " instead if they have much room.");
 
   /**
    * The largest batch of messages in bytes, unless a single message is larger. It is larger with

@@ -4,15 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -20,57 +26,107 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * A node with its default settings on a disk of 200 MB, which is mounted in a user namespace of its
- * own. No rights are needed for that, but some machines forbid it.
+ * Nodes with their default settings on small disks, each mounted in a user namespace of its own. No
+ * rights are needed for that, but some machines forbid it.
  */
 @HeraldOnly("nsqd keeps no history and fills the disk")
 @Timeout(900)
 @Tag("long")
 class SmallDiskTest {
   private static final int BODY_BYTES = 500_000;
+  private static final int COPY_MEBIBYTES = 300;
   private static final String PUB = "/pub?topic=orders";
   private static final Duration AT_ONCE = Duration.ofSeconds(2);
 
+  private static final Duration LIMIT = Duration.ofMinutes(2);
+
+  private final List<BrokerProcess> nodes = new CopyOnWriteArrayList<>();
   private Path mount;
   private BrokerProcess node;
   private HttpProbe http;
+  private String topic = "orders";
 
-  private List<String> onSmallDisk() {
+  private List<String> onDiskOf(int mebibytes) {
     return List.of(
         "unshare",
         "-rm",
         "sh",
         "-c",
-        "mount -t tmpfs -o size=200m none \"$0\" && exec \"$@\"",
+        "mount -t tmpfs -o size=" + mebibytes + "m none \"$0\" && exec \"$@\"",
         mount.toString());
   }
 
   @BeforeEach
-  void start() throws Exception {
+  void checkNamespaces() throws Exception {
     mount = WorkDirectory.create();
-    List<String> probe = new java.util.ArrayList<>(onSmallDisk());
+    List<String> probe = new ArrayList<>(onDiskOf(1));
     probe.add("true");
     assumeTrue(
         new ProcessBuilder(probe).start().waitFor() == 0, "this machine forbids user namespaces");
-    node =
-        BrokerProcess.start(
-            LaunchOptions.defaults().withWrapper(onSmallDisk()).withDataPath(mount));
+  }
+
+  private BrokerProcess start(LaunchOptions options, int mebibytes) throws Exception {
+    BrokerProcess started =
+        BrokerProcess.start(options.withWrapper(onDiskOf(mebibytes)).withDataPath(mount));
+    nodes.add(started);
+    return started;
+  }
+
+  private void startAlone() throws Exception {
+    node = start(LaunchOptions.defaults(), 200);
     http = new HttpProbe(node.http());
     assertThat(http.post("/topic/create?topic=orders").status()).isEqualTo(200);
     assertThat(http.post("/channel/create?topic=orders&channel=c").status()).isEqualTo(200);
   }
 
+  /** The topic runs on a node that has much more room than the two others. */
+  private void startThree() throws Exception {
+    List<String> seeds =
+        Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
+    LaunchOptions common =
+        LaunchOptions.defaults()
+            .withJavaOption("-XX:TieredStopAtLevel=4") // only that has fast code for TLS
+            .withHerald("--store", "replicated")
+            .withHerald("--cluster-failure-after", "10s");
+    for (String seed : seeds) {
+      common = common.withHerald("--cluster-seed", seed);
+    }
+    List<FutureTask<BrokerProcess>> starts = new ArrayList<>();
+    for (String seed : seeds) {
+      LaunchOptions options = common.withHerald("--cluster-address", seed);
+      int mebibytes = starts.isEmpty() ? 2000 : COPY_MEBIBYTES;
+      var start = new FutureTask<>(() -> start(options, mebibytes)); // one alone is never ready
+      starts.add(start);
+      new Thread(start).start();
+    }
+    for (FutureTask<BrokerProcess> start : starts.subList(1, 3)) {
+      start.get();
+    }
+    node = starts.get(0).get();
+    http = new HttpProbe(node.http());
+    var tried = new AtomicInteger();
+    Await.until(
+        () -> "no topic runs on the first node",
+        LIMIT,
+        () -> {
+          topic = "orders" + tried.incrementAndGet();
+          return http.post("/topic/create?topic=" + topic).status() == 200
+              && http.post("/channel/create?channel=c&topic=" + topic).status() == 200
+              && http.get("/stats?format=json&topic=" + topic).json().at("/topics").size() == 1;
+        });
+  }
+
   @AfterEach
   void stop() throws Exception {
-    if (node != null) {
-      node.close();
+    for (BrokerProcess each : nodes) {
+      each.close();
     }
     WorkDirectory.delete(mount);
   }
 
   private NsqConnection consumer() throws IOException {
     NsqConnection consumer = NsqConnection.open(node.tcp());
-    consumer.sub("orders", "c");
+    consumer.sub(topic, "c");
     consumer.rdy(10);
     return consumer;
   }
@@ -91,6 +147,7 @@ class SmallDiskTest {
 
   @Test
   void finishedMessagesNeverStopPublishing() throws Exception {
+    startAlone();
     try (NsqConnection consumer = consumer()) {
       CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));
       byte[] body = new byte[BODY_BYTES];
@@ -108,6 +165,7 @@ class SmallDiskTest {
 
   @Test
   void unfinishedMessagesDoUntilTheyAreFinished() throws Exception {
+    startAlone();
     byte[] body = new byte[BODY_BYTES];
     HttpProbe.Answer answer = http.post(PUB, body);
     int stored = 0;
@@ -132,5 +190,28 @@ class SmallDiskTest {
     }
     Await.until("readiness", () -> http.get("/ready").status(), status -> status == 200);
     assertThat(node.loggedFailures()).isEmpty();
+  }
+
+  @Test
+  void anOwnerDoesNotFillTheDisksOfItsCopies() throws Exception {
+    startThree();
+    byte[] body = new byte[BODY_BYTES];
+    String pub = "/pub?topic=" + topic;
+    int fillsCopy = (COPY_MEBIBYTES << 20) / BODY_BYTES;
+    HttpProbe.Answer answer = http.post(pub, body);
+    for (int n = 0; n < fillsCopy && !answer.text().contains("is full"); n++) {
+      assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
+      answer = http.post(pub, body);
+    }
+    assertThat(answer.text()).contains("is full");
+
+    try (NsqConnection consumer = consumer()) {
+      CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));
+      for (int n = 0; n < fillsCopy; n++) {
+        Await.until(node::logTail, LIMIT, () -> http.post(pub, body).status() == 200);
+      }
+      assertThat(finishing).isNotDone();
+    }
+    assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped keeping")).isEmpty());
   }
 }

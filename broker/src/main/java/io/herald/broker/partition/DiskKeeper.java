@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.herald.broker.stats.DiskStats;
 import io.herald.config.ByteSize;
+import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,11 +39,6 @@ import org.slf4j.Logger;
 public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Command> {
 
   public sealed interface Command {}
-
-  /** See {@link io.herald.persistence.lease.StoreParts#takeOverIf}. */
-  public interface Others {
-    boolean takeOverIf(boolean isFull, long roomBytes);
-  }
 
   /** Checks the free space; sent every second, and by partitions that need it sooner. */
   enum Check implements Command {
@@ -107,14 +103,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   /** How long publishers wait for other nodes to take over, before they are refused. */
   static final Duration MOVE_MAX = Duration.ofSeconds(10);
 
-  /** Equal disks differ a little. That is no reason to go on with one copy less. */
-  private static final long ROOM_BYTES_MIN = 512L << 20;
-
   private static final Duration LOG_INTERVAL = Duration.ofHours(1);
 
   private final TimerScheduler<Command> timers;
   private final DiskReserve reserve;
-  private final Others others;
   private final DiskStats stats;
   private final Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions;
   private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
@@ -135,14 +127,12 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       DiskReserve reserve,
-      Others others,
       DiskStats stats,
       Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
     super(context);
     context.setLoggerName(DiskKeeper.class);
     this.timers = timers;
     this.reserve = reserve;
-    this.others = others;
     this.stats = stats;
     this.partitions = partitions;
     timers.startTimerWithFixedDelay(Check.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
@@ -150,13 +140,12 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   public static Behavior<Command> create(
       DiskReserve reserve,
-      Others others,
       DiskStats stats,
       Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
-                timers -> new DiskKeeper(context, timers, reserve, others, stats, partitions)));
+                timers -> new DiskKeeper(context, timers, reserve, stats, partitions)));
   }
 
   @Override
@@ -194,7 +183,9 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void onCheck() {
-    stats.measured(reserve.freeBytes(), reserve.reserveBytes());
+    Level own = reserve.own();
+    stats.measured(own.freeBytes(), own.reserveBytes());
+    reserve.endAllowance();
     if (phase == Phase.IDLE) {
       fruitlessRounds = 0;
       spared.clear();
@@ -203,9 +194,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void look() {
-    if (reserve.missingBytes() > 0) {
-      reserve.endBackups(); // or what is deleted next would free nothing
-    }
+    reserve.endBackupsIfShort();
     if (reserve.missingBytes() == 0) {
       finish();
       return;
@@ -242,6 +231,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void onDeleted(Deleted deleted) {
     stats.deletedEarly(deleted.bytes());
+    reserve.others().deleted(deleted.bytes());
     if (deleted.round() == round) {
       deletedBytes += deleted.bytes();
       answered();
@@ -307,14 +297,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     Instant now = Instant.now();
     if (now.isAfter(deletionLogged.plus(LOG_INTERVAL))) {
       deletionLogged = now;
+      Level disk = reserve.fullest();
       getContext()
           .getLog()
           .warn(
-              "the disk of the data directory has {} free, less than --min-free-space ({}):"
+              "{} has {} free, less than --min-free-space ({}):"
                   + " deleting finished messages of all topics before their retention ends, oldest"
                   + " first. /stats counts them as early_deleted_bytes",
-              ByteSize.format(reserve.freeBytes() >> 20 << 20),
-              ByteSize.format(reserve.reserveBytes()));
+              DiskReserve.name(disk),
+              DiskReserve.free(disk),
+              ByteSize.format(disk.reserveBytes()));
     }
   }
 
@@ -333,8 +325,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void finish() {
     boolean isExhausted = reserve.isExhausted();
     // Topics that have left come back only when the whole reserve is free.
-    boolean isFull = isExhausted || (isTakenOver && reserve.missingBytes() > 0);
-    isTakenOver = others.takeOverIf(isFull, Math.max(ROOM_BYTES_MIN, 2 * reserve.reserveBytes()));
+    boolean isFull = isExhausted || (isTakenOver && reserve.isShort());
+    isTakenOver = reserve.others().takeOverIf(isFull, reserve.own().reserveBytes());
     boolean isMoving = isTakenOver && !partitions.get().isEmpty();
     if (!isMoving) {
       timers.cancel(NotMoved.INSTANCE);
@@ -342,7 +334,9 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (!timers.isTimerActive(NotMoved.INSTANCE)) {
       timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
     }
-    decide(isFull, isExhausted && (!isTakenOver || isMoveLate));
+    boolean refuses =
+        (isExhausted && (!isTakenOver || isMoveLate)) || reserve.isExhaustedElsewhere();
+    decide(isFull, refuses);
     if (isMoving && !isMoveLate) {
       phase = Phase.IDLE; // partitions wait on, and pass their publishes to the next owner
     } else {
@@ -357,11 +351,11 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     reserve.set(isFull, refuses);
     Logger log = getContext().getLog();
     if (refuses) {
-      log.error("refusing publishes: {}", reserve.trouble());
+      log.error("refusing publishes: {}", reserve.refusal());
     } else if (isFull) {
       log.error("other nodes take over this node's topics, because {}", reserve.trouble());
     } else {
-      log.info("the disk of the data directory has enough space again; accepting publishes");
+      log.info("there is enough disk space again; accepting publishes");
     }
   }
 

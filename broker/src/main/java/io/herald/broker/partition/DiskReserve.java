@@ -3,17 +3,19 @@ package io.herald.broker.partition;
 import akka.actor.typed.ActorRef;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.lease.OtherDisks;
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /**
  * Keeps space on the disk free, so that channels can still store their progress when publishers
  * have filled the rest. Every partition calls {@link #roomFor} before it writes messages. {@link
  * DiskKeeper} deletes finished messages when the disk is filling up.
  *
- * <pre>
- * free:   all ─────────────── reserve ───────────────────────── last ─────────────── 0
- *         messages are stored │ finished ones are deleted early │ only progress is stored
- * </pre>
+ * <p>With copies, messages are deleted and refused for {@link OtherDisks} as well.
  *
  * <p>Thread-safe.
  */
@@ -22,7 +24,6 @@ public final class DiskReserve {
   private static final long RESERVE_MIN = 16 * MIB;
   private static final long RESERVE_MAX = 1024 * MIB;
   private static final int RESERVE_DIVISOR = 20; // 5%
-  private static final long LAST_MAX = 64 * MIB;
   private static final int SEGMENTS_MIN = 32;
 
   /** The answer to a partition that wants to write messages. */
@@ -35,8 +36,8 @@ public final class DiskReserve {
   }
 
   private final DiskSpace disk;
+  private final OtherDisks others;
   private final long reserve;
-  private final long last;
   private final long segmentBytesMax; // calculated once, because every batch needs it
 
   /** Bytes that may be written before the free space is measured again. */
@@ -51,11 +52,11 @@ public final class DiskReserve {
    *
    * @param minFreeBytes the setting {@code --min-free-space}; 0 = by the size of the disk
    */
-  public DiskReserve(DiskSpace disk, long minFreeBytes) {
+  public DiskReserve(DiskSpace disk, OtherDisks others, long minFreeBytes) {
     this.disk = disk;
+    this.others = others;
     long bySize = Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, disk.totalBytes() / RESERVE_DIVISOR));
     this.reserve = minFreeBytes == 0 ? Math.min(bySize, disk.totalBytes() / 4) : minFreeBytes;
-    this.last = Math.min(reserve / 2, LAST_MAX);
     this.segmentBytesMax = Math.max(MIB, disk.totalBytes() / SEGMENTS_MIN);
   }
 
@@ -68,7 +69,7 @@ public final class DiskReserve {
     return trouble;
   }
 
-  /** The same, but null as well if other nodes take the messages instead. */
+  /** Why publishes are refused, for this disk or another; null if other nodes take them. */
   public String refusal() {
     return refusal;
   }
@@ -77,13 +78,38 @@ public final class DiskReserve {
     if (allowance.addAndGet(-bytes) >= 0) {
       return Room.ENOUGH;
     }
-    long left = disk.freeBytes() - bytes;
-    if (left >= reserve) {
+    Level own = own();
+    long writable = tightest(own).writableBytes() - bytes;
+    long spare = Math.min(writable, own.freeBytes() - reserve - bytes);
+    if (spare >= 0) {
       // Only a part, because others write too, and recent writes may still be in the page cache.
-      allowance.set((left - reserve) / 8);
+      allowance.set(spare / 8);
       return Room.ENOUGH;
     }
-    return left >= last ? Room.SHORT : Room.NONE;
+    return writable >= 0 ? Room.SHORT : Room.NONE;
+  }
+
+  Level own() {
+    return new Level("", disk.freeBytes(), reserve);
+  }
+
+  /** Of the disks without which nothing is stored, the one that takes the least. */
+  private Level tightest(Level own) {
+    return least(own, others.needed(), Comparator.comparingLong(Level::writableBytes));
+  }
+
+  /** The disk for which the most is to be deleted. */
+  Level fullest() {
+    return least(own(), others.all(), Comparator.comparingLong(Level::missingBytes).reversed());
+  }
+
+  private static Level least(Level own, List<Level> others, Comparator<Level> order) {
+    return Stream.concat(Stream.of(own), others.stream()).min(order).orElseThrow();
+  }
+
+  /** Has the next write measure the free space, which others may have taken. */
+  void endAllowance() {
+    allowance.set(0);
   }
 
   /** Makes {@link DiskKeeper} check the free space now. */
@@ -96,31 +122,42 @@ public final class DiskReserve {
     keeper.tell(new DiskKeeper.MakeRoom(partition));
   }
 
-  void endBackups() {
-    disk.endBackups();
+  /** Unless they are ended, what is deleted frees nothing on this disk. */
+  void endBackupsIfShort() {
+    if (isShort()) {
+      disk.endBackups();
+    }
   }
 
-  /**
-   * Bytes to delete; 0 if the reserve is free. Once it is not, twice the reserve is to be free
-   * again, so that this is not needed all the time.
-   */
+  OtherDisks others() {
+    return others;
+  }
+
+  /** Whether this node's own disk lacks some of the reserve. */
+  boolean isShort() {
+    return disk.freeBytes() < reserve && disk.absence().isEmpty();
+  }
+
+  /** Bytes to delete; 0 if every reserve is free, or deleting would not help. */
   long missingBytes() {
-    if (disk.absence().isPresent()) {
-      return 0; // deleting would not help
-    }
-    long free = disk.freeBytes();
-    return free >= reserve ? 0 : 2 * reserve - free;
+    return disk.absence().isPresent() ? 0 : fullest().missingBytes();
   }
 
   /** Whether only the space for the progress of channels is left, or the disk is unavailable. */
   boolean isExhausted() {
-    return disk.freeBytes() < last + last / 4 || disk.absence().isPresent();
+    return own().isExhausted() || disk.absence().isPresent();
+  }
+
+  /** The same for a disk of another node, without which nothing can be stored. */
+  boolean isExhaustedElsewhere() {
+    return others.needed().stream().anyMatch(Level::isExhausted);
   }
 
   /** Notes what {@link DiskKeeper} has found and decided. */
   void set(boolean isFull, boolean refuses) {
-    trouble = isFull ? explanation() : null;
-    refusal = refuses ? trouble : null;
+    String reason = explanation();
+    trouble = isFull ? reason : null;
+    refusal = refuses ? reason : null;
   }
 
   /** The error for publishers, which also tells operators what they can do. */
@@ -129,18 +166,19 @@ public final class DiskReserve {
   }
 
   private String fullness() {
-    return ("the disk is full: %s free, which is kept for the progress of channels, and no finished"
+    Level full = tightest(own());
+    return ("%s is full: %s free, which is kept for the progress of channels, and no finished"
             + " messages are left to delete; let consumers finish messages, delete topics or"
             + " channels, or free space on the disk")
-        .formatted(ByteSize.format(disk.freeBytes() / MIB * MIB));
+        .formatted(name(full), free(full));
   }
 
-  long freeBytes() {
-    return disk.freeBytes();
+  static String name(Level disk) {
+    return disk.node().isEmpty() ? "the disk" : "the disk of " + disk.node();
   }
 
-  long reserveBytes() {
-    return reserve;
+  static String free(Level disk) {
+    return ByteSize.format(Math.max(0, disk.freeBytes()) / MIB * MIB);
   }
 
   /** Maximum size of a segment. It is lower on a small disk, so that there is one to delete. */

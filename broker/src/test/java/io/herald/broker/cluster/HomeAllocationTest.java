@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.Address;
 import io.herald.persistence.lease.NodeCalls;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.StoreParts;
 import java.util.List;
 import java.util.Map;
@@ -90,8 +91,8 @@ class HomeAllocationTest {
     }
 
     @Override
-    public boolean takeOverIf(boolean isFull, long roomBytes) {
-      return false;
+    public OtherDisks otherDisks() {
+      return OtherDisks.NONE;
     }
 
     @Override

@@ -53,6 +53,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.lease.Leases;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.topic.SettingValues;
@@ -126,7 +127,7 @@ class ShardedTopicsTest {
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
             new TailCache.Budget(1 << 20),
-            new DiskReserve(DiskSpace.UNLIMITED, 0),
+            new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
             announced,

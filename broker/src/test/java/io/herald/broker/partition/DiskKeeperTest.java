@@ -12,6 +12,8 @@ import io.herald.broker.partition.TopicPartition.DeleteFinished;
 import io.herald.broker.partition.TopicPartition.OfferFinished;
 import io.herald.broker.stats.DiskStats;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.testkit.Await;
@@ -20,6 +22,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** What happens on a disk that is filling up, with a partition that the test plays. */
@@ -45,14 +48,9 @@ class DiskKeeperTest {
     ActorTestKit kit = ActorTestKit.create();
     try {
       TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
-      DiskReserve reserve = new DiskReserve(disk, 0);
+      DiskReserve reserve = new DiskReserve(disk, OtherDisks.NONE, 0);
       reserve.keptBy(
-          kit.spawn(
-              DiskKeeper.create(
-                  reserve,
-                  (isFull, room) -> false,
-                  new DiskStats(),
-                  () -> List.of(partition.ref()))));
+          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
       failToDeleteUntil(partition, () -> reserve.refusal() != null);
       free.set(12 * MIB);
       failToDeleteUntil(partition, () -> reserve.refusal() == null);
@@ -68,10 +66,9 @@ class DiskKeeperTest {
       ManualTime time = ManualTime.get(kit.system());
       var isWaiting = new AtomicBoolean(true);
       ActorRef<TopicPartition.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
-      DiskReserve reserve = new DiskReserve(disk, 0);
-      DiskKeeper.Others others = (isFull, room) -> isFull;
+      DiskReserve reserve = new DiskReserve(disk, (isFull, room) -> isFull, 0);
       var here = new AtomicReference<>(List.of(partition));
-      reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, others, new DiskStats(), here::get)));
+      reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, new DiskStats(), here::get)));
       reserve.freeFor(partition);
 
       Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal() != null);
@@ -86,6 +83,86 @@ class DiskKeeperTest {
       unused = timeUntil(time, () -> reserve.trouble() == null);
     } finally {
       kit.shutdownTestKit();
+    }
+  }
+
+  @Test
+  void asMuchIsDeletedAsTheDiskOfAnotherNodeLacks() {
+    ActorTestKit kit = ActorTestKit.create();
+    try {
+      free.set(200 * MIB);
+      var other = new OtherDisk(12 * MIB);
+      TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
+      DiskReserve reserve = new DiskReserve(disk, other, 100 * MIB);
+      reserve.keptBy(
+          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
+
+      List<Segment> finished =
+          LongStream.range(0, 5)
+              .mapToObj(n -> new Segment(n + 1, n, n + 1, 10 * MIB, n + 1, OffsetIndex.EMPTY))
+              .toList();
+      DeleteFinished delete = offer(partition, finished);
+      assertThat(delete.offset()).as("until twice its own reserve is free").isEqualTo(2);
+      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 20 * MIB));
+      Await.until("nothing more is to be deleted", () -> reserve.missingBytes() == 0);
+      assertThat(reserve.trouble()).isNull();
+    } finally {
+      kit.shutdownTestKit();
+    }
+  }
+
+  @Test
+  void publishesAreRefusedWhileAMajorityNeedsAFullDisk() {
+    ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+    try {
+      ManualTime time = ManualTime.get(kit.system());
+      free.set(200 * MIB);
+      var other = new OtherDisk(MIB);
+      var partition = kit.spawn(withNothingToDelete(new AtomicBoolean()));
+      DiskReserve reserve = new DiskReserve(disk, other, 0);
+      assertThat(reserve.roomFor(MIB)).isEqualTo(DiskReserve.Room.ENOUGH);
+      reserve.keptBy(
+          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition))));
+
+      other.isNeeded = true;
+      var unused = timeUntil(time, () -> reserve.refusal() != null);
+      assertThat(reserve.refusal()).startsWith("the disk of b:4550 is full: 1MiB free");
+      assertThat(reserve.roomFor(MIB)).isEqualTo(DiskReserve.Room.NONE);
+      assertThat(reserve.trouble()).as("consumers must still be sent here").isNull();
+
+      other.isNeeded = false;
+      unused = timeUntil(time, () -> reserve.refusal() == null);
+    } finally {
+      kit.shutdownTestKit();
+    }
+  }
+
+  private static final class OtherDisk implements OtherDisks {
+    private final AtomicLong free;
+    private volatile boolean isNeeded;
+
+    OtherDisk(long freeBytes) {
+      free = new AtomicLong(freeBytes);
+    }
+
+    @Override
+    public boolean takeOverIf(boolean isFull, long reserveBytes) {
+      return isFull;
+    }
+
+    @Override
+    public List<Level> all() {
+      return List.of(new Level("b:4550", free.get(), 16 * MIB));
+    }
+
+    @Override
+    public List<Level> needed() {
+      return isNeeded ? all() : List.of();
+    }
+
+    @Override
+    public void deleted(long bytes) {
+      free.addAndGet(bytes);
     }
   }
 
@@ -129,16 +206,18 @@ class DiskKeeperTest {
     int rounds = 0;
     while (!condition.holds()) {
       assertThat(rounds++).as("rounds without a pause").isLessThan(20);
-      OfferFinished offer =
-          partition.expectMessageClass(OfferFinished.class, PartitionWorld.PATIENCE);
-      offer
-          .replyTo()
-          .tell(
-              new DiskKeeper.Offered(
-                  offer.round(), partition.ref(), List.of(segment), false, List.of()));
-      DeleteFinished delete =
-          partition.expectMessageClass(DeleteFinished.class, PartitionWorld.PATIENCE);
+      DeleteFinished delete = offer(partition, List.of(segment));
       delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 0));
     }
+  }
+
+  private static DeleteFinished offer(
+      TestProbe<TopicPartition.Command> partition, List<Segment> finished) {
+    OfferFinished offer =
+        partition.expectMessageClass(OfferFinished.class, PartitionWorld.PATIENCE);
+    offer
+        .replyTo()
+        .tell(new DiskKeeper.Offered(offer.round(), partition.ref(), finished, false, List.of()));
+    return partition.expectMessageClass(DeleteFinished.class, PartitionWorld.PATIENCE);
   }
 }

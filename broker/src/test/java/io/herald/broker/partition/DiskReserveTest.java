@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.lease.OtherDisks;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -33,16 +34,17 @@ class DiskReserveTest {
   }
 
   private static DiskReserve reserve(long total, long free) {
-    return new DiskReserve(new PlayedDisk(total, free), 0);
+    return new DiskReserve(new PlayedDisk(total, free), OtherDisks.NONE, 0);
   }
 
   @Test
   void theDefaultSuitsSmallAndLargeDisks() {
-    assertThat(reserve(40 * MIB, 0).reserveBytes()).isEqualTo(10 * MIB);
-    assertThat(reserve(300 * MIB, 0).reserveBytes()).isEqualTo(16 * MIB);
-    assertThat(reserve(10 * GIB, 0).reserveBytes()).isEqualTo(512 * MIB);
-    assertThat(reserve(3000 * GIB, 0).reserveBytes()).isEqualTo(GIB);
-    assertThat(new DiskReserve(new PlayedDisk(GIB, 0), 5).reserveBytes()).isEqualTo(5);
+    assertThat(reserve(40 * MIB, 0).own().reserveBytes()).isEqualTo(10 * MIB);
+    assertThat(reserve(300 * MIB, 0).own().reserveBytes()).isEqualTo(16 * MIB);
+    assertThat(reserve(10 * GIB, 0).own().reserveBytes()).isEqualTo(512 * MIB);
+    assertThat(reserve(3000 * GIB, 0).own().reserveBytes()).isEqualTo(GIB);
+    assertThat(new DiskReserve(new PlayedDisk(GIB, 0), OtherDisks.NONE, 5).own().reserveBytes())
+        .isEqualTo(5);
   }
 
   @Test
@@ -58,7 +60,7 @@ class DiskReserveTest {
   @Test
   void theDiskIsAskedAgainBeforeTheReserveIsUsedUp() {
     PlayedDisk disk = new PlayedDisk(300 * MIB, 300 * MIB);
-    DiskReserve reserve = new DiskReserve(disk, 0);
+    DiskReserve reserve = new DiskReserve(disk, OtherDisks.NONE, 0);
     Room room = Room.ENOUGH;
     while (room == Room.ENOUGH) {
       room = reserve.roomFor(MIB);
@@ -70,7 +72,7 @@ class DiskReserveTest {
 
   @Test
   void aStoreWithoutADiskIsNeverFull() {
-    DiskReserve reserve = new DiskReserve(DiskSpace.UNLIMITED, 0);
+    DiskReserve reserve = new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0);
     assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
     assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
   }

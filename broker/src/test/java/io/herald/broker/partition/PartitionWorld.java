@@ -33,6 +33,7 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;
@@ -149,7 +150,7 @@ public final class PartitionWorld implements AutoCloseable {
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
             new TailCache.Budget(limits.cacheBytes()),
-            new DiskReserve(DiskSpace.UNLIMITED, 0),
+            new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
             history,
             TopicListener.NOBODY,
             KnownChannels.NONE,

@@ -34,6 +34,7 @@ import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
@@ -381,7 +382,7 @@ class TopicsModelTest {
         directory,
         new BrokerStats(Instant.EPOCH),
         new TailCache.Budget(1 << 20),
-        new DiskReserve(DiskSpace.UNLIMITED, 0),
+        new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
         null,
         TopicListener.NOBODY,
         KnownChannels.NONE,

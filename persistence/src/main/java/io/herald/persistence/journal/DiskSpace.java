@@ -20,6 +20,43 @@ public interface DiskSpace {
         }
       };
 
+  /**
+   * How full a disk is.
+   *
+   * <pre>
+   * free:   all ─────────────── reserve ───────────────────────── last ─────────────── 0
+   *         messages are stored │ finished ones are deleted early │ only progress is stored
+   * </pre>
+   *
+   * @param node the cluster address of its node; empty for this node
+   * @param reserveBytes by that node's {@code --min-free-space}
+   */
+  record Level(String node, long freeBytes, long reserveBytes) {
+    private static final long LAST_MAX = 64L << 20;
+
+    private long lastBytes() {
+      return Math.min(reserveBytes / 2, LAST_MAX);
+    }
+
+    /** How much messages may still take; negative if they have taken more. */
+    public long writableBytes() {
+      return freeBytes - lastBytes();
+    }
+
+    /**
+     * Bytes to delete; 0 if the reserve is free. Once it is not, twice the reserve is to be free
+     * again, so that this is not needed all the time.
+     */
+    public long missingBytes() {
+      return freeBytes >= reserveBytes ? 0 : 2 * reserveBytes - freeBytes;
+    }
+
+    /** Whether little more than the space for the progress of channels is left. */
+    public boolean isExhausted() {
+      return writableBytes() < lastBytes() / 4;
+    }
+  }
+
   /** How many bytes this process can still write. */
   long freeBytes();
 

@@ -34,13 +34,7 @@ public interface StoreParts {
   /** Whether this node leaves topics to others because its disk is slow; does not block. */
   boolean isDiskSlow();
 
-  /**
-   * Tells whether this node's disk is full, about once a second; does not block.
-   *
-   * @param roomBytes how much space each of the other nodes needs to take over
-   * @return whether they take over this node's topics now
-   */
-  boolean takeOverIf(boolean isFull, long roomBytes);
+  OtherDisks otherDisks();
 
   /** Calls to the other nodes that have parts. */
   NodeCalls calls();

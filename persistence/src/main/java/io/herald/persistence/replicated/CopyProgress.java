@@ -39,6 +39,10 @@ final class CopyProgress {
     }
   }
 
+  boolean isComplete() {
+    return percent() == COMPLETE;
+  }
+
   /** That of the replica which is least complete. */
   int percent() {
     return groups.stream()

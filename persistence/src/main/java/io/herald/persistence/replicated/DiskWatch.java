@@ -2,28 +2,77 @@ package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.replicated.StatusExchange.DiskStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Syncs and repairs the copies on this node's disk, and knows from that whether the disk fails.
- * While it does, other nodes lead the groups and run their topics.
+ * While it does, other nodes lead the groups and run their topics. Also knows how full their disks
+ * are.
  */
-final class DiskWatch {
+final class DiskWatch implements OtherDisks {
   private static final Logger LOG = LoggerFactory.getLogger(DiskWatch.class);
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** Damage is logged after this time even if no repair can begin, as without a leader. */
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+  /** Equal disks differ a little. That is no reason to go on with one copy less. */
+  private static final long ROOM_BYTES_MIN = 512L << 20;
+
+  /**
+   * What the other members of a group have reported.
+   *
+   * @param all the needed ones, and those that keep up. For one that does not, owners would delete
+   *     on and on
+   * @param needed the roomiest that make a majority with this node; if possible, they keep up
+   * @param takenBytes this node's {@link #takenBytes()} when they were asked
+   */
+  record Reports(List<Level> all, List<Level> needed, long takenBytes) {
+    /** Empty if too few of the {@code others} have answered for a majority. */
+    static Optional<Reports> of(Map<Endpoint, DiskStatus> answers, int others, long takenBytes) {
+      List<Level> ready = new ArrayList<>();
+      List<Level> behind = new ArrayList<>();
+      answers.forEach(
+          (node, disk) ->
+              (disk.keepsUp() ? ready : behind)
+                  .add(new Level(node.toString(), disk.freeBytes(), disk.reserveBytes())));
+      Comparator<Level> roomiestFirst = Comparator.comparingLong(Level::writableBytes).reversed();
+      List<Level> best =
+          Stream.concat(ready.stream().sorted(roomiestFirst), behind.stream().sorted(roomiestFirst))
+              .toList();
+      int needed = (others + 1) / 2;
+      return best.size() < needed
+          ? Optional.empty()
+          : Optional.of(
+              new Reports(
+                  best.subList(0, Math.max(needed, ready.size())),
+                  best.subList(0, needed),
+                  takenBytes));
+    }
+  }
+
   private final List<Membership> groups;
+  private final Map<Membership, Reports> reports = new ConcurrentHashMap<>(); // the last ones
+  private final AtomicLong deletedBytes = new AtomicLong();
   private final Consumer<Throwable> giveUp;
   private long failingSince; // for the thread that repairs; 0: the disk works
   private long intactNanos = System.nanoTime(); // for the same thread: when all was intact
@@ -32,6 +81,7 @@ final class DiskWatch {
   private volatile boolean hasYielded; // its topics to other nodes, because it is full
   private volatile boolean hangs;
   private volatile boolean isSlow;
+  private volatile long reserveBytes;
   private volatile long othersFreeBytes; // the least; 0 if they are no majority with room
 
   /** {@code giveUp} is told when repairs have failed for a minute. */
@@ -72,13 +122,31 @@ final class DiskWatch {
     return isSlow;
   }
 
-  /** The space that other nodes may count on. */
-  long freeBytes(DiskSpace space) {
-    return isFailing() || space.absence().isPresent() ? 0 : space.freeBytes();
+  DiskStatus status(DiskSpace space, boolean isInSync) {
+    boolean isThere = space.absence().isEmpty();
+    long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // others add to it
+    return new DiskStatus(
+        free, reserveBytes, isThere && !isFailing(), isThere && isInSync && !hangs);
   }
 
-  /** Notes how much space the other nodes have that keep this node's copies. */
-  void compareWith(Endpoint self, Map<Endpoint, NodeStatus> answers) {
+  /** Grows and shrinks with the space that copies take. A change is in Raft's log and the store. */
+  long takenBytes() {
+    return 2 * machines().stream().mapToLong(ReplicaMachine::appliedBytes).sum()
+        - deletedBytes.get();
+  }
+
+  /**
+   * Notes how much space the other nodes have that keep this node's copies.
+   *
+   * @param takenBytes {@link #takenBytes()} before they were asked
+   */
+  void compareWith(Endpoint self, Map<Endpoint, NodeStatus> answers, long takenBytes) {
+    for (Membership group : groups) {
+      if (Placement.hasMessages(group.number(), groups.size())) {
+        Reports.of(disksOf(group, answers), group.others().size(), takenBytes)
+            .ifPresent(latest -> reports.put(group, latest));
+      }
+    }
     List<List<Endpoint>> own =
         groups.stream().map(Membership::nodes).filter(nodes -> nodes.contains(self)).toList();
     othersFreeBytes =
@@ -87,16 +155,65 @@ final class DiskWatch {
             : own.stream()
                 .flatMap(List::stream)
                 .filter(node -> !node.equals(self))
-                .mapToLong(node -> answers.containsKey(node) ? answers.get(node).freeBytes() : 0)
+                .map(node -> Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk))
+                .mapToLong(
+                    disk ->
+                        disk.filter(DiskStatus::takesTopics).map(DiskStatus::freeBytes).orElse(0L))
                 .min()
                 .orElse(0);
   }
 
+  /** Without members that have stopped keeping copies: nothing is stored or deleted there. */
+  private static Map<Endpoint, DiskStatus> disksOf(
+      Membership group, Map<Endpoint, NodeStatus> answers) {
+    Map<Endpoint, DiskStatus> disks = new HashMap<>();
+    List<Member> others = group.others();
+    for (NodeStatus answer : answers.values()) {
+      boolean hasCopy = answer.parts().stream().anyMatch(part -> part.number() == group.number());
+      if (hasCopy && others.contains(answer.self())) {
+        answer.disk().ifPresent(disk -> disks.put(answer.self().node(), disk));
+      }
+    }
+    return disks;
+  }
+
+  @Override
+  public List<Level> all() {
+    return estimate(Reports::all);
+  }
+
+  @Override
+  public List<Level> needed() {
+    return estimate(Reports::needed);
+  }
+
+  /** Of the groups that this node leads, because their topics run here. */
+  private List<Level> estimate(Function<Reports, List<Level>> which) {
+    List<Level> levels = new ArrayList<>();
+    long takenNow = takenBytes();
+    reports.forEach(
+        (group, last) -> {
+          for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
+            long free = disk.freeBytes() - (takenNow - last.takenBytes());
+            levels.add(new Level(disk.node(), free, disk.reserveBytes()));
+          }
+        });
+    return levels;
+  }
+
+  @Override
+  public void deleted(long bytes) {
+    deletedBytes.addAndGet(bytes);
+  }
+
   /**
-   * See {@link Replicas#takeOverIf}. What the others store then also fills the rest of this disk,
-   * so they must be a majority without it. Topics do not come back while the disk is full.
+   * What the others store then also fills the rest of this disk, so they must be a majority without
+   * it. Topics do not come back while the disk is full.
    */
-  boolean takeOverIf(boolean isFull, long roomBytes) {
+  @Override
+  public boolean takeOverIf(boolean isFull, long reserveBytes) {
+    this.reserveBytes = reserveBytes;
+    long roomBytes = Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
     hasYielded = isFull && (hasYielded || othersFreeBytes >= roomBytes);
     return hasYielded;
   }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.replicated.StatusExchange.DiskStatus;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
@@ -79,12 +80,12 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
   /**
    * The status for other nodes; it names the cluster only if this disk founds it or has data of it.
    */
-  NodeStatus status(String name, long freeBytes, List<GroupStatus> parts) {
+  NodeStatus status(String name, Optional<DiskStatus> disk, List<GroupStatus> parts) {
     return new NodeStatus(
         name,
         self,
         changeBytesMax,
-        freeBytes,
+        disk,
         cluster.filter(
             found -> begins || parts.stream().anyMatch(part -> !part.members().isEmpty())),
         parts);

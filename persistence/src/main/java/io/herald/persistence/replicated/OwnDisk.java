@@ -87,7 +87,10 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
     if (!store.ids().isEmpty()) {
       Admission.Entry entry =
           Admission.enter(
-              first.status(settings.cluster(), 0, List.of()), true, settings.members(), answers);
+              first.status(settings.cluster(), Optional.empty(), List.of()),
+              true,
+              settings.members(),
+              answers);
       first =
           first.in(entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason())));
     }

@@ -40,6 +40,10 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
     return groups == COPIES ? Math.floorMod(hash, groups) : 1 + Math.floorMod(hash, groups - 1);
   }
 
+  static boolean hasMessages(int group, int groups) {
+    return group > 0 || groups == COPIES;
+  }
+
   /** The first members of a group in a new cluster. */
   static List<Endpoint> founders(int group, List<Endpoint> nodes) {
     List<Endpoint> sorted = nodes.stream().sorted(BY_NAME).toList();

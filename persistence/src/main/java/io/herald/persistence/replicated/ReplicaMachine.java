@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -92,7 +93,7 @@ final class ReplicaMachine extends BaseStateMachine {
   private RaftFiles files;
   private Path mark;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
-  private long bytes; // of all entries applied
+  private final AtomicLong bytes = new AtomicLong(); // of all entries applied
   private volatile long bytesDurable; // up to the last durable entry
   private long bytesAtTrim; // up to where the next one ends
   private long bytesTrimmed;
@@ -221,7 +222,7 @@ final class ReplicaMachine extends BaseStateMachine {
     CompletableFuture<?> whole =
         CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
             .exceptionally(refused -> null); // its sender knows
-    bytes += content.capacity();
+    bytes.addAndGet(content.capacity());
     applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
     return whole.thenApply(done -> Message.EMPTY);
@@ -266,7 +267,7 @@ final class ReplicaMachine extends BaseStateMachine {
       TermIndex applied, CompletableFuture<?> applying, byte[] leases, long bytes) {}
 
   private synchronized State state() {
-    return new State(getLastAppliedTermIndex(), applying, leases.toBytes(), bytes);
+    return new State(getLastAppliedTermIndex(), applying, leases.toBytes(), bytes.get());
   }
 
   /** Forces the store to the disk and records the last entry that it contains. */
@@ -339,7 +340,8 @@ final class ReplicaMachine extends BaseStateMachine {
     long kept = Math.max(enough, source.bytesInUse());
     synchronized (this) {
       boolean isLong =
-          bytes - bytesAtTrim >= kept || (isMeasuring && bytes - bytesTrimmed >= 2 * kept);
+          bytes.get() - bytesAtTrim >= kept
+              || (isMeasuring && bytes.get() - bytesTrimmed >= 2 * kept);
       if (durable == null || !isLong) {
         return;
       }
@@ -349,6 +351,11 @@ final class ReplicaMachine extends BaseStateMachine {
       nextTrim = durable.getIndex();
     }
     var unused = division().getRaftLog().purge(end);
+  }
+
+  /** The size of all entries that this machine has applied; does not block. */
+  long appliedBytes() {
+    return bytes.get();
   }
 
   /** Answers when this node has applied what was committed before. */

@@ -9,6 +9,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.NodeCalls;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.StoreParts;
 import io.herald.persistence.replicated.Identity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
@@ -194,7 +195,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     return identity.status(
         settings.cluster(),
-        disk.freeBytes(space),
+        Optional.of(disk.status(space, progress.isComplete())),
         groups.stream().flatMap(group -> group.part().stream()).toList());
   }
 
@@ -367,9 +368,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (groups.isEmpty()) {
       return;
     }
+    long takenBefore = disk.takenBytes();
     Map<Endpoint, NodeStatus> answers = peers(statuses.ask(others()));
     limitChanges(answers);
-    disk.compareWith(settings.self(), answers);
+    disk.compareWith(settings.self(), answers, takenBefore);
     Placement placement = members.placement();
     for (Membership group : groups) {
       try {
@@ -479,8 +481,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   @Override
-  public boolean takeOverIf(boolean isFull, long roomBytes) {
-    return disk.takeOverIf(isFull, roomBytes);
+  public OtherDisks otherDisks() {
+    return disk;
   }
 
   @Override

@@ -35,7 +35,6 @@ final class StatusExchange {
    * The status that a node reports.
    *
    * @param name of the cluster, by its settings
-   * @param freeBytes on its disk
    * @param cluster empty as long as it has no data of one
    * @param parts the groups of which it has a replica
    */
@@ -43,9 +42,18 @@ final class StatusExchange {
       String name,
       Member self,
       int changeBytesMax,
-      long freeBytes,
+      Optional<DiskStatus> disk,
       Optional<Cluster> cluster,
       List<GroupStatus> parts) {}
+
+  /**
+   * The status of a node's disk.
+   *
+   * @param reserveBytes what the node keeps free
+   * @param takesTopics whether other nodes may count on its space
+   * @param keepsUp whether its copies are in sync, so that a deletion frees space there now
+   */
+  record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics, boolean keepsUp) {}
 
   /**
    * The status of one replica of a group.

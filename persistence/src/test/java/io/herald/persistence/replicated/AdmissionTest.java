@@ -60,7 +60,8 @@ class AdmissionTest {
     Map<Endpoint, NodeStatus> answers =
         Map.of(
             stranger.node(),
-            new NodeStatus("herald", stranger, 0, 0, Optional.of(another), List.of(theirs)));
+            new NodeStatus(
+                "herald", stranger, 0, Optional.empty(), Optional.of(another), List.of(theirs)));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -97,7 +98,12 @@ class AdmissionTest {
                 + " came back with a new disk and cannot vote. Do not delete any data directory");
     var replaced =
         new NodeStatus(
-            "herald", new Member("other", seeds.get(1)), 0, 0, Optional.empty(), List.of());
+            "herald",
+            new Member("other", seeds.get(1)),
+            0,
+            Optional.empty(),
+            Optional.empty(),
+            List.of());
     assertThat(Admission.whyNoLeader(renewed, members, seeds, Map.of(seeds.get(1), replaced)))
         .startsWith("No leader can be elected")
         .endsWith("see herald cluster detach");
@@ -108,7 +114,8 @@ class AdmissionTest {
   }
 
   private static NodeStatus newcomer(int number) {
-    return new NodeStatus("herald", member(number), 0, 0, Optional.empty(), List.of());
+    return new NodeStatus(
+        "herald", member(number), 0, Optional.empty(), Optional.empty(), List.of());
   }
 
   private static Member member(int number) {

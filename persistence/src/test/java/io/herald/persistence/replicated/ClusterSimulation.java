@@ -370,7 +370,7 @@ final class ClusterSimulation {
     Copy copy = node.disk.copy;
     return node.disk.identity.status(
         "herald",
-        0,
+        Optional.empty(),
         copy == null
             ? List.of()
             : IntStream.range(0, node.disk.identity.cluster().orElseThrow().parts())
@@ -399,7 +399,7 @@ final class ClusterSimulation {
                 answers.put(
                     other.address,
                     faults.contains(Fault.ANSWERS_TOO_EARLY) && random.nextInt(10) == 0
-                        ? other.disk.identity.status("herald", 0, List.of())
+                        ? other.disk.identity.status("herald", Optional.empty(), List.of())
                         : status(other)));
     return answers;
   }

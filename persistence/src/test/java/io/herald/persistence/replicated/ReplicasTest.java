@@ -9,6 +9,7 @@ import ch.qos.logback.core.AppenderBase;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.lease.Leases;
+import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
@@ -205,13 +206,13 @@ class ReplicasTest extends ThreeMachines {
   void aFullMachineLeavesItsTopicsToTheOthersOnlyIfAllOfThemHaveRoom() throws Exception {
     store(0, 1, "one");
     lead(0);
-    Replicas full = machines[0].replicas();
+    OtherDisks full = machines[0].replicas().otherDisks();
     Await.until("it knows of their room", () -> full.takeOverIf(true, 1));
     Await.until("another machine leads", () -> home(ID) != 0 && !isFit(1, 0));
 
-    assertThat(full.takeOverIf(true, Long.MAX_VALUE)).as("it stays so").isTrue();
+    assertThat(full.takeOverIf(true, 1L << 50)).as("it stays so").isTrue();
     assertThat(full.takeOverIf(false, 1)).isFalse();
-    assertThat(full.takeOverIf(true, Long.MAX_VALUE)).isFalse();
+    assertThat(full.takeOverIf(true, 1L << 50)).isFalse();
     Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0));
 
     stop(2);
