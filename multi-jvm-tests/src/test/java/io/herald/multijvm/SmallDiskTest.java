@@ -203,7 +203,7 @@ class SmallDiskTest {
       assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
       answer = http.post(pub, body);
     }
-    assertThat(answer.text()).contains("is full");
+    assertThat(answer.text()).contains("the disk of 127.0.0.1:", "is full");
 
     try (NsqConnection consumer = consumer()) {
       CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));

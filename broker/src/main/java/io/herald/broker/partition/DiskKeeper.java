@@ -195,8 +195,11 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void look() {
     reserve.endBackupsIfShort();
-    if (reserve.missingBytes() == 0) {
-      finish();
+    boolean isDone = reserve.missingBytes() == 0;
+    if (isDone || reserve.isAmple()) {
+      finish(); // nobody waits for what is deleted for a copy that can be spared
+    }
+    if (isDone) {
       return;
     }
     offers.clear();

@@ -153,20 +153,27 @@ public final class DiskReserve {
     return others.needed().stream().anyMatch(Level::isExhausted);
   }
 
+  /** Whether every disk for which publishes can be refused has its reserve. */
+  boolean isAmple() {
+    return !isShort() && others.needed().stream().allMatch(other -> other.missingBytes() == 0);
+  }
+
   /** Notes what {@link DiskKeeper} has found and decided. */
   void set(boolean isFull, boolean refuses) {
-    String reason = explanation();
-    trouble = isFull ? reason : null;
-    refusal = refuses ? reason : null;
+    trouble = isFull ? explanation(own()) : null;
+    refusal = refuses ? explanation() : null;
   }
 
   /** The error for publishers, which also tells operators what they can do. */
   String explanation() {
-    return disk.absence().orElseGet(this::fullness);
+    return explanation(tightest(own()));
   }
 
-  private String fullness() {
-    Level full = tightest(own());
+  private String explanation(Level full) {
+    return disk.absence().orElseGet(() -> fullness(full));
+  }
+
+  private static String fullness(Level full) {
     return ("%s is full: %s free, which is kept for the progress of channels, and no finished"
             + " messages are left to delete; let consumers finish messages, delete topics or"
             + " channels, or free space on the disk")

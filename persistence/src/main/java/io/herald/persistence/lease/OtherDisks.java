@@ -26,7 +26,7 @@ public interface OtherDisks {
     return List.of();
   }
 
-  /** Those for which publishes are refused, because there is no majority without them. */
+  /** Those of them for which publishes are refused, because they cannot be spared. */
   default List<Level> needed() {
     return List.of();
   }

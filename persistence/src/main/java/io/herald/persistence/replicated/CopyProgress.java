@@ -39,10 +39,6 @@ final class CopyProgress {
     }
   }
 
-  boolean isComplete() {
-    return percent() == COMPLETE;
-  }
-
   /** That of the replica which is least complete. */
   int percent() {
     return groups.stream()

@@ -5,6 +5,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.replicated.StatusExchange.DiskStatus;
+import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,40 +40,49 @@ final class DiskWatch implements OtherDisks {
   /** Equal disks differ a little. That is no reason to go on with one copy less. */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
+  /** Topics leave a node within this time after the leadership of their group has. */
+  private static final long FOLLOW_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** The disk of another member, and whether it has what was committed at the poll before. */
+  record Copy(Level disk, boolean keepsUp) {}
+
   /**
-   * What the other members of a group have reported.
+   * What the other members of a group have reported; see {@link OtherDisks}.
    *
-   * @param all the needed ones, and those that keep up. For one that does not, owners would delete
-   *     on and on
-   * @param needed the roomiest that make a majority with this node; if possible, they keep up
    * @param takenBytes this node's {@link #takenBytes()} when they were asked
    */
   record Reports(List<Level> all, List<Level> needed, long takenBytes) {
-    /** Empty if too few of the {@code others} have answered for a majority. */
-    static Optional<Reports> of(Map<Endpoint, DiskStatus> answers, int others, long takenBytes) {
-      List<Level> ready = new ArrayList<>();
-      List<Level> behind = new ArrayList<>();
-      answers.forEach(
-          (node, disk) ->
-              (disk.keepsUp() ? ready : behind)
-                  .add(new Level(node.toString(), disk.freeBytes(), disk.reserveBytes())));
-      Comparator<Level> roomiestFirst = Comparator.comparingLong(Level::writableBytes).reversed();
-      List<Level> best =
-          Stream.concat(ready.stream().sorted(roomiestFirst), behind.stream().sorted(roomiestFirst))
-              .toList();
+    private static final Comparator<Copy> BEST_FIRST =
+        Comparator.comparing(Copy::keepsUp)
+            .thenComparingLong(copy -> copy.disk().writableBytes())
+            .reversed();
+
+    /**
+     * Leaves out a copy that lags, unless a majority needs it: owners would delete on and on. One
+     * that keeps up may run over only if a majority has much room without it.
+     *
+     * @param others the number of other members
+     * @return empty if too few of them have answered for a majority
+     */
+    static Optional<Reports> of(Level own, List<Copy> copies, int others, long takenBytes) {
       int needed = (others + 1) / 2;
-      return best.size() < needed
-          ? Optional.empty()
-          : Optional.of(
-              new Reports(
-                  best.subList(0, Math.max(needed, ready.size())),
-                  best.subList(0, needed),
-                  takenBytes));
+      if (copies.size() < needed) {
+        return Optional.empty();
+      }
+      long counted = Math.max(needed, copies.stream().filter(Copy::keepsUp).count());
+      List<Level> all = copies.stream().sorted(BEST_FIRST).limit(counted).map(Copy::disk).toList();
+      List<Level> majority = all.subList(0, needed);
+      boolean hasRoom =
+          Stream.concat(Stream.of(own), majority.stream())
+              .allMatch(disk -> disk.freeBytes() >= roomBytes(disk.reserveBytes()));
+      return Optional.of(new Reports(all, hasRoom ? majority : all, takenBytes));
     }
   }
 
   private final List<Membership> groups;
   private final Map<Membership, Reports> reports = new ConcurrentHashMap<>(); // the last ones
+  private final Map<Membership, Long> ledNanos = new ConcurrentHashMap<>(); // the last time
+  private final Map<Membership, Long> committed = new HashMap<>(); // at the last poll
   private final AtomicLong deletedBytes = new AtomicLong();
   private final Consumer<Throwable> giveUp;
   private long failingSince; // for the thread that repairs; 0: the disk works
@@ -106,6 +117,7 @@ final class DiskWatch implements OtherDisks {
 
   /** Asks the groups whether the disk hangs or is slow; for the thread that watches them. */
   void checkPace() {
+    groups.stream().filter(Membership::leads).forEach(led -> ledNanos.put(led, System.nanoTime()));
     hangs = inAnyGroup(DiskPace::hangs);
     boolean wasSlow = isSlow;
     isSlow = inAnyGroup(DiskPace::isSlow);
@@ -122,29 +134,35 @@ final class DiskWatch implements OtherDisks {
     return isSlow;
   }
 
-  DiskStatus status(DiskSpace space, boolean isInSync) {
-    boolean isThere = space.absence().isEmpty();
+  Optional<DiskStatus> status(DiskSpace space) {
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // others add to it
-    return new DiskStatus(
-        free, reserveBytes, isThere && !isFailing(), isThere && isInSync && !hangs);
+    return space.absence().isPresent()
+        ? Optional.empty()
+        : Optional.of(new DiskStatus(free, reserveBytes, !isFailing()));
+  }
+
+  /** The free space that is worth going on with one copy less. */
+  private static long roomBytes(long reserveBytes) {
+    return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
   }
 
   /** Grows and shrinks with the space that copies take. A change is in Raft's log and the store. */
-  long takenBytes() {
+  private long takenBytes() {
     return 2 * machines().stream().mapToLong(ReplicaMachine::appliedBytes).sum()
         - deletedBytes.get();
   }
 
-  /**
-   * Notes how much space the other nodes have that keep this node's copies.
-   *
-   * @param takenBytes {@link #takenBytes()} before they were asked
-   */
-  void compareWith(Endpoint self, Map<Endpoint, NodeStatus> answers, long takenBytes) {
+  /** Polls the other nodes, and notes how much space those have that keep this node's copies. */
+  Map<Endpoint, NodeStatus> compareWith(
+      Endpoint self, DiskSpace space, Supplier<Map<Endpoint, NodeStatus>> poll) {
+    long takenBytes = takenBytes();
+    Map<Endpoint, NodeStatus> answers = poll.get();
+    var level = new Level("", space.freeBytes(), reserveBytes);
     for (Membership group : groups) {
       if (Placement.hasMessages(group.number(), groups.size())) {
-        Reports.of(disksOf(group, answers), group.others().size(), takenBytes)
+        Reports.of(level, copies(group, answers), group.others().size(), takenBytes)
             .ifPresent(latest -> reports.put(group, latest));
+        group.part().ifPresent(own -> committed.put(group, own.committed()));
       }
     }
     List<List<Endpoint>> own =
@@ -155,26 +173,32 @@ final class DiskWatch implements OtherDisks {
             : own.stream()
                 .flatMap(List::stream)
                 .filter(node -> !node.equals(self))
-                .map(node -> Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk))
+                .map(node -> disk(answers, node))
                 .mapToLong(
                     disk ->
                         disk.filter(DiskStatus::takesTopics).map(DiskStatus::freeBytes).orElse(0L))
                 .min()
                 .orElse(0);
+    return answers;
   }
 
   /** Without members that have stopped keeping copies: nothing is stored or deleted there. */
-  private static Map<Endpoint, DiskStatus> disksOf(
-      Membership group, Map<Endpoint, NodeStatus> answers) {
-    Map<Endpoint, DiskStatus> disks = new HashMap<>();
+  private List<Copy> copies(Membership group, Map<Endpoint, NodeStatus> answers) {
+    List<Copy> copies = new ArrayList<>();
     List<Member> others = group.others();
-    for (NodeStatus answer : answers.values()) {
-      boolean hasCopy = answer.parts().stream().anyMatch(part -> part.number() == group.number());
-      if (hasCopy && others.contains(answer.self())) {
-        answer.disk().ifPresent(disk -> disks.put(answer.self().node(), disk));
-      }
+    for (GroupStatus part : StatusExchange.parts(answers, group.number())) {
+      Endpoint node = part.self().node();
+      boolean keepsUp = part.committed() >= committed.getOrDefault(group, 0L);
+      disk(answers, node)
+          .filter(any -> others.contains(part.self()))
+          .map(disk -> new Level(node.toString(), disk.freeBytes(), disk.reserveBytes()))
+          .ifPresent(level -> copies.add(new Copy(level, keepsUp)));
     }
-    return disks;
+    return copies;
+  }
+
+  private static Optional<DiskStatus> disk(Map<Endpoint, NodeStatus> answers, Endpoint node) {
+    return Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk);
   }
 
   @Override
@@ -187,13 +211,16 @@ final class DiskWatch implements OtherDisks {
     return estimate(Reports::needed);
   }
 
-  /** Of the groups that this node leads, because their topics run here. */
+  /** Of the groups that this node leads or has just led, because their topics run here. */
   private List<Level> estimate(Function<Reports, List<Level>> which) {
     List<Level> levels = new ArrayList<>();
     long takenNow = takenBytes();
     reports.forEach(
         (group, last) -> {
-          for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
+          Long led = ledNanos.get(group);
+          boolean runsHere =
+              group.leads() || (led != null && System.nanoTime() - led < FOLLOW_NANOS);
+          for (Level disk : runsHere ? which.apply(last) : List.<Level>of()) {
             long free = disk.freeBytes() - (takenNow - last.takenBytes());
             levels.add(new Level(disk.node(), free, disk.reserveBytes()));
           }
@@ -213,8 +240,7 @@ final class DiskWatch implements OtherDisks {
   @Override
   public boolean takeOverIf(boolean isFull, long reserveBytes) {
     this.reserveBytes = reserveBytes;
-    long roomBytes = Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
-    hasYielded = isFull && (hasYielded || othersFreeBytes >= roomBytes);
+    hasYielded = isFull && (hasYielded || othersFreeBytes >= roomBytes(reserveBytes));
     return hasYielded;
   }
 

@@ -156,7 +156,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     var unusedReports = store.findMissing();
     firstLedNanos = System.nanoTime(); // at the earliest
     repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
-    repeat(syncing, 0, REPAIR_MILLIS, disk::repair);
+    repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, DiskPace.CHECK_MILLIS, this::watch);
     repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
@@ -195,7 +195,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     return identity.status(
         settings.cluster(),
-        Optional.of(disk.status(space, progress.isComplete())),
+        disk.status(space),
         groups.stream().flatMap(group -> group.part().stream()).toList());
   }
 
@@ -368,10 +368,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (groups.isEmpty()) {
       return;
     }
-    long takenBefore = disk.takenBytes();
-    Map<Endpoint, NodeStatus> answers = peers(statuses.ask(others()));
+    Map<Endpoint, NodeStatus> answers = compareDisks();
     limitChanges(answers);
-    disk.compareWith(settings.self(), answers, takenBefore);
     Placement placement = members.placement();
     for (Membership group : groups) {
       try {
@@ -389,6 +387,18 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     members.forgetRemoved(placement);
     if (!admitted.isDone()) {
       progress.log();
+    }
+  }
+
+  private Map<Endpoint, NodeStatus> compareDisks() {
+    return disk.compareWith(settings.self(), space, () -> peers(statuses.ask(others())));
+  }
+
+  /** While another disk is short of space, an estimate from an old report is not good enough. */
+  private void checkDisks() {
+    disk.repair();
+    if (disk.all().stream().anyMatch(other -> other.missingBytes() > 0)) {
+      var unused = compareDisks();
     }
   }
 

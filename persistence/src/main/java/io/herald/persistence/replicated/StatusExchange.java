@@ -35,6 +35,7 @@ final class StatusExchange {
    * The status that a node reports.
    *
    * @param name of the cluster, by its settings
+   * @param disk empty if its data directory is gone
    * @param cluster empty as long as it has no data of one
    * @param parts the groups of which it has a replica
    */
@@ -51,9 +52,8 @@ final class StatusExchange {
    *
    * @param reserveBytes what the node keeps free
    * @param takesTopics whether other nodes may count on its space
-   * @param keepsUp whether its copies are in sync, so that a deletion frees space there now
    */
-  record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics, boolean keepsUp) {}
+  record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics) {}
 
   /**
    * The status of one replica of a group.

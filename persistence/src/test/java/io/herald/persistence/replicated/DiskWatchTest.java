@@ -2,58 +2,61 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.replicated.DiskWatch.Copy;
 import io.herald.persistence.replicated.DiskWatch.Reports;
-import io.herald.persistence.replicated.StatusExchange.DiskStatus;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** For which disks of a group of three an owner deletes, and for which it refuses. */
 class DiskWatchTest {
-  private static DiskStatus inSync(long freeBytes) {
-    return new DiskStatus(freeBytes, 10, true, true);
+  private static final Level FULL = new Level("full", 1 << 20, 16 << 20);
+  private static final Level TIGHT = new Level("tight", 500 << 20, 16 << 20);
+  private static final Level ROOMY = new Level("roomy", 600 << 20, 16 << 20);
+
+  private static Copy inSync(Level disk) {
+    return new Copy(disk, true);
   }
 
-  private static DiskStatus behind(long freeBytes) {
-    return new DiskStatus(freeBytes, 10, true, false);
+  private static Copy behind(Level disk) {
+    return new Copy(disk, false);
   }
 
-  private static Optional<Reports> reports(DiskStatus... disks) {
-    Map<Endpoint, DiskStatus> answers = new HashMap<>();
-    for (DiskStatus disk : disks) {
-      answers.put(new Endpoint("node" + answers.size(), 4550), disk);
-    }
-    return Reports.of(answers, 2, 0);
+  private static Optional<Reports> reports(Level own, Copy... copies) {
+    return Reports.of(own, List.of(copies), 2, 0);
   }
 
-  private static void check(Optional<Reports> found, List<Long> deletesFor, long refusesFor) {
-    assertThat(found.orElseThrow().all()).map(Level::freeBytes).isEqualTo(deletesFor);
-    assertThat(found.orElseThrow().needed()).map(Level::freeBytes).containsExactly(refusesFor);
+  private static Reports onlyFor(Level... disks) {
+    return new Reports(List.of(disks), List.of(disks), 0);
   }
 
   @Test
-  void oneFullDiskDoesNotStopPublishing() {
-    check(reports(inSync(1), inSync(100)), List.of(100L, 1L), 100);
+  void oneFullDiskDoesNotStopPublishingIfTheOthersHaveMuchRoom() {
+    assertThat(reports(ROOMY, inSync(FULL), inSync(ROOMY)))
+        .contains(new Reports(List.of(ROOMY, FULL), List.of(ROOMY), 0));
+  }
+
+  @Test
+  void noCopyIsGivenUpForALittleRoom() {
+    assertThat(reports(ROOMY, inSync(FULL), inSync(TIGHT))).contains(onlyFor(TIGHT, FULL));
+    assertThat(reports(TIGHT, inSync(FULL), inSync(ROOMY))).contains(onlyFor(ROOMY, FULL));
   }
 
   @Test
   void nothingIsDeletedForADiskThatWouldNotFreeIt() {
-    check(reports(behind(1), inSync(100)), List.of(100L), 100);
+    assertThat(reports(ROOMY, behind(FULL), inSync(TIGHT))).contains(onlyFor(TIGHT));
   }
 
   @Test
   void theRoomOfANodeThatIsSilentOrBehindDoesNotCount() {
-    check(reports(inSync(1)), List.of(1L), 1);
-    check(reports(behind(100), inSync(1)), List.of(1L), 1);
+    assertThat(reports(ROOMY, inSync(FULL))).contains(onlyFor(FULL));
+    assertThat(reports(ROOMY, behind(ROOMY), inSync(FULL))).contains(onlyFor(FULL));
   }
 
   @Test
-  void theLimitStaysWhenAllAreBehindOrSilent() {
-    check(reports(behind(1), behind(2)), List.of(2L), 2);
-    assertThat(reports()).as("the last reports stay").isEmpty();
+  void aPollInWhichAllAreBehindOrSilentDoesNotLiftTheLimit() {
+    assertThat(reports(ROOMY, behind(FULL), behind(TIGHT))).contains(onlyFor(TIGHT));
+    assertThat(reports(ROOMY)).as("rather than reports without a disk").isEmpty();
   }
 }
