@@ -14,6 +14,7 @@ import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.RepairReport;
@@ -45,6 +46,9 @@ final class ReplicatedNodeStore implements NodeStore {
 
   /** The size of Raft's log; a node that lags further behind copies another node's store. */
   private static final long LOG_BYTES = 128L << 20;
+
+  /** Each group keeps up to twice as much, so three of them take a tenth of a small disk. */
+  private static final int LOGS_PER_DISK = 64;
 
   private static final Duration LONG = Duration.ofDays(365);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
@@ -90,7 +94,7 @@ final class ReplicatedNodeStore implements NodeStore {
         directory.resolve(ClusterDetachCommand.COPIES),
         cluster.clusterFailureAfter(),
         Math.max(commandBytes, StoreSettings.BATCH_BYTES_MAX) + EVENT_ROOM_BYTES,
-        LOG_BYTES,
+        Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         Optional.of(new RaftTls(keys.shown(), keys.accepted(), keys::refused)));
   }
 

@@ -64,6 +64,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * The broker of this node: its topics on the event loops, and the port for NSQ's clients. This
@@ -445,6 +446,8 @@ public final class LocalBroker implements Broker {
 
   /** The same, but only if messages cannot be stored. */
   public Optional<String> cannotStoreBecause() {
-    return Optional.ofNullable(reserve.trouble()).or(store::unhealthyBecause);
+    return Stream.of(Optional.ofNullable(reserve.trouble()), store.unhealthyBecause())
+        .flatMap(Optional::stream)
+        .reduce((full, failed) -> full + ". Also: " + failed); // room alone may not be enough
   }
 }

@@ -348,10 +348,12 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void decide(boolean isFull, boolean refuses) {
-    if (isFull == (reserve.trouble() != null) && refuses == (reserve.refusal() != null)) {
+    boolean isKnown =
+        isFull == (reserve.trouble() != null) && refuses == (reserve.refusal() != null);
+    reserve.set(isFull, refuses); // with the free space of now
+    if (isKnown) {
       return;
     }
-    reserve.set(isFull, refuses);
     Logger log = getContext().getLog();
     if (refuses) {
       log.error("refusing publishes: {}", reserve.refusal());

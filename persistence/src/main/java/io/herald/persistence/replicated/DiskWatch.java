@@ -43,7 +43,17 @@ final class DiskWatch implements OtherDisks {
   /** Topics leave a node within this time after the leadership of their group has. */
   private static final long FOLLOW_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** The disk of another member, and whether it has what was committed at the poll before. */
+  /** A copy that lags by less than this keeps up, however quickly one poll follows another. */
+  private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The commit index of a group at two polls that were at least {@link #LAG_NANOS} apart. */
+  record Committed(long older, long newer, long nanos) {
+    Committed then(Committed now) {
+      return now.nanos - nanos < LAG_NANOS ? this : new Committed(newer, now.newer, now.nanos);
+    }
+  }
+
+  /** The disk of another member, and whether it has what was committed a while ago. */
   record Copy(Level disk, boolean keepsUp) {}
 
   /**
@@ -82,9 +92,10 @@ final class DiskWatch implements OtherDisks {
   private final List<Membership> groups;
   private final Map<Membership, Reports> reports = new ConcurrentHashMap<>(); // the last ones
   private final Map<Membership, Long> ledNanos = new ConcurrentHashMap<>(); // the last time
-  private final Map<Membership, Long> committed = new HashMap<>(); // at the last poll
+  private final Map<Membership, Committed> committed = new HashMap<>(); // for the polling thread
   private final AtomicLong deletedBytes = new AtomicLong();
   private final Consumer<Throwable> giveUp;
+  private boolean wasOtherShort; // at the last poll; for the same thread
   private long failingSince; // for the thread that repairs; 0: the disk works
   private long intactNanos = System.nanoTime(); // for the same thread: when all was intact
   private volatile boolean hasRepairFailed; // the last time, because of this disk
@@ -158,11 +169,16 @@ final class DiskWatch implements OtherDisks {
     long takenBytes = takenBytes();
     Map<Endpoint, NodeStatus> answers = poll.get();
     var level = new Level("", space.freeBytes(), reserveBytes);
+    wasOtherShort = false;
     for (Membership group : groups) {
-      if (Placement.hasMessages(group.number(), groups.size())) {
-        Reports.of(level, copies(group, answers), group.others().size(), takenBytes)
+      Optional<GroupStatus> part = group.part();
+      if (part.isPresent() && Placement.hasMessages(group.number(), groups.size())) {
+        var now = new Committed(0, part.get().committed(), System.nanoTime());
+        long index = committed.merge(group, now, Committed::then).older();
+        List<Copy> copies = copies(group, answers, index);
+        wasOtherShort |= copies.stream().anyMatch(copy -> copy.disk().missingBytes() > 0);
+        Reports.of(level, copies, group.others().size(), takenBytes)
             .ifPresent(latest -> reports.put(group, latest));
-        group.part().ifPresent(own -> committed.put(group, own.committed()));
       }
     }
     List<List<Endpoint>> own =
@@ -183,12 +199,13 @@ final class DiskWatch implements OtherDisks {
   }
 
   /** Without members that have stopped keeping copies: nothing is stored or deleted there. */
-  private List<Copy> copies(Membership group, Map<Endpoint, NodeStatus> answers) {
+  private static List<Copy> copies(
+      Membership group, Map<Endpoint, NodeStatus> answers, long index) {
     List<Copy> copies = new ArrayList<>();
     List<Member> others = group.others();
     for (GroupStatus part : StatusExchange.parts(answers, group.number())) {
       Endpoint node = part.self().node();
-      boolean keepsUp = part.committed() >= committed.getOrDefault(group, 0L);
+      boolean keepsUp = part.committed() >= index;
       disk(answers, node)
           .filter(any -> others.contains(part.self()))
           .map(disk -> new Level(node.toString(), disk.freeBytes(), disk.reserveBytes()))
@@ -199,6 +216,11 @@ final class DiskWatch implements OtherDisks {
 
   private static Optional<DiskStatus> disk(Map<Endpoint, NodeStatus> answers, Endpoint node) {
     return Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk);
+  }
+
+  /** Whether the disk of a copy is short of space, so that an old report is not good enough. */
+  boolean isOtherShort() {
+    return wasOtherShort || all().stream().anyMatch(other -> other.missingBytes() > 0);
   }
 
   @Override

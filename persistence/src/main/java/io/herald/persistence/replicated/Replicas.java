@@ -394,10 +394,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return disk.compareWith(settings.self(), space, () -> peers(statuses.ask(others())));
   }
 
-  /** While another disk is short of space, an estimate from an old report is not good enough. */
   private void checkDisks() {
     disk.repair();
-    if (disk.all().stream().anyMatch(other -> other.missingBytes() > 0)) {
+    if (disk.isOtherShort()) {
       var unused = compareDisks();
     }
   }

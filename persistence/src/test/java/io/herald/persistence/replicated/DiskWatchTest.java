@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.replicated.DiskWatch.Committed;
 import io.herald.persistence.replicated.DiskWatch.Copy;
 import io.herald.persistence.replicated.DiskWatch.Reports;
 import java.util.List;
@@ -52,6 +53,13 @@ class DiskWatchTest {
   void theRoomOfANodeThatIsSilentOrBehindDoesNotCount() {
     assertThat(reports(ROOMY, inSync(FULL))).contains(onlyFor(FULL));
     assertThat(reports(ROOMY, behind(ROOMY), inSync(FULL))).contains(onlyFor(FULL));
+  }
+
+  @Test
+  void aCopyIsNotExpectedToHaveWhatWasCommittedAMomentAgo() {
+    Committed first = new Committed(0, 10, 0).then(new Committed(0, 20, 5_000_000_000L));
+    assertThat(first.then(new Committed(0, 21, 5_001_000_000L)).older()).isEqualTo(10);
+    assertThat(first.then(new Committed(0, 30, 6_000_000_000L)).older()).isEqualTo(20);
   }
 
   @Test
