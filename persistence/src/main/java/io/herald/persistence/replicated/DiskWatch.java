@@ -159,8 +159,7 @@ final class DiskWatch implements OtherDisks {
 
   /** Grows and shrinks with the space that copies take. A change is in Raft's log and the store. */
   private long takenBytes() {
-    return 2 * machines().stream().mapToLong(ReplicaMachine::appliedBytes).sum()
-        - deletedBytes.get();
+    return 2 * groups.stream().mapToLong(Membership::appliedBytes).sum() - deletedBytes.get();
   }
 
   /** Polls the other nodes, and notes how much space those have that keep this node's copies. */

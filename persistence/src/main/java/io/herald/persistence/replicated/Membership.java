@@ -52,6 +52,7 @@ final class Membership {
       Optional.empty(); // while this disk is no member
   private volatile Admission.Step step = Admission.Step.WAIT; // the last one with a leader
   private volatile boolean hasWithdrawn;
+  private long formerBytes; // guarded by this
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
 
   Membership(int number, ReplicaGroup group, Member self) {
@@ -79,8 +80,14 @@ final class Membership {
   }
 
   /** Sets the state machine; null if the group no longer runs on this node. */
-  void machine(ReplicaMachine created) {
+  synchronized void machine(ReplicaMachine created) {
+    formerBytes = appliedBytes();
     machine = Optional.ofNullable(created);
+  }
+
+  /** The size of all entries that this process has applied, also to copies that it has left. */
+  synchronized long appliedBytes() {
+    return formerBytes + machine.map(ReplicaMachine::appliedBytes).orElse(0L);
   }
 
   RaftServer.Division division() throws IOException {
@@ -268,7 +275,7 @@ final class Membership {
   /** Deletes this node's copy, which is no member any more. */
   void leave() throws IOException {
     Optional<ReplicaMachine> own = machine;
-    machine = Optional.empty();
+    machine(null);
     if (isJoined()) {
       check(
           server.groupManagement(

@@ -221,11 +221,20 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
         call(request.getServerRequest(), Kind.SNAPSHOT, request));
   }
 
+  /**
+   * Reports a failure as a refusal. After a quick exception, Ratis sets no time limit for the
+   * transfer of the leadership, and this leader would refuse writes for as long as it leads.
+   */
   @Override
-  public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
-      throws IOException {
-    return StartLeaderElectionReplyProto.parseFrom(
-        call(request.getServerRequest(), Kind.ELECTION, request));
+  public StartLeaderElectionReplyProto startLeaderElection(
+      StartLeaderElectionRequestProto request) {
+    try {
+      return StartLeaderElectionReplyProto.parseFrom(
+          call(request.getServerRequest(), Kind.ELECTION, request));
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("cannot ask a follower to stand for election", e);
+      return StartLeaderElectionReplyProto.getDefaultInstance();
+    }
   }
 
   private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {

@@ -14,6 +14,7 @@ import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -53,6 +54,7 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.AwaitToRun;
 import org.apache.ratis.util.LifeCycle;
 import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
@@ -90,6 +92,7 @@ final class ReplicaMachine extends BaseStateMachine {
   private final RemotePart.Source backups = new RemotePart.Source(this::part);
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
+  private volatile RaftServer.Division started; // null before Raft has started it
   private RaftFiles files;
   private Path mark;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
@@ -132,6 +135,7 @@ final class ReplicaMachine extends BaseStateMachine {
   public void initialize(RaftServer server, RaftGroupId id, RaftStorage storage)
       throws IOException {
     super.initialize(server, id, storage);
+    started = server.getDivision(id);
     files = new RaftFiles(storage.getStorageDir().getRoot().toPath(), PrivateDirectory::sync);
     files.makeDurable();
     mark = storage.getStorageDir().getStateMachineDir().toPath().resolve(MARK);
@@ -342,7 +346,8 @@ final class ReplicaMachine extends BaseStateMachine {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
               || (isMeasuring && bytes.get() - bytesTrimmed >= 2 * kept);
-      if (durable == null || !isLong) {
+      // Ratis would take a copy for committed, and look for its entries without end.
+      if (durable == null || !isLong || isCopying || awaitsResume()) {
         return;
       }
       bytesTrimmed = bytesAtTrim;
@@ -527,15 +532,12 @@ final class ReplicaMachine extends BaseStateMachine {
    * entries before that, for ever if a new leader has no reason to ask. So this node asks itself.
    */
   void resume() throws IOException {
-    TermIndex copied = durable;
     DivisionInfo info = division().getInfo();
-    if (isCopying
-        || copied == null
-        || copied.compareTo(getLastAppliedTermIndex()) <= 0
-        || info.getLeaderId() == null) {
+    if (isCopying || !awaitsResume() || info.getLeaderId() == null) {
       return;
     }
-    RaftServer server = getServer().join();
+    TermIndex copied = durable;
+    RaftServer server = started.getRaftServer();
     var next = TermIndex.valueOf(copied.getTerm(), copied.getIndex() + 1);
     var leader = RaftGroupMemberId.valueOf(info.getLeaderId(), getGroupId());
     var unused =
@@ -549,8 +551,17 @@ final class ReplicaMachine extends BaseStateMachine {
                 .build());
   }
 
-  private RaftServer.Division division() throws IOException {
-    return getServer().join().getDivision(getGroupId());
+  /** Whether a store has been copied of which Ratis does not know yet. */
+  private boolean awaitsResume() {
+    return durable != null && durable.compareTo(getLastAppliedTermIndex()) > 0;
+  }
+
+  /** Fails after this node has left the group. */
+  RaftServer.Division division() throws IOException {
+    if (started == null) { // for good if its files could not be opened
+      throw new IllegalStateException("Raft has not started " + getGroupId());
+    }
+    return started.getRaftServer().getDivision(getGroupId());
   }
 
   private void copyAll(Copying.Pages pages, long total) throws IOException {
@@ -699,6 +710,22 @@ final class ReplicaMachine extends BaseStateMachine {
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
     diskHasFailed.accept(cause);
+  }
+
+  /**
+   * Ends the thread that evicts Raft's log from memory. Ratis (3.2.2 and 3.3.0) closes the log
+   * next, and would wait for that thread while it holds a lock that the thread may be waiting for.
+   */
+  @Override
+  public void close() {
+    RaftLog log = started.getRaftLog();
+    try {
+      Field eviction = log.getClass().getDeclaredField("cacheEviction");
+      eviction.setAccessible(true);
+      ((AwaitToRun) eviction.get(log)).close();
+    } catch (ReflectiveOperationException otherRatis) {
+      throw new LinkageError("Ratis's log has changed", otherRatis);
+    }
   }
 
   @Override

@@ -803,6 +803,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       if (server != null) {
         makeDurable();
         server.close();
+        groups.forEach(group -> group.group().withdraw());
       }
     }
   }

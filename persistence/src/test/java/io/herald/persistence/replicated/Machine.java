@@ -157,6 +157,7 @@ herald.embedded-store.durability = process
 
   @Override
   public void close() throws IOException {
+    disk.answer(); // a test may have failed while it was stalled
     if (replicas != null) {
       replicas.close();
     }

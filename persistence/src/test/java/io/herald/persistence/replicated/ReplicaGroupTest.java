@@ -11,8 +11,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.LeaderInfoProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -63,6 +65,15 @@ class ReplicaGroupTest {
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
         new RaftTransport(behind.node(), null, null, null));
     assertThat(group.transferLeadershipTo(behind)).isFalse();
+  }
+
+  /** After an exception, Ratis would never end the transfer, and take no more changes. */
+  @Test
+  void aSuccessorThatCannotBeReachedHasRefused() {
+    var to = RaftRpcRequestProto.newBuilder().setReplyId(RaftPeerId.valueOf("gone").toByteString());
+    var request = StartLeaderElectionRequestProto.newBuilder().setServerRequest(to).build();
+    var reply = new RaftTransport(null, null, null, null).startLeaderElection(request);
+    assertThat(reply.getServerReply().getSuccess()).isFalse();
   }
 
   /** A slow disk holds up no removal of another node; one that hangs or fails is no copy. */

@@ -27,10 +27,13 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLogBase;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -490,6 +493,32 @@ class ReplicasTest extends ThreeMachines {
     stop(0);
     stop(1);
     Await.until("the others may have more", () -> machines[2].replicas().copyPercent() < 100);
+  }
+
+  /** That thread needs the log's lock, so nobody may wait for it while holding the lock. */
+  @Test
+  void evictionEndsBeforeRaftsLogIsLockedForClosing() throws Exception {
+    stopAll();
+    start(0); // alone, so nothing else wants the lock
+    RaftServer.Division group =
+        ((DiskWatch) machines[0].replicas().otherDisks()).machines().get(0).division();
+    Thread eviction =
+        Thread.getAllStackTraces().keySet().stream()
+            .filter(thread -> thread.getName().startsWith(group.getMemberId() + "-cacheEviction"))
+            .findFirst()
+            .orElseThrow();
+    var closing =
+        new FutureTask<>(
+            () -> {
+              stop(0);
+              return Done.getInstance();
+            });
+    var lock = ((RaftLogBase) group.getRaftLog()).readLock();
+    try (lock) {
+      new Thread(closing).start();
+      Await.until("the eviction has ended", () -> !eviction.isAlive());
+    }
+    assertThat(closing).succeedsWithin(LIMIT);
   }
 
   /** Otherwise it could begin with an old snapshot, and without the events since. */
