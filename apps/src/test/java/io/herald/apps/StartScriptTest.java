@@ -30,6 +30,7 @@ for each in "$@"; do
   case $each in -XX:ArchiveClassesAtExit=*) echo made >"${each#*=}"; echo made >>"$0.log" ;; esac
 done
 umask >"$0.umask"
+echo "$@" >"$0.options"
 while [ "$1" != -jar ] && [ $# -gt 1 ]; do shift; done
 shift 2
 echo "$@"
@@ -87,6 +88,24 @@ echo "$@"
         directory.resolve("lib/herald-broker.jar"), FileTime.from(Instant.now().plusSeconds(1)));
     run(script, "version");
     assertThat(archivesMade()).isEqualTo(2);
+  }
+
+  @Test
+  void onlyANodeWithCopiesInlinesLess() throws Exception {
+    install();
+    Files.writeString(directory.resolve("three.conf"), "herald.store = replicated\n");
+    Files.writeString(directory.resolve("one.conf"), "# herald.store = replicated\n");
+    assertThat(inlinesLess("start")).isFalse();
+    assertThat(inlinesLess("start --store=replicated")).isTrue();
+    assertThat(inlinesLess("start -store replicated")).isTrue();
+    assertThat(inlinesLess("start --config three.conf")).isTrue();
+    assertThat(inlinesLess("start --config=one.conf")).isFalse();
+    assertThat(inlinesLess("start --config=three.conf --store=embedded")).isFalse();
+  }
+
+  private boolean inlinesLess(String line) throws Exception {
+    assertThat(run(script, line.split(" ", -1))).containsExactly(line);
+    return Files.readString(directory.resolve("java/bin/java.options")).contains("FreqInlineSize");
   }
 
   /** But the files that pipes write are made as their user wants them. */
