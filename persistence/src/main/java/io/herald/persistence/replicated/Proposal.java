@@ -30,9 +30,10 @@ final class Proposal implements Message {
   private final ByteString content;
 
   /** A change, and the future that completes when this node has applied it. */
-  record Change(String persistenceId, ByteBuffer bytes, CompletableFuture<Object> outcome) {
+  record Change(
+      String persistenceId, ByteBuffer bytes, long sinceNanos, CompletableFuture<Object> outcome) {
     Change(String persistenceId, ByteBuffer bytes) {
-      this(persistenceId, bytes, new CompletableFuture<>());
+      this(persistenceId, bytes, System.nanoTime(), new CompletableFuture<>());
     }
 
     int size() {

@@ -60,6 +60,9 @@ final class ReplicaGroup {
   private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+  /** Longer than a request to a slow follower may take. */
+  private static final long EXPIRY_NANOS = RaftConnections.LONG_LIMIT.toNanos() + PATIENCE_NANOS;
+
   /** A good disk stores an entry within this time. */
   private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -473,13 +476,38 @@ final class ReplicaGroup {
                   } else {
                     proposals.remove(proposal.number());
                     onProposalEnded(proposal);
-                    proposal.failed(
-                        new IOException(
-                            "a majority of the nodes that keep copies has not confirmed it within 10"
-                                + " s: there is no leader, nodes are unreachable, or a disk hangs",
-                            cause));
+                    proposal.failed(unconfirmed(PATIENCE_NANOS, cause));
                   }
                 });
+  }
+
+  /**
+   * Fails changes that have waited too long. Raft never answers while a follower that it needs
+   * responds but takes no entries. Such an entry may still be committed, so it stays in flight.
+   */
+  void expire(long nowNanos) {
+    var late = new ArrayList<Proposal.Change>();
+    for (Proposal sent : proposals.values()) {
+      if (nowNanos - sent.changes().get(0).sinceNanos() > EXPIRY_NANOS
+          && proposals.remove(sent.number()) != null) {
+        late.addAll(sent.changes());
+      }
+    }
+    synchronized (this) {
+      while (!waiting.isEmpty() && nowNanos - waiting.peek().sinceNanos() > EXPIRY_NANOS) {
+        late.add(waiting.remove());
+      }
+      proposeLater();
+    }
+    late.forEach(change -> change.outcome().completeExceptionally(unconfirmed(EXPIRY_NANOS, null)));
+  }
+
+  private static IOException unconfirmed(long nanos, Throwable cause) {
+    return new IOException(
+        "a majority of the nodes that keep copies has not confirmed it within "
+            + TimeUnit.NANOSECONDS.toSeconds(nanos)
+            + " s: there is no leader, nodes are unreachable, or a disk hangs",
+        cause);
   }
 
   /** Submits a proposal to the leader; without the network if that is this node. */

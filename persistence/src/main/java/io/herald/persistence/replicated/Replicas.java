@@ -415,6 +415,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
   private void watch() {
     boolean hasLeft = false;
+    groups.forEach(each -> each.group().expire(System.nanoTime()));
     disk.checkPace();
     for (Membership each : groups) {
       ReplicaGroup group = each.group();

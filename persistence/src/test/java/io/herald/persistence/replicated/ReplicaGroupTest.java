@@ -44,6 +44,16 @@ class ReplicaGroupTest {
     assertThat(small).isNotDone();
   }
 
+  @Test
+  void aChangeThatCannotBeSentFailsAfterFortySeconds() {
+    long before = System.nanoTime();
+    CompletableFuture<Object> change = group.replicate("a", ByteBuffer.allocate(50));
+    group.expire(before + Duration.ofSeconds(39).toNanos());
+    assertThat(change).isNotDone();
+    group.expire(System.nanoTime() + Duration.ofSeconds(41).toNanos());
+    assertThat(change).isCompletedExceptionally();
+  }
+
   /** Ratis would wait for it, and take no changes meanwhile. */
   @Test
   void aNodeThatIsBehindDoesNotGetTheLeadership() {

@@ -22,12 +22,14 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
@@ -627,5 +629,33 @@ class ReplicasTest extends ThreeMachines {
     for (Machine machine : machines) {
       Await.until("both events are there", () -> machine.read(ID).size() == 2);
     }
+  }
+
+  /** The follower still answers heartbeats, so the leader stays, and Raft would wait for ever. */
+  @Test
+  @Tag("long")
+  void changesFailIfTheOnlyFollowerTakesNoEntries() throws Exception {
+    store(0, 1, "a");
+    awaitEvents(machines[2], "a");
+    stop(1);
+    lead(0);
+    var turns = (Map<?, ?>) field(field(machines[2].replicas(), "transport"), "turns");
+    List<Semaphore> held = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
+    held.forEach(Semaphore::acquireUninterruptibly); // as a disk does that hangs
+    try {
+      var sent = machines[0].writeLate(ID, 2, "b");
+      assertThat(sent).failsWithin(LIMIT).withThrowableThat().withMessageContaining("a majority");
+    } finally {
+      held.forEach(Semaphore::release);
+    }
+    awaitEvents(machines[2], "a", "b"); // the outcome was unknown
+    store(0, 3, "c");
+    awaitEvents(machines[2], "a", "b", "c");
+  }
+
+  private static Object field(Object of, String name) throws ReflectiveOperationException {
+    var field = of.getClass().getDeclaredField(name);
+    field.setAccessible(true);
+    return field.get(of);
   }
 }
