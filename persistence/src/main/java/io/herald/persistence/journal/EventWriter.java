@@ -19,7 +19,8 @@ public interface EventWriter {
    *
    * @param sequenceNr one more than that of the event before
    * @return completes when the event is as durable as the store promises, which may be before this
-   *     returns; if it fails, nothing is stored, and the id must be recovered before the next write
+   *     returns; if it fails, a shared store may still store it, and the id must be recovered
+   *     before the next write
    */
   CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event);
 

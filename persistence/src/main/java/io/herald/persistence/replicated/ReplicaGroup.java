@@ -24,6 +24,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
@@ -487,14 +488,15 @@ final class ReplicaGroup {
    */
   void expire(long nowNanos) {
     var late = new ArrayList<Proposal.Change>();
-    for (Proposal sent : proposals.values()) {
-      if (nowNanos - sent.changes().get(0).sinceNanos() > EXPIRY_NANOS
-          && proposals.remove(sent.number()) != null) {
-        late.addAll(sent.changes());
+    Predicate<Proposal.Change> isLate = change -> nowNanos - change.sinceNanos() > EXPIRY_NANOS;
+    for (Proposal sent : List.copyOf(proposals.values())) {
+      sent.changes().stream().filter(isLate).forEach(late::add);
+      if (sent.changes().stream().allMatch(isLate)) {
+        proposals.remove(sent.number());
       }
     }
     synchronized (this) {
-      while (!waiting.isEmpty() && nowNanos - waiting.peek().sinceNanos() > EXPIRY_NANOS) {
+      while (!waiting.isEmpty() && isLate.test(waiting.peek())) {
         late.add(waiting.remove());
       }
       proposeLater();

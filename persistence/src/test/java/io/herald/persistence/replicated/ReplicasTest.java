@@ -28,6 +28,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -642,13 +643,16 @@ class ReplicasTest extends ThreeMachines {
     var turns = (Map<?, ?>) field(field(machines[2].replicas(), "transport"), "turns");
     List<Semaphore> held = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
     held.forEach(Semaphore::acquireUninterruptibly); // as a disk does that hangs
+    CompletableFuture<?> sameNumber;
     try {
       var sent = machines[0].writeLate(ID, 2, "b");
       assertThat(sent).failsWithin(LIMIT).withThrowableThat().withMessageContaining("a majority");
+      sameNumber = machines[0].writeLate(ID, 2, "other");
     } finally {
       held.forEach(Semaphore::release);
     }
     awaitEvents(machines[2], "a", "b"); // the outcome was unknown
+    assertThat(sameNumber).failsWithin(LIMIT).withThrowableOfType(ExecutionException.class);
     store(0, 3, "c");
     awaitEvents(machines[2], "a", "b", "c");
   }
