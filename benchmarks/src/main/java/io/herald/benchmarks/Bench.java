@@ -178,16 +178,20 @@ public final class Bench implements Callable<Integer> {
       System.out.printf("%-10s %-8s %s%n", workload.word(), targets.get(i).name(), medians.get(i));
     }
     if (medians.size() == 2) {
-      boolean isLatency = medians.get(0).p99Micros() > 0;
-      System.out.printf(
-          Locale.ROOT,
-          isLatency
-              ? "%-10s ratio    %.3f times the p99 latency, %.2f times the CPU%n"
-              : "%-10s ratio    %.2f times the speed, %.2f times the CPU%n",
-          workload.word(),
-          ratio(medians, isLatency ? Measurement::p99Micros : Measurement::perSecond),
-          ratio(medians, Measurement::cpuSecondsPerMillion));
+      System.out.printf("%-10s ratio    %s%n", workload.word(), compare(medians));
     }
+  }
+
+  /** Compares the first of two measurements with the second; CPU times only if both are known. */
+  static String compare(List<Measurement> medians) {
+    boolean isLatency = medians.get(0).p99Micros() > 0;
+    boolean hasCpu = medians.stream().allMatch(each -> each.cpuSeconds() > 0);
+    return String.format(
+        Locale.ROOT,
+        (isLatency ? "%.3f times the p99 latency" : "%.2f times the speed")
+            + (hasCpu ? ", %.2f times the CPU" : ""),
+        ratio(medians, isLatency ? Measurement::p99Micros : Measurement::perSecond),
+        ratio(medians, Measurement::cpuSecondsPerMillion));
   }
 
   private static double ratio(List<Measurement> medians, ToDoubleFunction<Measurement> figure) {

@@ -62,9 +62,9 @@ record Measurement(
   public String toString() {
     return String.format(
         Locale.ROOT,
-        "%,10.0f messages/s, %.2f CPU s per million (generator %.2f)%s%s%s",
+        "%,10.0f messages/s, %s CPU s per million (generator %.2f)%s%s%s",
         perSecond(),
-        cpuSecondsPerMillion(),
+        cpuSeconds > 0 ? String.format(Locale.ROOT, "%.2f", cpuSecondsPerMillion()) : "unknown",
         generatorCpuSecondsPerMillion(),
         latency("", p50Micros, p99Micros),
         latency("OK ", okP50Micros, okP99Micros),
