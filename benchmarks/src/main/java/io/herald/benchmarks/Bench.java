@@ -178,12 +178,12 @@ public final class Bench implements Callable<Integer> {
       System.out.printf("%-10s %-8s %s%n", workload.word(), targets.get(i).name(), medians.get(i));
     }
     if (medians.size() == 2) {
-      System.out.printf("%-10s ratio    %s%n", workload.word(), compare(medians));
+      System.out.printf("%-10s ratio    %s%n", workload.word(), ratios(medians));
     }
   }
 
   /** Compares the first of two measurements with the second; CPU times only if both are known. */
-  static String compare(List<Measurement> medians) {
+  static String ratios(List<Measurement> medians) {
     boolean isLatency = medians.get(0).p99Micros() > 0;
     boolean hasCpu = medians.stream().allMatch(each -> each.cpuSeconds() > 0);
     return String.format(

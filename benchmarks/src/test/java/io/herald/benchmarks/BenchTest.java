@@ -15,9 +15,9 @@ class BenchTest {
     Measurement known = millionIn(2, 4);
     assertThat(unknown.toString()).contains("unknown CPU s");
     assertThat(known.toString()).contains("4.00 CPU s");
-    assertThat(Bench.compare(List.of(unknown, known))).isEqualTo("2.00 times the speed");
-    assertThat(Bench.compare(List.of(known, unknown))).isEqualTo("0.50 times the speed");
-    assertThat(Bench.compare(List.of(millionIn(1, 1), known)))
+    assertThat(Bench.ratios(List.of(unknown, known))).isEqualTo("2.00 times the speed");
+    assertThat(Bench.ratios(List.of(known, unknown))).isEqualTo("0.50 times the speed");
+    assertThat(Bench.ratios(List.of(millionIn(1, 1), known)))
         .isEqualTo("2.00 times the speed, 0.25 times the CPU");
   }
 
