@@ -3,9 +3,10 @@ package io.herald.broker.keeper;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.BackoffSupervisorStrategy;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.PostStop;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PreRestart;
 import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.persistence.typed.EventAdapter;
@@ -23,8 +24,10 @@ import io.herald.persistence.lease.OwnedEvents;
 import io.herald.persistence.lease.Ownership;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -37,9 +40,12 @@ import org.slf4j.event.Level;
  *
  * <p>Events confirmed with {@link Persisted} survive a crash; after {@link PersistFailed}, it is
  * unknown.
+ *
+ * <p>The event-sourced actor is a child, {@link Writer}, which is replaced after each failure. If
+ * Akka restarted it in place, the journal's remaining replies to the failed attempt would end up in
+ * its stash. Akka stops unstashing at each of them, so a write behind them would wait forever.
  */
-public final class EventKeeper<E, S>
-    extends EventSourcedBehavior<EventKeeper.Command<E>, Object, S> {
+public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeeper.Command<E>> {
 
   /** Commands from the owner. */
   public sealed interface Command<E> {}
@@ -50,13 +56,11 @@ public final class EventKeeper<E, S>
   /** Sets the ownership under which events are written; must come before the first one. */
   record Own<E>(Ownership ownership) implements Command<E> {}
 
-  /**
-   * Does nothing. When a write of several events fails, Akka stashes a failure for each of them,
-   * and processes later stashed messages only after another command.
-   */
-  private record Nudge<E>() implements Command<E> {}
-
+  /** Stops after the write that has been requested, if any. */
   public record Stop<E>() implements Command<E> {}
+
+  /** A report from a {@link Writer}, or the end of a backoff; runs in this actor. */
+  private record Resumed<E>(Runnable next) implements Command<E> {}
 
   /** Replies to the owner. */
   public sealed interface Reply<S> {}
@@ -75,34 +79,55 @@ public final class EventKeeper<E, S>
   private static final int EVENTS_PER_SNAPSHOT = 200;
 
   private static final int SNAPSHOTS_KEPT = 2;
-  private static final BackoffSupervisorStrategy BACKOFF =
-      SupervisorStrategy.restartWithBackoff(Duration.ofMillis(200), Duration.ofSeconds(10), 0.2)
-          .withLogLevel(
-              Level.DEBUG); // Akka would log a stack trace for each actor; see StoreTrouble
+  private static final Duration BACKOFF_MIN = Duration.ofMillis(200);
+  private static final Duration BACKOFF_MAX = Duration.ofSeconds(10);
 
-  private final ActorContext<Command<E>> context;
+  /** The backoff starts at its minimum again after a writer has worked for this long. */
+  private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
+
+  /**
+   * The keeper stops a failed writer before this elapses. Without a backoff, Akka would log a stack
+   * trace for each actor; see {@link StoreTrouble}.
+   */
+  private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
+      SupervisorStrategy.restartWithBackoff(BACKOFF_MAX, BACKOFF_MAX, 0).withLogLevel(Level.DEBUG);
+
+  private final PersistenceId persistenceId;
   private final PersistencePlugins plugins;
   private final S emptyState;
-  private final OwnedEvents<E, S> events;
+  private final BiFunction<S, E, S> apply;
   private final int eventsPerSnapshot;
   private final Consumer<Reply<S>> owner;
-  private boolean writing; // fields survive a restart with backoff
+  private Ownership ownership; // null until it is set
+  private ActorRef<WriteEvents<E>> writer; // null during a backoff
+  private Phase phase;
+  private Persist<E> waiting; // until the writer has recovered
+  private boolean isStopping;
+  private long recoveredNanos;
+  private Duration backoff = BACKOFF_MIN;
+
+  private enum Phase {
+    RECOVERING,
+    IDLE,
+    WRITING
+  }
 
   private EventKeeper(
       ActorContext<Command<E>> context,
       PersistenceId persistenceId,
       PersistencePlugins plugins,
       S emptyState,
-      OwnedEvents<E, S> events,
+      BiFunction<S, E, S> apply,
       int eventsPerSnapshot,
       Consumer<Reply<S>> owner) {
-    super(persistenceId, BACKOFF);
-    this.eventsPerSnapshot = eventsPerSnapshot;
-    this.context = context;
+    super(context);
+    this.persistenceId = persistenceId;
     this.plugins = plugins;
     this.emptyState = emptyState;
-    this.events = events;
+    this.apply = apply;
+    this.eventsPerSnapshot = eventsPerSnapshot;
     this.owner = owner;
+    startWriter();
   }
 
   /** Converts the keeper's replies to messages of the owner. */
@@ -137,7 +162,7 @@ public final class EventKeeper<E, S>
                 PersistenceId.ofUniqueId(persistenceId),
                 plugins,
                 emptyState,
-                new OwnedEvents<>(apply),
+                apply,
                 eventsPerSnapshot,
                 owner));
   }
@@ -153,7 +178,7 @@ public final class EventKeeper<E, S>
       S state, BiFunction<S, E, S> apply, Consumer<Reply<S>> owner) {
     return Behaviors.receiveMessage(
         command -> {
-          if (command instanceof Own || command instanceof Nudge) {
+          if (command instanceof Own) {
             return Behaviors.same();
           }
           if (!(command instanceof Persist<E> persist)) {
@@ -169,110 +194,164 @@ public final class EventKeeper<E, S>
   }
 
   @Override
-  public String journalPluginId() {
-    return plugins.journal();
-  }
-
-  @Override
-  public String snapshotPluginId() {
-    return plugins.snapshot();
-  }
-
-  @Override
-  public S emptyState() {
-    return emptyState;
-  }
-
-  @Override
-  public EventHandler<S, Object> eventHandler() {
-    return (state, event) -> events.apply(state, event, () -> lastSequenceNumber(context));
-  }
-
-  @Override
-  public EventAdapter<Object, Object> eventAdapter() {
-    return events;
-  }
-
-  @Override
-  public RetentionCriteria retentionCriteria() {
-    return RetentionCriteria.snapshotEvery(eventsPerSnapshot, SNAPSHOTS_KEPT)
-        .withDeleteEventsOnSnapshot();
-  }
-
-  @Override
-  public SignalHandler<S> signalHandler() {
-    return newSignalHandlerBuilder()
-        .onSignal(PreRestart.instance(), state -> failed())
-        .onSignal(RecoveryFailed.class, (state, signal) -> recoveryFailed(signal))
-        .onSignal(SnapshotFailed.class, (state, signal) -> snapshotFailed(signal))
-        .onSignal(RecoveryCompleted.instance(), this::recovered)
-        .onSignal(PostStop.instance(), state -> stopped())
-        .build();
-  }
-
-  @Override
-  public CommandHandler<Command<E>, Object, S> commandHandler() {
-    return (state, command) -> {
-      if (command instanceof Own<E> own) {
-        events.ownedBy(own.ownership());
-        return Effect().none();
-      }
-      if (command instanceof Nudge) {
-        return Effect().none();
-      }
-      if (!(command instanceof Persist<E> persist)) {
-        return Effect().stop();
-      }
-      writing = true;
-      return Effect()
-          .persist(events.toWrite(persist.events()))
-          .thenRun(
-              changed -> {
-                writing = false;
-                owner.accept(new Persisted<>(changed));
-              });
-    };
-  }
-
-  private void failed() {
-    if (writing) {
-      StoreTrouble.tell(persistenceId().id(), "could not be written");
-      stopped();
+  public Behavior<Command<E>> onMessage(Command<E> command) {
+    if (command instanceof Persist<E> persist) {
+      waiting = persist;
+    } else if (command instanceof Resumed<E> resumed) {
+      resumed.next().run();
+    } else if (command instanceof Own<E> own) {
+      ownership = own.ownership();
+    } else if (command instanceof Stop) {
+      isStopping = true;
+    } else {
+      throw new AssertionError("unhandled " + command);
     }
+    return proceed();
   }
 
-  /**
-   * Handles a stop during a write, which is not a failure of the store. Usually, the owner has
-   * stopped, for example because its topic was deleted. Otherwise, an event could not be
-   * serialized, which Akka logs.
-   */
-  private void stopped() {
-    if (writing) {
-      writing = false;
-      owner.accept(new PersistFailed<>());
+  private Behavior<Command<E>> proceed() {
+    if (waiting != null && phase == Phase.IDLE) {
+      writer.tell(new WriteEvents<>(waiting.events(), ownership));
+      waiting = null;
+      phase = Phase.WRITING;
+    } else if (isStopping && waiting == null && phase != Phase.WRITING) {
+      return Behaviors.stopped();
     }
+    return this;
   }
 
-  private void recoveryFailed(RecoveryFailed signal) {
-    events.recovered();
-    String reason = signal.getFailure().getMessage();
-    StoreTrouble.tell(persistenceId().id(), "cannot be read: " + reason);
-    owner.accept(new Unreadable<>(reason));
+  private void startWriter() {
+    phase = Phase.RECOVERING;
+    ActorRef<WriteEvents<E>> started =
+        getContext()
+            .spawnAnonymous(Behaviors.setup(Writer::new), DispatcherSelector.sameAsParent());
+    writer = started;
+    getContext().watchWith(started, from(started, () -> failed("the writer has stopped")));
   }
 
-  /** Not critical, because the events are not deleted. */
-  private void snapshotFailed(SnapshotFailed signal) {
-    String reason = signal.getFailure().getMessage();
-    StoreTrouble.tell(persistenceId().id(), "could not store a snapshot: " + reason);
+  /** What a writer reports after it has been replaced is ignored. */
+  private Command<E> from(ActorRef<WriteEvents<E>> sender, Runnable report) {
+    return new Resumed<>(
+        () -> {
+          if (sender.equals(writer)) {
+            report.run();
+          }
+        });
   }
 
   private void recovered(S state) {
-    for (int n = 0; n < events.lastWrite(); n++) {
-      context.getSelf().tell(new Nudge<>());
-    }
-    events.recovered();
-    failed();
+    phase = Phase.IDLE;
+    recoveredNanos = System.nanoTime();
     owner.accept(new Recovered<>(state));
+  }
+
+  private void persisted(S state) {
+    phase = Phase.IDLE;
+    owner.accept(new Persisted<>(state));
+  }
+
+  private void failed(String reason) {
+    if (phase == Phase.RECOVERING) {
+      StoreTrouble.tell(persistenceId.id(), "cannot be read: " + reason);
+      owner.accept(new Unreadable<>(reason));
+    } else if (System.nanoTime() - recoveredNanos > BACKOFF_RESET.toNanos()) {
+      backoff = BACKOFF_MIN;
+    }
+    if (phase == Phase.WRITING) {
+      StoreTrouble.tell(persistenceId.id(), "could not be written");
+      owner.accept(new PersistFailed<>());
+    }
+    getContext().stop(writer);
+    writer = null;
+    phase = Phase.RECOVERING;
+    // The jitter keeps thousands of keepers from retrying at the same moment.
+    Duration delay = backoff.plusNanos(ThreadLocalRandom.current().nextLong(backoff.toNanos() / 5));
+    getContext().scheduleOnce(delay, getContext().getSelf(), new Resumed<>(this::startWriter));
+    backoff = Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
+  }
+
+  /** The only command of a {@link Writer}; {@code ownership} is null if none was set. */
+  private record WriteEvents<E>(List<E> events, Ownership ownership) {}
+
+  /** Recovers once and writes until the first failure. Reads only final fields of its keeper. */
+  private final class Writer extends EventSourcedBehavior<WriteEvents<E>, Object, S> {
+    private final ActorContext<WriteEvents<E>> context;
+    private final OwnedEvents<E, S> events = new OwnedEvents<>(apply);
+
+    Writer(ActorContext<WriteEvents<E>> context) {
+      super(persistenceId, WAIT_FOR_STOP);
+      this.context = context;
+    }
+
+    @Override
+    public String journalPluginId() {
+      return plugins.journal();
+    }
+
+    @Override
+    public String snapshotPluginId() {
+      return plugins.snapshot();
+    }
+
+    @Override
+    public S emptyState() {
+      return emptyState;
+    }
+
+    @Override
+    public EventHandler<S, Object> eventHandler() {
+      return (state, event) -> events.apply(state, event, () -> lastSequenceNumber(context));
+    }
+
+    @Override
+    public EventAdapter<Object, Object> eventAdapter() {
+      return events;
+    }
+
+    @Override
+    public RetentionCriteria retentionCriteria() {
+      return RetentionCriteria.snapshotEvery(eventsPerSnapshot, SNAPSHOTS_KEPT)
+          .withDeleteEventsOnSnapshot();
+    }
+
+    @Override
+    public SignalHandler<S> signalHandler() {
+      return newSignalHandlerBuilder()
+          .onSignal(PreRestart.instance(), state -> report(() -> failed("the store has failed")))
+          .onSignal(
+              RecoveryFailed.class,
+              (state, signal) -> report(() -> failed(signal.getFailure().getMessage())))
+          .onSignal(SnapshotFailed.class, (state, signal) -> snapshotFailed(signal))
+          .onSignal(RecoveryCompleted.instance(), this::recoveryCompleted)
+          .build();
+    }
+
+    @Override
+    public CommandHandler<WriteEvents<E>, Object, S> commandHandler() {
+      return (state, write) -> {
+        if (write.ownership() != null) {
+          events.ownedBy(write.ownership());
+        }
+        return Effect()
+            .persist(events.toWrite(write.events()))
+            .thenRun(changed -> report(() -> persisted(changed)));
+      };
+    }
+
+    private void recoveryCompleted(S state) {
+      events.recovered();
+      report(() -> recovered(state));
+    }
+
+    /** Not critical, because the events are not deleted. */
+    private void snapshotFailed(SnapshotFailed signal) {
+      String reason = signal.getFailure().getMessage();
+      StoreTrouble.tell(persistenceId.id(), "could not store a snapshot: " + reason);
+    }
+
+    private void report(Runnable inKeeper) {
+      getContext().getSelf().tell(from(context.getSelf(), inKeeper));
+    }
   }
 
   /**

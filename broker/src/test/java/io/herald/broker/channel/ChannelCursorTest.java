@@ -38,8 +38,10 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** A channel's cursor over Akka's in-memory journal, with events going through their serializer. */
+@Isolated // reads the JVM-wide count of store failures
 class ChannelCursorTest {
   private static final Config CONFIG =
       ConfigFactory.parseString("akka.loglevel = OFF")

@@ -42,12 +42,14 @@ import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -359,15 +361,81 @@ class FailingJournalTest {
     owner.expectMessage(PATIENCE, new Recovered<>(created));
   }
 
+  /** The journal's replies to the failed attempt must not hold up the write. */
+  @Test
+  void aWriteFollowsARecoveryThatFailedHalfway() {
+    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    journal.persistForRecovery("keeper", List.of(new TopicCreated(7, TopicSpec.of(1))));
+    journal.persistForRecovery("keeper", Collections.nCopies(20, new TopicPaused(false)));
+    AtomicBoolean hasFailed = new AtomicBoolean();
+    ActorRef<EventKeeper.Command<TopicEvent>> keeper =
+        keeper(
+            owner,
+            (state, event) -> {
+              if (!hasFailed.getAndSet(true)) {
+                throw new IllegalStateException("the first replay fails");
+              }
+              return state.apply(event);
+            });
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(EventKeeper.Unreadable.class);
+    keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Persisted.class);
+  }
+
+  @Test
+  void aWriteFollowsOneThatTheJournalRejected() {
+    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TopicCreated event = new TopicCreated(7, TopicSpec.of(1));
+    ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
+    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
+    journal.rejectNextPersisted("keeper");
+    keeper.tell(new Persist<>(List.of(event)));
+    owner.expectMessage(PATIENCE, new PersistFailed<>());
+    keeper.tell(new Persist<>(List.of(event)));
+    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
+    owner.expectMessage(PATIENCE, new Persisted<>(TopicState.NONE.apply(event)));
+  }
+
+  /** An owner that is slow to react sends its next write just as the replay ends. */
+  @Test
+  void aLateWriteThatFailsTooIsFollowedByTheNext() {
+    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    journal.persistForRecovery("keeper", List.of(new TopicCreated(7, TopicSpec.of(1))));
+    Persist<TopicEvent> write = new Persist<>(Collections.nCopies(8, new TopicPaused(true)));
+    var keeper = new CompletableFuture<ActorRef<EventKeeper.Command<TopicEvent>>>();
+    AtomicInteger replays = new AtomicInteger();
+    keeper.complete(
+        keeper(
+            owner,
+            (state, event) -> {
+              if (event instanceof TopicCreated && replays.incrementAndGet() == 2) {
+                keeper.join().tell(write);
+              }
+              return state.apply(event);
+            }));
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
+    journal.failNextNPersisted("keeper", 2);
+    keeper.join().tell(write);
+    owner.expectMessage(PATIENCE, new PersistFailed<>());
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
+    owner.expectMessage(PATIENCE, new PersistFailed<>());
+    keeper.join().tell(write);
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
+    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Persisted.class);
+  }
+
   private ActorRef<EventKeeper.Command<TopicEvent>> keeper(
       TestProbe<EventKeeper.Reply<TopicState>> owner) {
+    return keeper(owner, TopicState::apply);
+  }
+
+  private ActorRef<EventKeeper.Command<TopicEvent>> keeper(
+      TestProbe<EventKeeper.Reply<TopicState>> owner,
+      BiFunction<TopicState, TopicEvent, TopicState> apply) {
     return kit.spawn(
         EventKeeper.durable(
-            "keeper",
-            PersistencePlugins.DEFAULTS,
-            TopicState.NONE,
-            TopicState::apply,
-            owner.ref()::tell));
+            "keeper", PersistencePlugins.DEFAULTS, TopicState.NONE, apply, owner.ref()::tell));
   }
 
   @Test

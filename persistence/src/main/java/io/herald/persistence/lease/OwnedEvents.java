@@ -48,7 +48,6 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   private long epoch = UNSHARED;
   private long life;
   private boolean hasWritten;
-  private int lastWrite;
   private WriterStamp newest = WriterStamp.NONE;
   private long lastSequenceNr = -1;
   private S beforeLast;
@@ -78,13 +77,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
         all.add(NoOpEvent.INSTANCE);
       } while (all.size() < FIRST_WRITE);
     }
-    lastWrite = all.size();
     return all;
-  }
-
-  /** The number of events in the last write, including marks. */
-  public int lastWrite() {
-    return lastWrite;
   }
 
   /** Whether anything was written since the last recovery. */
@@ -117,7 +110,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
     return apply(before, replayed.event(), () -> sequenceNr);
   }
 
-  /** Recovery has ended or failed. Everything written from now on counts as a new writer's. */
+  /** Recovery has ended. Everything written from now on counts as a new writer's. */
   public void recovered() {
     life = LIVES.incrementAndGet();
     hasWritten = false;
