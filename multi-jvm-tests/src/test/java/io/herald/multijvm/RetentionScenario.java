@@ -2,7 +2,6 @@ package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
@@ -134,21 +133,6 @@ abstract class RetentionScenario {
       await("space", () -> size(dataPath), seen -> seen < (others + full) / 2);
       await("segments", () -> describe().at("/partitions/0/segments").asInt(), seen -> seen == 1);
     }
-  }
-
-  @Test
-  void aFullTopicRefusesUntilItMayBeLarger() throws Exception {
-    done("/topic/create?topic=" + topic);
-    done("/channel/create?topic=" + topic + "&channel=c");
-    done("/topic/config?topic=" + topic + "&limit-bytes=1MiB");
-    String full =
-        "topic " + topic + " is full: partition 0 has [0-9]+ bytes, its limit-bytes is 1048576";
-    assertThatThrownBy(() -> publish(0, 5000)).hasMessageMatching("E_MPUB_FAILED " + full);
-    HttpProbe.Answer refused = http.post("/pub?topic=" + topic, "one more");
-    assertThat(refused.status()).isEqualTo(503);
-    assertThat(refused.json().path("message").asText()).matches(".*" + full);
-    done("/topic/config?topic=" + topic + "&limit-bytes=1GiB");
-    publish(0, 100);
   }
 
   @Test

@@ -68,6 +68,11 @@ public final class ClusterNode implements AutoCloseable {
     return addresses.cluster().getPort();
   }
 
+  /** Its current process. */
+  public BrokerProcess process() {
+    return process;
+  }
+
   public HttpProbe http() {
     return new HttpProbe(addresses.http());
   }

@@ -2,6 +2,7 @@ package io.herald.multijvm.faults.harness;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Which nodes a fault needs.
@@ -162,6 +163,21 @@ public record ClusterShape(
       boolean isInNamespaces,
       List<String> flags) {
     this(name, nodeCount, isJoined, isProxied, hasCassandra, isInNamespaces, false, false, flags);
+  }
+
+  /** The same with more flags for each node. */
+  public ClusterShape with(List<String> more) {
+    List<String> all = Stream.concat(flags.stream(), more.stream()).toList();
+    return new ClusterShape(
+        name,
+        nodeCount,
+        isJoined,
+        isProxied,
+        hasCassandra,
+        isInNamespaces,
+        isOnPowerDisk,
+        hasOwnClocks,
+        all);
   }
 
   /** Whether all nodes have the same topics, so that any of them can take over. */

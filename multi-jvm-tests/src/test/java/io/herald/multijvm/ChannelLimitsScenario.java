@@ -8,34 +8,28 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Settings that slow a channel down, or keep it from delivering. */
-@HeraldOnly("has no settings of channels")
-class ChannelLimitsTest {
+abstract class ChannelLimitsScenario extends ClientScenario {
   private static final int MESSAGES = 40;
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
-
-  private final String topic = BROKER.topic();
 
   private void configure(String setting) throws Exception {
     String path = "/channel/config?topic=" + topic + "&channel=c&" + setting;
-    assertThat(BROKER.http().post(path).status()).as(setting).isEqualTo(200);
+    assertThat(broker.http().post(path).status()).as(setting).isEqualTo(200);
   }
 
   private void create() throws Exception {
-    BROKER.http().post("/topic/create?topic=" + topic);
-    BROKER.http().post("/channel/create?topic=" + topic + "&channel=c");
+    broker.http().post("/topic/create?topic=" + topic);
+    broker.http().post("/channel/create?topic=" + topic + "&channel=c");
   }
 
   private void publish() throws Exception {
     List<String> bodies = IntStream.range(0, MESSAGES).mapToObj(n -> "message " + n).toList();
-    BROKER.http().post("/mpub?topic=" + topic, String.join("\n", bodies));
+    broker.http().post("/mpub?topic=" + topic, String.join("\n", bodies));
   }
 
   private void consume(int count) throws Exception {
-    try (NsqConnection consumer = BROKER.connect()) {
+    try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "c");
       consumer.rdy(count);
       for (int n = 0; n < count; n++) {
@@ -64,11 +58,17 @@ class ChannelLimitsTest {
     publish();
     Await.until(
         "all are skipped",
-        () -> BROKER.http().topicStats(topic).at("/channels/0/depth").asInt(),
+        () ->
+            broker
+                .http()
+                .get("/topic/describe?topic=" + topic)
+                .json()
+                .at("/channels/0/lag_messages")
+                .asInt(-1),
         depth -> depth == 0);
     configure("skip=false");
-    BROKER.http().post("/pub?topic=" + topic, "next");
-    try (NsqConnection consumer = BROKER.connect()) {
+    broker.http().post("/pub?topic=" + topic, "next");
+    try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "c");
       consumer.rdy(10);
       assertThat(consumer.delivery().text()).isEqualTo("next");

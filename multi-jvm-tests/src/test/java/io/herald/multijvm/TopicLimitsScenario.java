@@ -1,0 +1,87 @@
+package io.herald.multijvm;
+
+import static java.util.Collections.nCopies;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Retention and size limits of a topic; {@link RetentionScenario} checks the store itself. */
+abstract class TopicLimitsScenario extends ClientScenario {
+  private static final int BODY_BYTES = 10_000;
+  private static final int BATCH = 10;
+
+  @BeforeEach
+  void createChannel() throws Exception {
+    broker.http().change("/topic/create?topic=" + topic);
+    broker.http().change("/channel/create?topic=" + topic + "&channel=c");
+  }
+
+  private void configure(String settings) throws Exception {
+    broker.http().change("/topic/config?topic=" + topic + "&" + settings);
+  }
+
+  private void publish(int count) throws Exception {
+    try (NsqConnection producer = broker.connect()) {
+      for (int sent = 0; sent < count; sent += BATCH) {
+        producer.mpub(topic, nCopies(BATCH, new byte[BODY_BYTES]));
+      }
+    }
+  }
+
+  private JsonNode describe() throws Exception {
+    return broker.http().get("/topic/describe?topic=" + topic).json();
+  }
+
+  @Test
+  void finishedMessagesAreDeletedAfterTheRetentionAge() throws Exception {
+    publish(300);
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.sub(topic, "c");
+      consumer.rdy(100);
+      for (int n = 0; n < 300; n++) {
+        consumer.fin(consumer.delivery().id());
+      }
+      Await.until(
+          "all are finished",
+          this::describe,
+          seen -> seen.at("/channels/0/lag_messages").asInt(-1) == 0);
+    }
+    assertThat(describe().path("bytes").asLong()).isGreaterThan(300L * BODY_BYTES);
+    configure("retention-age=0s");
+    Await.until(
+        "segments are deleted", this::describe, seen -> seen.path("bytes").asLong() < 1 << 20);
+  }
+
+  @Test
+  void aFullTopicRefusesUntilItMayBeLarger() throws Exception {
+    configure("limit-bytes=1MiB");
+    String full =
+        "topic " + topic + " is full: partition 0 has [0-9]+ bytes, its limit-bytes is 1048576";
+    assertThatThrownBy(() -> publish(500)).hasMessageMatching("E_MPUB_FAILED " + full);
+    HttpProbe.Answer refused = broker.http().post("/pub?topic=" + topic, "one more");
+    assertThat(refused.status()).isEqualTo(503);
+    assertThat(refused.json().path("message").asText()).matches(".*" + full);
+    configure("limit-bytes=1GiB");
+    publish(BATCH);
+  }
+
+  @Test
+  void aFullTopicMayDropItsOldestMessages() throws Exception {
+    configure("limit-bytes=2MiB&when-full=drop-oldest");
+    publish(500);
+    Await.until(
+        "every message is dropped or waits",
+        this::describe,
+        seen ->
+            seen.path("bytes").asLong() < 3 << 20
+                && seen.at("/channels/0/dropped").asInt() > 0
+                && seen.at("/channels/0/dropped").asInt()
+                        + seen.at("/channels/0/lag_messages").asInt()
+                    == 500);
+  }
+}
