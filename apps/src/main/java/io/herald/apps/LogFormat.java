@@ -113,6 +113,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
   static final class Line extends LayoutBase<ILoggingEvent> {
     private static final String OURS = "io.herald.";
     private static final String LOOPS = "io.herald.broker.loop."; // whoever runs on them
+    private static final String WATCHDOG = LOOPS + "LoopWatchdog"; // needs the stack of any code
 
     @Override
     public String doLayout(ILoggingEvent event) {
@@ -128,7 +129,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
       line.append(logger, logger.lastIndexOf('.') + 1, logger.length()).append(": ");
       line.append(Printable.of(event.getFormattedMessage()));
       IThrowableProxy thrown = event.getThrowableProxy();
-      boolean isOurs = thrown != null && isOurs(thrown);
+      boolean isOurs = thrown != null && (isOurs(thrown) || logger.equals(WATCHDOG));
       if (thrown != null && !isOurs) {
         line.append(" (").append(thrown.getClassName());
         line.append(": ").append(message(thrown)).append(')');

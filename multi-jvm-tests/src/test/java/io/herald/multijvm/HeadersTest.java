@@ -237,6 +237,49 @@ class HeadersTest {
     }
   }
 
+  @Test
+  void patternsThatWouldHangTheNodeAreRefused() throws Exception {
+    for (String regex : List.of("(?i)[\\x{100}-\\x{2000}]", "a{0,1000}a{0,1000}a{0,1000}b")) {
+      try (NsqConnection client = BROKER.connect()) {
+        client.send(CommandBytes.identify(byRegex(regex.replace("\\", "\\\\"))));
+        assertThat(client.reply().text()).startsWith("E_BAD_BODY IDENTIFY ext_filter: ");
+      }
+      String query = "/metrics?topics=" + URLEncoder.encode(regex, UTF_8);
+      assertThat(BROKER.http().get(query).status()).isEqualTo(400);
+    }
+  }
+
+  /** Each message takes several slices of filter time, both when it is new and when requeued. */
+  @Test
+  void deliveryResumesAfterAnExpensiveFilterWasThrottled() throws Exception {
+    String topic = BROKER.topic();
+    BROKER.http().post("/topic/create?topic=" + topic);
+    BROKER.http().post("/channel/create?topic=" + topic + "&channel=c");
+    for (int n = 0; n < 10; n++) {
+      publish(topic, "{\"a\":\"" + "a".repeat(4000) + (n % 2 == 0 ? "c" : "b") + "\"}", "" + n);
+    }
+    try (NsqConnection consumer = wanting(byRegex("a{0,120}b"), topic)) {
+      for (int attempt = 1; attempt <= 2; attempt++) {
+        List<String> bodies = new ArrayList<>();
+        List<ReceivedMessage> messages = new ArrayList<>();
+        while (messages.size() < 5) {
+          ReceivedMessage message = consumer.delivery();
+          messages.add(message);
+          bodies.add(message.text());
+        }
+        assertThat(bodies).containsExactlyInAnyOrder("1", "3", "5", "7", "9");
+        for (ReceivedMessage message : messages) {
+          consumer.send("REQ " + message.id() + " 0\n");
+        }
+      }
+    }
+  }
+
+  private static String byRegex(String regex) {
+    return "{\"ext_filter\":{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"%s\"}}"
+        .formatted(regex);
+  }
+
   private static NsqConnection wanting(String identify, String topic) throws IOException {
     NsqConnection consumer = BROKER.connect();
     consumer.identify(identify);

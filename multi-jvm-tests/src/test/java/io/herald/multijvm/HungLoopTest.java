@@ -20,6 +20,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -34,13 +35,8 @@ class HungLoopTest {
 
   @BeforeAll
   static void start() throws Exception {
-    node =
-        BrokerProcess.start(
-            LaunchOptions.defaults()
-                .withHerald("--loops", "2")
-                .withJavaOption(
-                    "-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=127.0.0.1:0"));
-    machine = attach(debugPort());
+    node = startWithDebugger();
+    machine = attach(debugPort(node));
   }
 
   @AfterAll
@@ -59,7 +55,7 @@ class HungLoopTest {
       assertThat(nsqd.get(probe).status()).isEqualTo(200);
     }
 
-    ThreadReference loop = thread(thread);
+    ThreadReference loop = thread(machine, thread);
     loop.suspend();
     Await.until(
         "the last answers are outdated",
@@ -92,8 +88,34 @@ class HungLoopTest {
     Await.until("alive again", LIMIT, () -> nsqd.get("/alive").status(), status -> status == 200);
   }
 
+  @Test
+  void aNodeExitsIfALoopIsStuckForAMinuteButNotIfTheProcessIsPaused() throws Exception {
+    try (BrokerProcess stuck = startWithDebugger()) {
+      node.pause();
+      try {
+        thread(attach(debugPort(stuck)), "herald-loop-1-2").suspend();
+        assertThat(stuck.awaitEnd(Duration.ofMinutes(3))).isEqualTo(1);
+      } finally {
+        node.resume();
+      }
+      assertThat(stuck.log())
+          .contains("Event loop herald-loop-1-2 has been stuck for 60 s")
+          .contains("SingleThreadIoEventLoop.run");
+    }
+    HttpProbe paused = new HttpProbe(node.http());
+    Await.until("alive again", LIMIT, () -> paused.get("/alive").status(), status -> status == 200);
+  }
+
+  private static BrokerProcess startWithDebugger() throws Exception {
+    return BrokerProcess.start(
+        LaunchOptions.defaults()
+            .withHerald("--loops", "2")
+            .withJavaOption(
+                "-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=127.0.0.1:0"));
+  }
+
   /** Java says it before anything else. */
-  private static String debugPort() {
+  private static String debugPort(BrokerProcess node) {
     String line = node.logged("Listening for transport dt_socket at address: ").get(0);
     return line.substring(line.lastIndexOf(' ') + 1);
   }
@@ -110,7 +132,7 @@ class HungLoopTest {
     return socket.attach(arguments);
   }
 
-  private static ThreadReference thread(String name) {
+  private static ThreadReference thread(VirtualMachine machine, String name) {
     return machine.allThreads().stream()
         .filter(thread -> thread.name().equals(name))
         .findFirst()

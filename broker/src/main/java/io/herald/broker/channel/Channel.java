@@ -569,7 +569,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
           isFull
               ? "consumers for %s:%s exceeds limit of %d"
                   .formatted(spec.partition().topic(), spec.name(), consumersMax)
-              : "the channel's consumers have too many different filters";
+              : "the channel's consumers have too many or too complex filters";
       consumer
           .connection()
           .tell(new SubscribeFailed(index, phase == Phase.DRAINING ? "exiting" : full));

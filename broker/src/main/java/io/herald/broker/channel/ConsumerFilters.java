@@ -4,7 +4,6 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.protocol.message.Headers;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Predicate;
 
 /**
  * The different filters of a channel's consumers, with their numbers for the ledger. Different
@@ -18,6 +17,12 @@ final class ConsumerFilters {
    */
   private static final int MAX = 62;
 
+  /**
+   * Limit for the compiled regexes of all filters together. A message with 4 KiB of headers takes
+   * at most 65 ms with that many.
+   */
+  private static final int INSTRUCTIONS_MAX = 1024;
+
   private record Key(HeaderFilter filter, int sampleRate) {
     static Key of(Subscriber consumer) {
       return new Key(consumer.filter(), consumer.sampleRate());
@@ -30,12 +35,12 @@ final class ConsumerFilters {
 
   private static final class Entry {
     final int number;
-    final Predicate<Map<String, String>> test;
+    final HeaderFilter.Compiled filter;
     int consumers;
 
-    Entry(int number, Predicate<Map<String, String>> test) {
+    Entry(int number, HeaderFilter.Compiled filter) {
       this.number = number;
-      this.test = test;
+      this.filter = filter;
     }
   }
 
@@ -43,10 +48,15 @@ final class ConsumerFilters {
   private long used; // numbers, as bits
   private int filtering; // number of consumers that do not want all messages
 
-  /** Whether a consumer can be added, which needs a free number if its filter is new. */
+  /** Whether a consumer can be added, whose filter, if new, must fit within the limits. */
   boolean hasRoomFor(Subscriber consumer) {
     Key key = Key.of(consumer);
-    return key.takesAll() || entries.containsKey(key) || Long.bitCount(used & ~1L) < MAX;
+    if (key.takesAll() || entries.containsKey(key)) {
+      return true;
+    }
+    int instructions = entries.values().stream().mapToInt(each -> each.filter.instructions()).sum();
+    return Long.bitCount(used & ~1L) < MAX
+        && instructions + key.filter().compile().instructions() <= INSTRUCTIONS_MAX;
   }
 
   /** Adds a consumer's filter, and returns its number. */
@@ -93,7 +103,7 @@ final class ConsumerFilters {
     long tagged = 0;
     long others = 0;
     for (Map.Entry<Key, Entry> each : entries.entrySet()) {
-      if (each.getValue().test.test(parsed)) {
+      if (each.getValue().filter.test(parsed)) {
         long bit = 1L << each.getValue().number;
         tagged |= each.getKey().filter().tag().isEmpty() ? 0 : bit;
         others |= bit;

@@ -77,6 +77,7 @@ final class Delivery {
   private final Map<Long, Outbox> outboxes = new HashMap<>();
   private final Set<Outbox> toSend = new LinkedHashSet<>();
   private final ConsumerFilters filters = new ConsumerFilters();
+  private final FilterThrottle filterThrottle = new FilterThrottle();
   private long filtersApplied;
   private long filteredSinceMillis;
   private boolean isFinishingUnwanted;
@@ -137,7 +138,7 @@ final class Delivery {
     filtersMayHaveChanged();
   }
 
-  /** Whether a consumer can be added: there cannot be too many different filters. */
+  /** Whether a consumer can be added: the number and size of different filters are limited. */
   boolean hasRoomFor(Subscriber consumer) {
     return filters.hasRoomFor(consumer);
   }
@@ -154,10 +155,22 @@ final class Delivery {
     isFinishingUnwanted = finishUnwanted;
     localFirst.off(filters.isAny());
     ledger.filter(
-        filters.isAny()
-            ? offset -> filters.passed(filtered.metadata().headers().of(offset))
-            : ChannelLedger.Filters.NONE,
-        finishUnwanted);
+        filters.isAny() ? new ThrottledFilters() : ChannelLedger.Filters.NONE, finishUnwanted);
+  }
+
+  private final class ThrottledFilters implements ChannelLedger.Filters {
+    @Override
+    public long passed(long offset) {
+      long start = System.nanoTime();
+      long passed = filters.passed(filtered.metadata().headers().of(offset));
+      filterThrottle.worked(start, System.nanoTime());
+      return passed;
+    }
+
+    @Override
+    public boolean isPaused() {
+      return filterThrottle.isPaused();
+    }
   }
 
   /** When to start finishing unwanted messages; Long.MAX_VALUE = never, or already started. */
@@ -251,7 +264,7 @@ final class Delivery {
 
   /** Gives the ledger what the rate limits allow now, of messages of this size. */
   private void limitRate(long now, long messageBytes) {
-    if (isHeld) {
+    if (isHeld || filterThrottle.isPaused()) {
       ledger.allow(0);
       return;
     }
@@ -264,6 +277,9 @@ final class Delivery {
   private long nextAllowedMillis() {
     if (depth() == 0) {
       return Long.MAX_VALUE;
+    }
+    if (filterThrottle.isPaused()) {
+      return NodeClock.millis() + filterThrottle.pauseMillis(System.nanoTime());
     }
     return isHeld
         ? NodeClock.millis() + HELD_MILLIS
@@ -337,6 +353,9 @@ final class Delivery {
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
+    }
+    if (filterThrottle.isPaused()) {
+      filterThrottle.resumeIfDue(System.nanoTime());
     }
     limitRate(now, 1);
     redeliver(now);

@@ -31,26 +31,20 @@ public record HeaderFilter(
   }
 
   public record Condition(Kind kind, String header, String value) {
-    /**
-     * Returns the condition as a function of the headers.
-     *
-     * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet}
-     */
-    Predicate<Map<String, String>> compile() {
-      Predicate<String> test = test();
-      return headers -> {
-        String found = headers.get(header);
-        return found != null && test.test(found);
-      };
+    private Compiled compile() {
+      if (kind == Kind.EQUAL) {
+        return new Compiled(headers -> value.equals(headers.get(header)), 0);
+      }
+      Pattern pattern = new RegexSet(RegexSet.FROM_ANYBODY).compile(regex());
+      Predicate<String> test =
+          kind == Kind.GLOB ? pattern::matches : text -> pattern.matcher(text).find();
+      return new Compiled(
+          headers -> headers.containsKey(header) && test.test(headers.get(header)),
+          pattern.programSize());
     }
 
-    private Predicate<String> test() {
-      if (kind == Kind.EQUAL) {
-        return value::equals;
-      }
-      Pattern pattern =
-          new RegexSet(RegexSet.FROM_ANYBODY).compile(kind == Kind.GLOB ? regex(value) : value);
-      return kind == Kind.GLOB ? pattern::matches : text -> pattern.matcher(text).find();
+    private String regex() {
+      return kind == Kind.GLOB ? regex(value) : value;
     }
 
     /** {@code *}, {@code ?}, <code>[a-z]</code> and <code>{a,b}</code> as in file names. */
@@ -80,18 +74,42 @@ public record HeaderFilter(
   }
 
   /**
-   * Returns the filter as a function of a message's headers.
+   * A filter as a function of a message's headers.
    *
-   * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet}
+   * @param instructions of its regexes: the most steps that it takes for a character of a header
    */
-  public Predicate<Map<String, String>> compile() {
-    List<Predicate<Map<String, String>>> all = conditions.stream().map(Condition::compile).toList();
-    return headers -> {
-      boolean isMet =
-          isAnyEnough
-              ? all.stream().anyMatch(one -> one.test(headers))
-              : all.stream().allMatch(one -> one.test(headers));
-      return isMet != isInverse && (tag.isEmpty() || tag.equals(headers.get(TAG)));
-    };
+  public record Compiled(Predicate<Map<String, String>> predicate, int instructions) {
+    boolean test(Map<String, String> headers) {
+      return predicate.test(headers);
+    }
+  }
+
+  /**
+   * Checks the patterns without compiling them, which is safe for unauthenticated clients.
+   *
+   * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet#check}
+   */
+  public void check() {
+    conditions.stream()
+        .filter(condition -> condition.kind() != Kind.EQUAL)
+        .forEach(condition -> RegexSet.check(condition.regex(), RegexSet.FROM_ANYBODY));
+  }
+
+  /**
+   * Compiles the patterns.
+   *
+   * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet#compile}
+   */
+  public Compiled compile() {
+    List<Compiled> all = conditions.stream().map(Condition::compile).toList();
+    return new Compiled(
+        headers -> {
+          boolean isMet =
+              isAnyEnough
+                  ? all.stream().anyMatch(one -> one.test(headers))
+                  : all.stream().allMatch(one -> one.test(headers));
+          return isMet != isInverse && (tag.isEmpty() || tag.equals(headers.get(TAG)));
+        },
+        all.stream().mapToInt(Compiled::instructions).sum());
   }
 }

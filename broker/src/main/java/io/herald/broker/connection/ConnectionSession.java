@@ -431,7 +431,7 @@ final class ConnectionSession {
             stats,
             client.messageTimeoutMillis(),
             client.headers(),
-            client.filter(),
+            client.validFilter(),
             false);
     subscription = new Subscription(context, sub, consumer, outbound, watch);
     context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));

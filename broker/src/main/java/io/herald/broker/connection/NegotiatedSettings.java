@@ -98,6 +98,20 @@ record NegotiatedSettings(
     return Request.parse(array, from, length).applyTo(this, broker, tlsOffered);
   }
 
+  /**
+   * The filter for a SUB. It is first compiled here, when the client is authenticated.
+   *
+   * @throws ProtocolException E_BAD_BODY if its pattern is invalid or too large
+   */
+  HeaderFilter validFilter() throws ProtocolException {
+    try {
+      var unused = filter.compile();
+      return filter;
+    } catch (PatternSyntaxException wrong) {
+      throw ExtFilter.invalid("filter_data: " + wrong.getDescription());
+    }
+  }
+
   /** The JSON that answers IDENTIFY. */
   String reply(BrokerSettings broker, String version, boolean authRequired) {
     ObjectNode reply =
@@ -322,7 +336,7 @@ record NegotiatedSettings(
       }
       HeaderFilter filter = new HeaderFilter(tag, conditions, isAny, inverse);
       try {
-        var unused = filter.compile();
+        filter.check();
         return filter;
       } catch (PatternSyntaxException wrong) {
         throw invalid("filter_data: " + wrong.getDescription());

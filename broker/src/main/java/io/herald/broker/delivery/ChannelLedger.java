@@ -46,6 +46,11 @@ public final class ChannelLedger {
      * being offered or redelivered.
      */
     long passed(long offset);
+
+    /** Whether the filters have used up their time for now; messages then stay where they are. */
+    default boolean isPaused() {
+      return false;
+    }
   }
 
   /** Receives deliveries of new messages. */
@@ -308,6 +313,10 @@ public final class ChannelLedger {
     if (deadLetters.isSpent(slots.attempts[index])) {
       deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
       return Redelivery.SPENT;
+    }
+    if (dispatcher.areFiltersPaused()) {
+      redeliveries.putBack(offset, slot);
+      return Redelivery.PUT_BACK;
     }
     boolean isFirstDelivery = slots.attempts[index] == 0;
     long wanted = dispatcher.wanted(offset, isFirstDelivery);

@@ -121,6 +121,10 @@ final class Dispatcher {
     return filters != ChannelLedger.Filters.NONE;
   }
 
+  boolean areFiltersPaused() {
+    return filters.isPaused();
+  }
+
   /**
    * The filters of consumers that want a message, as bits: of those that it passes, the ones that
    * do not sample it away.
@@ -285,6 +289,9 @@ final class Dispatcher {
   private int shareSingly(long firstOffset, int count, int room, Allotment allotment) {
     int given = 0;
     for (int i = 0; i < count; i++) {
+      if (areFiltersPaused()) {
+        return i;
+      }
       long offset = firstOffset + i;
       long wanted = wanted(offset, true);
       if (isUnwanted(offset, true, wanted)) {

@@ -4,9 +4,8 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.text.ByteSearch;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -20,7 +19,7 @@ import java.util.List;
 public record MessageFilter(String contains, String field, String value, String header) {
 
   private static final JsonFactory JSON = new JsonFactory();
-  private static final byte[] ESCAPE = {'\\'}; // names may contain escapes
+  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // names may contain escapes
 
   /** Prepares the filter for matching many bodies. */
   Matcher matcher() {
@@ -29,17 +28,16 @@ public record MessageFilter(String contains, String field, String value, String 
 
   /** The filter with its texts as bytes. Not thread-safe. */
   static final class Matcher {
-    private final byte[] contained;
+    private final ByteSearch contained;
     private final List<String> path;
-    private final byte[] lastName;
+    private final ByteSearch lastName;
     private final String value;
     private final String[] header; // name and value
 
     private Matcher(MessageFilter filter) {
-      contained = filter.contains().getBytes(StandardCharsets.UTF_8);
+      contained = new ByteSearch(filter.contains());
       path = filter.field().isEmpty() ? List.of() : List.of(filter.field().split("\\.", -1));
-      lastName =
-          path.isEmpty() ? new byte[0] : path.get(path.size() - 1).getBytes(StandardCharsets.UTF_8);
+      lastName = new ByteSearch(path.isEmpty() ? "" : path.get(path.size() - 1));
       value = filter.value();
       header = filter.header().split("=", 2);
     }
@@ -47,7 +45,7 @@ public record MessageFilter(String contains, String field, String value, String 
     /** {@code headers} are the message's, as JSON. */
     boolean matches(String headers, byte[] bytes, int from, int to) {
       return (header.length < 2 || hasHeader(headers))
-          && contains(bytes, from, to, contained)
+          && contained.isIn(bytes, from, to)
           && (path.isEmpty() || (mayHave(bytes, from, to) && has(bytes, from, to)));
     }
 
@@ -57,7 +55,7 @@ public record MessageFilter(String contains, String field, String value, String 
 
     /** Quick check: whether the body contains the name of the field at all. */
     private boolean mayHave(byte[] bytes, int from, int to) {
-      return contains(bytes, from, to, lastName) || contains(bytes, from, to, ESCAPE);
+      return lastName.isIn(bytes, from, to) || ESCAPE.isIn(bytes, from, to);
     }
 
     private boolean has(byte[] bytes, int from, int to) {
@@ -83,20 +81,6 @@ public record MessageFilter(String contains, String field, String value, String 
           }
         } else {
           json.skipChildren();
-        }
-      }
-      return false;
-    }
-
-    private static boolean contains(byte[] bytes, int from, int to, byte[] wanted) {
-      if (wanted.length == 0) {
-        return true;
-      }
-      byte first = wanted[0];
-      for (int at = from; at <= to - wanted.length; at++) {
-        if (bytes[at] == first
-            && Arrays.equals(bytes, at, at + wanted.length, wanted, 0, wanted.length)) {
-          return true;
         }
       }
       return false;

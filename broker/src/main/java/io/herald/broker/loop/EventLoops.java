@@ -59,6 +59,7 @@ public final class EventLoops {
     for (int index = 0; index < loops.size(); index++) {
       BY_NAME.put(name(index), loops.get(index));
     }
+    LoopWatchdog.watch(group);
   }
 
   /** Loads the library that most machines need, which the first loops would otherwise wait for. */

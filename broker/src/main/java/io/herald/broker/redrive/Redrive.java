@@ -23,7 +23,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.nio.charset.StandardCharsets;
+import io.herald.protocol.text.ByteSearch;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -142,9 +142,7 @@ public final class Redrive {
 
     /** Compares bytes, so that binary bodies can be searched as well. */
     private static boolean contains(byte[] body, String text) {
-      String bytes = new String(body, StandardCharsets.ISO_8859_1);
-      byte[] wanted = text.getBytes(StandardCharsets.UTF_8);
-      return bytes.contains(new String(wanted, StandardCharsets.ISO_8859_1));
+      return text.length() <= body.length && new ByteSearch(text).isIn(body, 0, body.length);
     }
   }
 

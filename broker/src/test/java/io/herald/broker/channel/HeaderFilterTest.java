@@ -103,4 +103,20 @@ class HeaderFilterTest {
     assertThat(filters.hasRoomFor(tagged("t5"))).isTrue();
     assertThat(filters.hasRoomFor(consumer(HeaderFilter.NONE, 0))).isTrue();
   }
+
+  @Test
+  void theRegexesOfAChannelAreLimitedTogether() {
+    var filters = new ConsumerFilters();
+    for (int n = 0; n < 4; n++) {
+      assertThat(filters.hasRoomFor(matching("a{0,120}" + n))).isTrue();
+      filters.add(matching("a{0,120}" + n));
+    }
+    assertThat(filters.hasRoomFor(matching("a{0,120}b"))).isFalse();
+    assertThat(filters.hasRoomFor(matching("^shop"))).isTrue();
+  }
+
+  private static Subscriber matching(String regex) {
+    var condition = new Condition(Kind.REGEX, "a", regex);
+    return consumer(new HeaderFilter("", List.of(condition), false, false), 0);
+  }
 }

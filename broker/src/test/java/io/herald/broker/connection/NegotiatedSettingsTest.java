@@ -131,16 +131,21 @@ class NegotiatedSettingsTest {
     refuses("{\"type\":4}", "filter_data_list must have 1 to 16 conditions");
     String list = "\"filter_data_list\":[{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]";
     refuses("{\"type\":4," + list + "}", "filter_ext_key must be any or all");
-    refuses(
-        "{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"(\"}",
-        "filter_data: missing closing )");
+  }
+
+  @Test
+  void aPatternIsNotCompiledBeforeSub() throws ProtocolException {
+    NegotiatedSettings identified =
+        identify("{\"ext_filter\":{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"(\"}}");
+    assertThatThrownBy(identified::validFilter)
+        .hasMessage("E_BAD_BODY IDENTIFY ext_filter: filter_data: missing closing )");
   }
 
   @Test
   void aFilterThatWouldFillTheHeapIsNotCompiled() {
     String filter = "{\"type\":%d,\"filter_ext_key\":\"a\",\"filter_data\":\"%s\"}";
     String tooLarge =
-        "filter_data: too large; it may have 4096 characters and 4096 operators, with repetitions"
+        "filter_data: too large; it may have 1024 characters and 1024 operators, with repetitions"
             + " written out";
     refuses(filter.formatted(2, "((a{1000}){1000}){1000}"), tooLarge);
     refuses(filter.formatted(2, "(" + "a".repeat(1000) + "){5}"), tooLarge);

@@ -15,6 +15,7 @@ import akka.stream.javadsl.Flow;
 import akka.util.ByteString;
 import com.typesafe.config.Config;
 import io.herald.broker.connection.Listening;
+import io.herald.broker.loop.LoopWatchdog;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.LogLimit;
 import io.herald.config.BrokerSettings;
@@ -104,6 +105,7 @@ public final class HttpServer {
             wanted > 0 ? wanted : possible,
             new DefaultThreadFactory("herald-http", true),
             NioIoHandler.newFactory());
+    LoopWatchdog.watch(loops);
     var unused = runtime.system().getWhenTerminated().thenRun(this::end);
   }
 

@@ -3,26 +3,40 @@ package io.herald.protocol.text;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.Map;
 
 /**
- * The only way to compile regexes that are not constants, each once. They are Go's (RE2), so that
- * matching always takes linear time. RE2 does not limit the size of the compiled program, so this
- * class does, before it compiles: nested repetitions such as {@code ((a{1000}){1000}){1000}} would
- * fill any heap, and matching recurses once for each operator that needs no input.
+ * The only way to compile regexes that are not constants, each once. They are Go's (RE2), so a
+ * match takes at most one step for each instruction of the compiled program and character of the
+ * text. RE2/J limits neither the program nor the time to compile it, so this class does, before it
+ * compiles:
+ *
+ * <ul>
+ *   <li>Nested repetitions such as {@code ((a{1000}){1000}){1000}} would fill any heap, and
+ *       matching recurses once for each operator that needs no input.
+ *   <li>With {@code (?i)}, RE2/J folds a range one character at a time, and loops forever on those
+ *       whose case its tables and the JDK's disagree about (U+1C80 to U+1C88).
+ * </ul>
  *
  * <p>The estimates may be too large, but never too small. They count characters in a class or
  * behind a backslash as operators, and repetitions in a row as nested.
  */
 public final class RegexSet {
   /**
-   * Characters of all distinct regexes, repetitions written out, if anybody can send them. Takes
-   * 250 KB and 10 ms.
+   * Limits that depend on who wrote the regexes.
+   *
+   * @param charactersMax of all distinct regexes, with repetitions written out
+   * @param instructionsMax of one compiled regex; each takes about 15 ns per character of text
+   * @param caseFoldedMax the highest code point in a regex that ignores case
    */
-  public static final int FROM_ANYBODY = 4096;
+  public record Limits(int charactersMax, int instructionsMax, int caseFoldedMax) {}
 
-  /** The same for regexes of the operator or of an auth server: 60 MB and 2 s. */
-  public static final int FROM_OPERATOR = 1 << 20;
+  /** For regexes from clients and HTTP callers: 1 ms to compile, and 4 µs per character of text. */
+  public static final Limits FROM_ANYBODY = new Limits(1024, 256, 0x7F);
+
+  /** For regexes of the operator or of an auth server: 60 MB and 2 s to compile. */
+  public static final Limits FROM_OPERATOR = new Limits(1 << 20, Integer.MAX_VALUE, 0xFFF);
 
   /** Characters of one regex. */
   public static final int LENGTH_MAX = 16 * 1024;
@@ -41,35 +55,77 @@ public final class RegexSet {
   /** The largest repetition that RE2 accepts. */
   private static final int REPEAT_MAX = 1000;
 
+  /** Flags that may include case-insensitive matching, such as {@code (?i)} or {@code (?si:}. */
+  private static final Pattern IGNORES_CASE = Pattern.compile("\\(\\?[msU]*i");
+
   private final Map<String, Pattern> patterns = new HashMap<>();
-  private final int charactersMax;
+  private final Limits limits;
   private long characters;
 
-  /** Creates an empty set for {@link #FROM_ANYBODY} or {@link #FROM_OPERATOR} characters. */
-  public RegexSet(int charactersMax) {
-    this.charactersMax = charactersMax;
+  /** Creates an empty set with {@link #FROM_ANYBODY} or {@link #FROM_OPERATOR}. */
+  public RegexSet(Limits limits) {
+    this.limits = limits;
   }
 
   /**
    * Compiles a regex, unless this set has it already.
    *
-   * @throws PatternSyntaxException if it is invalid or too large; its description does not quote
-   *     the regex
+   * @throws PatternSyntaxException if it is invalid or exceeds the limits; its description does not
+   *     quote the regex
    */
   public Pattern compile(String regex) {
     Pattern known = patterns.get(regex);
     if (known != null) {
       return known;
     }
-    if (!fits(regex)) {
-      throw new PatternSyntaxException(
-          "too large; it may have %d characters and %d operators, with repetitions written out"
-              .formatted(charactersMax, OPERATORS_MAX),
-          "");
-    }
+    reserve(regex);
     Pattern pattern = Pattern.compile(regex);
+    if (pattern.programSize() > limits.instructionsMax()) {
+      throw refused(
+          "too large; it may compile to %d instructions, but needs %d"
+              .formatted(limits.instructionsMax(), pattern.programSize()));
+    }
     patterns.put(regex, pattern);
     return pattern;
+  }
+
+  /**
+   * Checks the limits that need no compilation, in time linear in the regex's length.
+   *
+   * @throws PatternSyntaxException if it exceeds one
+   */
+  public static void check(String regex, Limits limits) {
+    new RegexSet(limits).reserve(regex);
+  }
+
+  private void reserve(String regex) {
+    if (highestCodePoint(regex) > limits.caseFoldedMax() && IGNORES_CASE.matcher(regex).find()) {
+      throw refused(
+          "with (?i), it may only have characters up to U+%04X".formatted(limits.caseFoldedMax()));
+    }
+    if (regex.length() > LENGTH_MAX || !fits(regex)) {
+      throw refused(
+          "too large; it may have %d characters and %d operators, with repetitions written out"
+              .formatted(limits.charactersMax(), Math.min(limits.charactersMax(), OPERATORS_MAX)));
+    }
+  }
+
+  private static PatternSyntaxException refused(String reason) {
+    return new PatternSyntaxException(reason, "");
+  }
+
+  /** Includes <code>\x{10FFFF}</code>. Other escapes end at U+01FF, so they are cheap to fold. */
+  private static int highestCodePoint(String regex) {
+    int highest = regex.codePoints().max().orElse(0);
+    for (int open = regex.indexOf("\\x{"); open >= 0; open = regex.indexOf("\\x{", open + 1)) {
+      int value = 0;
+      for (int at = open + 3; at < regex.length() && HexFormat.isHexDigit(regex.charAt(at)); at++) {
+        int digit = HexFormat.fromHexDigit(regex.charAt(at));
+        value = Math.min(Character.MAX_CODE_POINT, 16 * value + digit);
+      }
+      highest = Math.max(highest, value);
+    }
+    return highest;
   }
 
   private boolean fits(String regex) {
@@ -86,7 +142,7 @@ public final class RegexSet {
         case '{' -> {
           long repeats = repeats(regex, at);
           if (before == ')' || before == 'E') { // a group, or a group with \Q\E behind it
-            factor = Math.min(FROM_OPERATOR, factor * repeats);
+            factor = Math.min(limits.charactersMax(), factor * repeats);
           } else {
             operators += repeats;
           }
@@ -98,10 +154,9 @@ public final class RegexSet {
         (regex.length() + operators) * factor
             + REGEX_CHARACTERS
             + unicodeClasses * UNICODE_CLASS_CHARACTERS;
-    return regex.length() <= LENGTH_MAX
-        && groups <= GROUPS_MAX
+    return groups <= GROUPS_MAX
         && operators * factor <= OPERATORS_MAX
-        && characters <= charactersMax;
+        && characters <= limits.charactersMax();
   }
 
   /** The larger number of <code>{n,m}</code> at {@code open}; 1 if there is none. */
