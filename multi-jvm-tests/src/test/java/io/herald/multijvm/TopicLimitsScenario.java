@@ -70,6 +70,33 @@ abstract class TopicLimitsScenario extends ClientScenario {
     publish(BATCH);
   }
 
+  /** Publishes are repeated, because space is freed only after the FINs have been stored. */
+  @Test
+  void aDeferredMessageDoesNotKeepATopicFull() throws Exception {
+    configure("limit-bytes=2MiB");
+    byte[] body = new byte[60_000];
+    String later =
+        broker
+            .http()
+            .post("/pub?defer=86400000&topic=" + topic, "later")
+            .header("Herald-Message-Id")
+            .orElseThrow();
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.sub(topic, "c");
+      consumer.rdy(10);
+      for (int n = 0; n < 100; n++) {
+        Await.until(
+            "message " + n + " is stored",
+            () -> broker.http().post("/pub?topic=" + topic, body),
+            answer -> answer.status() == 200);
+        consumer.fin(consumer.delivery().id());
+      }
+    }
+    assertThat(describe().path("bytes").asLong()).isLessThan(3 << 20);
+    assertThat(broker.http().get("/message/trace?topic=" + topic + "&id=" + later).text())
+        .contains("deferred", "later");
+  }
+
   @Test
   void aFullTopicMayDropItsOldestMessages() throws Exception {
     configure("limit-bytes=2MiB&when-full=drop-oldest");

@@ -55,18 +55,38 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
     long bytes = manifest.sealedBytes() + openBytes;
     List<Segment> expired = new ArrayList<>();
     for (Segment segment : manifest.segments()) {
-      boolean mayGo =
-          segment.sealedAtMillis() + ageMillis <= nowMillis
-              || (bytesMax > 0 && bytes >= bytesMax)
-              || isFull(bytes)
-              || segment.endOffset() <= manifest.droppedTo();
-      if (segment.isOpen() || segment.endOffset() > finishedTo || !mayGo) {
+      if (segment.endOffset() > finishedTo || !isDue(segment, manifest, bytes, nowMillis)) {
         break;
       }
       expired.add(segment);
       bytes -= segment.bytes();
     }
     return expired;
+  }
+
+  /**
+   * The oldest segments that would be deleted if all channels had finished them, and all that have
+   * been carried over. Those probably stay, so they do not count as freed space.
+   */
+  public List<Segment> overdue(ManifestState manifest, long openBytes, long nowMillis) {
+    long bytes = manifest.sealedBytes() + openBytes;
+    List<Segment> overdue = new ArrayList<>();
+    for (Segment segment : manifest.segments()) {
+      if (!segment.isCarriedOver() && !isDue(segment, manifest, bytes, nowMillis)) {
+        break;
+      }
+      overdue.add(segment);
+      bytes -= segment.isCarriedOver() ? 0 : segment.bytes();
+    }
+    return overdue;
+  }
+
+  private boolean isDue(Segment segment, ManifestState manifest, long bytes, long nowMillis) {
+    return !segment.isOpen()
+        && (segment.sealedAtMillis() + ageMillis <= nowMillis
+            || (bytesMax > 0 && bytes >= bytesMax)
+            || isFull(bytes)
+            || segment.endOffset() <= manifest.droppedTo());
   }
 
   /**

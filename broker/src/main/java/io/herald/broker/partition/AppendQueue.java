@@ -134,6 +134,21 @@ final class AppendQueue {
     return refused;
   }
 
+  /** Refuses the waiting appends, except for repeats; returns their number of messages. */
+  long rejectNew(String reason, long nowMillis) {
+    long refused = 0;
+    for (int left = waiting.size(); left > 0; left--) {
+      Append append = waiting.removeFirst();
+      if (isRepeat(append, nowMillis)) {
+        waiting.addLast(append);
+      } else {
+        append.refuse(reason);
+        refused += append.count();
+      }
+    }
+    return refused;
+  }
+
   /**
    * The partition has stopped. Waiting appends are not stored; for those being written it is
    * unknown.

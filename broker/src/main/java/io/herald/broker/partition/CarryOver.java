@@ -9,6 +9,8 @@ import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.topic.TopicContext;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
+import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
@@ -16,12 +18,14 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Iterator;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
@@ -35,6 +39,10 @@ import java.util.function.LongConsumer;
  *            └───────────┬────────────┘
  * becomes       ├··┤                    ├───────┤├──open
  * </pre>
+ *
+ * <p>Each attempt writes to a persistence id that was never used before, and records it in the
+ * manifest first. So late writes or deletions of a former owner cannot touch it, and the data of an
+ * interrupted attempt is found and deleted. Only the manifest event that follows makes it count.
  */
 final class CarryOver {
   /** Largest size of the messages that are stored again. */
@@ -42,6 +50,15 @@ final class CarryOver {
 
   /** Segments in which channels need more than one in this many messages stay as they are. */
   private static final int MESSAGES_PER_NEEDED = 4;
+
+  /** So few messages are stored again whatever their share; a segment may have only a few. */
+  private static final int FEW_MESSAGES = 16;
+
+  /**
+   * Shortest time between two attempts that publishes to a full partition cause, if they free
+   * nothing.
+   */
+  private static final long FULL_RETRY_MILLIS = 250;
 
   private static final int EVENTS_PER_WRITE = 100;
 
@@ -52,6 +69,7 @@ final class CarryOver {
   private final PartitionChannels channels;
   private final HistoryReader history;
   private boolean isBusy;
+  private long nextWhenFullMillis;
 
   CarryOver(PartitionLog log, PartitionChannels channels, HistoryReader history) {
     this.context = log.context;
@@ -62,10 +80,37 @@ final class CarryOver {
     this.history = history;
   }
 
+  /** Carries over what keeps retention from deleting segments, and cleans up after failures. */
+  void housekeep() {
+    if (!isBusy && log.manifest().isCarryingOver() && !log.isManifestWriting()) {
+      log.persist(List.of(new CarryOverStarted(0)), () -> {}, () -> {}); // or the next time
+    }
+    begin(
+        log.cleaner().overdue(channels.finishedTo()),
+        freed -> {
+          if (freed > 0) {
+            nextWhenFullMillis = 0;
+            context.getSelf().tell(new TopicPartition.Resumed(this::housekeep));
+          }
+        });
+  }
+
+  boolean isBusy() {
+    return isBusy;
+  }
+
+  /** The partition is full, so this cannot wait for the next housekeeping. */
+  void whenFull(long nowMillis) {
+    if (nowMillis >= nextWhenFullMillis && !log.isDown()) {
+      nextWhenFullMillis = nowMillis + FULL_RETRY_MILLIS;
+      housekeep();
+    }
+  }
+
   /**
    * Starts, unless it is already running.
    *
-   * @param old consecutive closed segments
+   * @param old closed segments: any that were carried over, followed by consecutive others
    * @param freed receives how many bytes can be deleted; 0 if the segments have to stay
    */
   void begin(List<Segment> old, LongConsumer freed) {
@@ -115,16 +160,31 @@ final class CarryOver {
     freed.accept(bytes);
   }
 
-  /** The segments that all channels have read, if they need only few of their messages. */
+  /**
+   * The segments to replace next. One that was carried over is compacted when half of its messages
+   * are finished; otherwise these would stay as long as any older message. The others are replaced
+   * if all channels have read them and need only few of their messages.
+   */
   private static List<Segment> sparse(List<Segment> old, Channel.Needed needed) {
-    List<Segment> read =
-        old.stream().takeWhile(each -> each.endOffset() <= needed.readTo()).toList();
+    List<Segment> read = new ArrayList<>();
+    for (Segment each : old) {
+      if (each.endOffset() > needed.readTo()) {
+        break;
+      } else if (!each.isCarriedOver()) {
+        read.add(each);
+      } else if (2 * within(List.of(each), needed).offsetCount() <= each.carriedCount()) {
+        return List.of(each);
+      }
+    }
     if (read.isEmpty()) {
       return read;
     }
-    long base = read.get(0).baseOffset();
-    long count = needed.unfinished().within(base, endOf(read)).offsetCount();
-    return count * MESSAGES_PER_NEEDED > endOf(read) - base ? List.of() : read;
+    long share = (endOf(read) - read.get(0).baseOffset()) / MESSAGES_PER_NEEDED;
+    return within(read, needed).offsetCount() > Math.max(share, FEW_MESSAGES) ? List.of() : read;
+  }
+
+  private static OffsetRanges within(List<Segment> segments, Channel.Needed needed) {
+    return needed.unfinished().within(segments.get(0).baseOffset(), endOf(segments));
   }
 
   private void copy(List<Segment> old, Channel.Needed needed, LongConsumer freed) {
@@ -132,8 +192,8 @@ final class CarryOver {
       end(0, freed);
       return;
     }
-    Pieces pieces = new Pieces(needed.unfinished().within(old.get(0).baseOffset(), endOf(old)));
-    when(collect(old, 0, pieces), done -> store(old, pieces.batches, freed), freed);
+    Pieces pieces = new Pieces(within(old, needed));
+    when(collect(old, 0, pieces), done -> store(old, pieces, freed), freed);
   }
 
   /** Reads the segments that have something to keep, one after the other. */
@@ -160,30 +220,30 @@ final class CarryOver {
                             new IOException("more than " + BYTES_MAX + " bytes are needed")));
       }
     }
-    return CompletableFuture.completedFuture(true);
+    // Other replicas may have what cannot be read here, and would lose it with the old segments.
+    return pieces.count == pieces.kept.offsetCount()
+        ? CompletableFuture.completedFuture(true)
+        : CompletableFuture.failedFuture(new IOException("needed messages cannot be read"));
   }
 
-  private void store(List<Segment> old, List<MessageBatch> batches, LongConsumer freed) {
-    if (batches.isEmpty()) {
-      replace(old, 0, SegmentState.EMPTY, freed);
+  private void store(List<Segment> old, Pieces pieces, LongConsumer freed) {
+    if (pieces.count == 0) {
+      replace(old, 0, SegmentState.EMPTY, 0, freed);
       return;
     }
-    long number = log.manifest().nextCarriedSegment();
-    String persistenceId = id.segmentPersistenceId(number);
-    when(
-        shared.purge().purge(persistenceId), // an earlier attempt may have been interrupted
-        purged -> {
+    long number = -ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    Runnable write =
+        () -> {
           CompletableFuture<SegmentState> written = new CompletableFuture<>();
-          context.spawnAnonymous(writer(persistenceId, batches.iterator(), written));
-          when(written, state -> replace(old, number, state, freed), freed);
-        },
-        freed);
+          context.spawnAnonymous(
+              writer(id.segmentPersistenceId(number), new ArrayDeque<>(pieces.batches), written));
+          when(written, state -> replace(old, number, state, pieces.count, freed), freed);
+        };
+    log.persist(List.of(new CarryOverStarted(number)), write, () -> end(0, freed));
   }
 
   private Behavior<TopicPartition.Command> writer(
-      String persistenceId,
-      Iterator<MessageBatch> batches,
-      CompletableFuture<SegmentState> written) {
+      String persistenceId, Queue<MessageBatch> batches, CompletableFuture<SegmentState> written) {
     return Behaviors.setup(
         own -> {
           ActorRef<LogSegment.Write> segment =
@@ -194,18 +254,29 @@ final class CarryOver {
                 if (state == null) {
                   written.completeExceptionally(new IOException(persistenceId + ": " + reply));
                   return Behaviors.stopped();
-                } else if (!batches.hasNext()) {
+                } else if (batches.isEmpty()) {
                   written.complete(state);
                   return Behaviors.stopped();
                 }
-                List<MessagesAppended> events = new ArrayList<>();
-                while (batches.hasNext() && events.size() < EVENTS_PER_WRITE) {
-                  events.add(new MessagesAppended(batches.next()));
-                }
-                segment.tell(new LogSegment.Write(events));
+                segment.tell(new LogSegment.Write(nextWrite(batches)));
                 return Behaviors.same();
               });
         });
+  }
+
+  /**
+   * A write is one Raft entry or Cassandra mutation, so it is no larger than one of new messages.
+   */
+  private List<MessagesAppended> nextWrite(Queue<MessageBatch> batches) {
+    List<MessagesAppended> events = new ArrayList<>();
+    long room = shared.store().batchBytesMax();
+    do {
+      room -= batches.element().sizeBytes();
+      events.add(new MessagesAppended(batches.remove()));
+    } while (!batches.isEmpty()
+        && batches.element().sizeBytes() <= room
+        && events.size() < EVENTS_PER_WRITE);
+    return events;
   }
 
   /** The state that the segment has now; null if it could not be written. */
@@ -216,9 +287,19 @@ final class CarryOver {
     return reply instanceof TopicPartition.SegmentWritten written ? written.state() : null;
   }
 
-  private void replace(List<Segment> old, long number, SegmentState state, LongConsumer freed) {
+  private void replace(
+      List<Segment> old, long number, SegmentState state, long count, LongConsumer freed) {
     long bytes = old.stream().mapToLong(Segment::bytes).sum() - state.bytes();
-    log.cleaner().replace(old, number, state, () -> end(bytes, freed), () -> end(0, freed));
+    SegmentsCarriedOver event =
+        new SegmentsCarriedOver(
+            old.get(0).baseOffset(),
+            endOf(old),
+            number,
+            state.bytes(),
+            old.get(old.size() - 1).sealedAtMillis(),
+            state.index(),
+            count);
+    log.cleaner().replace(old, event, () -> end(bytes, freed), () -> end(0, freed));
   }
 
   /** Takes the needed messages out of batches, on the thread that reads them. */
@@ -226,6 +307,7 @@ final class CarryOver {
     private final OffsetRanges kept;
     private final List<MessageBatch> batches = new ArrayList<>();
     private long bytes;
+    private long count;
 
     Pieces(OffsetRanges kept) {
       this.kept = kept;
@@ -238,6 +320,7 @@ final class CarryOver {
         MessageBatch piece = piece(batch, here.start(range), here.end(range));
         batches.add(piece);
         bytes += piece.sizeBytes();
+        count += piece.count();
       }
       return bytes <= BYTES_MAX;
     }

@@ -11,7 +11,6 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
-import io.herald.persistence.partition.SegmentState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -82,10 +81,15 @@ final class LogCleaner {
         && segment.endOffset() > blockedBelow;
   }
 
+  /** Whether segments are being deleted. */
+  boolean isDeleting() {
+    return !purging.isEmpty();
+  }
+
   /** Tries to free space in a full partition; returns why it still refuses messages, or null. */
   String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     long now = NodeClock.millis();
-    if (now - fullCheckedMillis >= FULL_CHECK_MILLIS) {
+    if (now - fullCheckedMillis >= FULL_CHECK_MILLIS && !log.isDown()) {
       fullCheckedMillis = now;
       clean(finishedTo.getAsLong(), dropped);
     }
@@ -109,6 +113,7 @@ final class LogCleaner {
     long now = NodeClock.millis();
     if (log.openBytes() > 0 && log.isWritable() && isOpenSegmentInTheWay(finishedTo, now)) {
       log.roll(); // it can be deleted after it has been closed
+      fullCheckedMillis = 0;
     }
     deleteExpired(finishedTo, now);
     dropOldest(finishedTo, dropped);
@@ -187,11 +192,10 @@ final class LogCleaner {
             .whenComplete((done, failure) -> deleted.accept(failure == null ? bytes : 0));
   }
 
-  /** The closed segments that retention would delete if all channels had finished them. */
+  /** Those of {@link Retention#overdue} that unfinished messages keep from being deleted. */
   List<Segment> overdue(long finishedTo) {
     return unfinished(
-        retention.expired(manifest.state(), Long.MAX_VALUE, log.openBytes(), NodeClock.millis()),
-        finishedTo);
+        retention.overdue(manifest.state(), log.openBytes(), NodeClock.millis()), finishedTo);
   }
 
   /**
@@ -201,7 +205,7 @@ final class LogCleaner {
     List<Segment> oldest = new ArrayList<>();
     long left = bytes;
     for (Segment each : unfinished(manifest.state().segments(), finishedTo)) {
-      if (left > 0) {
+      if (left > 0 && !each.isCarriedOver()) {
         oldest.add(each);
         left -= each.bytes();
       }
@@ -210,10 +214,9 @@ final class LogCleaner {
   }
 
   private List<Segment> unfinished(List<Segment> segments, long finishedTo) {
-    boolean isPossible = !isEphemeral && !log.isShared() && !log.isDown();
+    boolean isPossible = !isEphemeral && !log.isDown();
     return segments.stream()
-        .filter(
-            each -> isPossible && !each.isOpen() && !each.isCarriedOver() && !isBeingDeleted(each))
+        .filter(each -> isPossible && !each.isOpen() && !isBeingDeleted(each))
         .filter(each -> each.endOffset() > finishedTo)
         .toList();
   }
@@ -229,19 +232,13 @@ final class LogCleaner {
   /**
    * Replaces consecutive segments by a single one, and then deletes them.
    *
-   * @param number number of the segment with the messages that are still needed; 0 = none are
+   * @param event describes the replacement
    */
   void replace(
-      List<Segment> old, long number, SegmentState state, Runnable onPersisted, Runnable onFailed) {
-    Segment last = old.get(old.size() - 1);
-    ManifestEvent event =
-        new ManifestEvent.SegmentsCarriedOver(
-            old.get(0).baseOffset(),
-            last.endOffset(),
-            number,
-            state.bytes(),
-            last.sealedAtMillis(),
-            state.index());
+      List<Segment> old,
+      ManifestEvent.SegmentsCarriedOver event,
+      Runnable onPersisted,
+      Runnable onFailed) {
     manifest.persist(
         List.of(event),
         () -> {
@@ -272,6 +269,7 @@ final class LogCleaner {
   /** The segment's data has been deleted, or that has failed. */
   private void segmentPurged(long number, boolean isPurged) {
     if (isPurged) {
+      fullCheckedMillis = 0;
       Runnable done = () -> purging.remove(number);
       manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), done, done);
     } else {

@@ -395,15 +395,16 @@ final class PartitionLog {
     return isDown && isUnreadable;
   }
 
-  /** Why appends are refused now, or null. */
-  String refusal(LongSupplier finishedTo, LongConsumer dropped) {
+  /** Why the store takes no appends now, or null. */
+  String refusal() {
     if (isUnavailable()) {
       return UNREADABLE;
     }
-    String full = isEphemeral ? null : reserve.refusal();
-    if (full != null) {
-      return full;
-    }
+    return isEphemeral ? null : reserve.refusal();
+  }
+
+  /** Starts to free space if the partition is full; returns why it takes no appends, or null. */
+  String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     return storedBytes() < limitBytes ? null : cleaner.refusalWhenFull(finishedTo, dropped);
   }
 
@@ -609,7 +610,9 @@ final class PartitionLog {
       return;
     }
     cleaner.clean(finishedTo, dropped);
-    manifest.state().replaced().forEach(cleaner::deleteReplaced);
+    manifest.state().replaced().stream()
+        .filter(each -> !each.isOpen())
+        .forEach(cleaner::deleteReplaced);
     if (!wroteSinceHousekeeping) {
       cache.clear();
     }

@@ -223,6 +223,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     DELETING
   }
 
+  /** After so long, appends to a full partition do not wait for a further step that frees space. */
+  private static final long FULL_WAIT_MILLIS = 2_000;
+
   private final PartitionLog log;
   private final PartitionChannels channels;
   private final CarryOver carryOver;
@@ -239,6 +242,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private boolean isReady;
   private boolean isCollecting;
   private boolean isWaitingForRoom;
+  private long fullSinceMillis; // 0 unless appends wait for a full partition to free space
   private Phase phase = Phase.ACTIVE;
   private ActorRef<Done> replyWhenEnded; // null while active
 
@@ -311,6 +315,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   public Behavior<Command> onMessage(Command command) {
     try {
       execute(command);
+      resumeIfFreed();
       publishStats();
       return this;
     } catch (RuntimeException failure) {
@@ -387,8 +392,15 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
     String refusal =
         append.metadata().publisher().isEmpty() || directory.refusal() == null
-            ? log.refusal(channels::finishedTo, channels::drop)
+            ? log.refusal()
             : directory.refusal(); // the node itself may still store dead letters
+    if (refusal == null && fullSinceMillis == 0) {
+      refusal = refusalWhenFull();
+      if (refusal != null && isFreeingSpace()) {
+        fullSinceMillis = NodeClock.millis();
+        refusal = null;
+      }
+    }
     if (refusal != null && !appends.isRepeat(append, NodeClock.millis())) {
       append.refuse(refusal);
       stats.add(REFUSED, append.count());
@@ -398,6 +410,37 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (phase == Phase.ACTIVE) {
       writeCollected();
     }
+  }
+
+  /** Starts to free space if the partition is full; returns why it takes no appends, or null. */
+  private String refusalWhenFull() {
+    String refusal = log.refusalWhenFull(channels::finishedTo, channels::drop);
+    if (refusal != null && isReady && phase == Phase.ACTIVE) {
+      carryOver.whenFull(NodeClock.millis());
+    }
+    return refusal;
+  }
+
+  /** Whether a full partition may have space in a moment; sealing a segment is the first step. */
+  private boolean isFreeingSpace() {
+    return log.isDown() || log.cleaner().isDeleting() || carryOver.isBusy();
+  }
+
+  /** Writes or refuses the appends that have waited while a full partition freed space. */
+  private void resumeIfFreed() {
+    if (fullSinceMillis == 0 || isFreeingSpace() || phase != Phase.ACTIVE) {
+      return;
+    }
+    long now = NodeClock.millis();
+    String refusal = refusalWhenFull();
+    if (refusal != null && isFreeingSpace() && now - fullSinceMillis < FULL_WAIT_MILLIS) {
+      return;
+    }
+    fullSinceMillis = 0;
+    if (refusal != null) {
+      stats.add(REFUSED, appends.rejectNew(refusal, now));
+    }
+    writeNext();
   }
 
   /**
@@ -415,7 +458,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
       handOverIfIdle();
-    } else if (!appends.isEmpty() && log.isWritable() && hasRoom()) {
+    } else if (!appends.isEmpty() && log.isWritable() && fullSinceMillis == 0 && hasRoom()) {
       MessageBatch batch = appends.nextBatch(log.tail(), NodeClock.nanos());
       SegmentState stored = batch == null ? null : log.write(batch);
       if (stored != null) {
@@ -490,8 +533,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     channels.expireHeld(NodeClock.millis());
     channels.expireUnused(NodeClock.millis());
     log.housekeep(channels.finishedTo(), channels::drop);
-    if (isReady) {
-      carryOver.begin(log.cleaner().overdue(channels.finishedTo()), freed -> {});
+    if (isReady && phase == Phase.ACTIVE) {
+      carryOver.housekeep();
     }
   }
 

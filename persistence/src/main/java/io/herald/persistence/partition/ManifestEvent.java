@@ -25,8 +25,16 @@ public sealed interface ManifestEvent {
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 
   /**
+   * A carry-over is about to write segment {@code segment}; 0 = none is. Any earlier one that has
+   * not completed is abandoned, and its data can be deleted.
+   */
+  record CarryOverStarted(long segment) implements ManifestEvent {}
+
+  /**
    * What channels still needed of the segments from {@code baseOffset} to {@code endOffset} is
    * stored again in segment {@code segment}, which takes their place; 0 = they needed nothing.
+   *
+   * @param count number of messages in that segment
    */
   record SegmentsCarriedOver(
       long baseOffset,
@@ -34,7 +42,8 @@ public sealed interface ManifestEvent {
       long segment,
       long bytes,
       long sealedAtMillis,
-      OffsetIndex index)
+      OffsetIndex index,
+      long count)
       implements ManifestEvent {}
 
   /** The data of a segment was deleted. */

@@ -1,5 +1,6 @@
 package io.herald.persistence.partition;
 
+import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.ChannelClosed;
 import io.herald.persistence.partition.ManifestEvent.ChannelOpened;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
@@ -17,7 +18,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * The durable state of a partition: its segments, channels and publish keys. Immutable.
@@ -29,7 +29,8 @@ import java.util.stream.Stream;
  * @param keys publish keys of messages in sealed segments, as they were when the last one was
  *     sealed
  * @param droppedTo messages below are not delivered any more, finished or not; 0 = none was dropped
- * @param replaced segments of which nothing is needed any more, until their data has been deleted
+ * @param replaced segments of which nothing is needed any more, until their data has been deleted.
+ *     An open one is the target of a carry-over that may still complete, and must be kept
  */
 public record ManifestState(
     long firstOffset,
@@ -58,12 +59,9 @@ public record ManifestState(
     return segments.isEmpty() ? 1 : segments.get(segments.size() - 1).number() + 1;
   }
 
-  /** The number of the next segment for carried-over messages; negative. */
-  public long nextCarriedSegment() {
-    return Stream.concat(segments.stream(), replaced.stream())
-            .mapToLong(Segment::number)
-            .reduce(0, Math::min)
-        - 1;
+  /** Whether a carry-over has started, and has neither completed nor been abandoned. */
+  public boolean isCarryingOver() {
+    return replaced.stream().anyMatch(Segment::isOpen);
   }
 
   /** Bytes of frames in the sealed segments. */
@@ -105,6 +103,9 @@ public record ManifestState(
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
+    }
+    if (event instanceof CarryOverStarted started) {
+      return carryOverStarted(started.segment());
     }
     if (event instanceof SegmentsCarriedOver carried) {
       return carriedOver(carried);
@@ -151,9 +152,21 @@ public record ManifestState(
     return all.stream().filter(segment -> segment.number() != deleted.segment()).toList();
   }
 
+  private ManifestState carryOverStarted(long target) {
+    List<Segment> gone = new ArrayList<>();
+    for (Segment each : replaced) {
+      gone.add(each.isOpen() ? new Segment(each.number(), 0, 0, 0, 0, OffsetIndex.EMPTY) : each);
+    }
+    if (target != 0) {
+      gone.add(Segment.open(target, 0));
+    }
+    return withSegments(segments, gone);
+  }
+
   private ManifestState carriedOver(SegmentsCarriedOver event) {
     List<Segment> changed = new ArrayList<>();
     List<Segment> gone = new ArrayList<>(replaced);
+    gone.removeIf(each -> each.number() == event.segment());
     for (Segment segment : segments) {
       boolean isReplaced =
           segment.baseOffset() >= event.baseOffset() && segment.endOffset() <= event.endOffset();
@@ -172,7 +185,8 @@ public record ManifestState(
               event.endOffset(),
               event.bytes(),
               event.sealedAtMillis(),
-              event.index()));
+              event.index(),
+              event.count()));
     }
     return withSegments(changed, gone);
   }

@@ -3,13 +3,14 @@ package io.herald.persistence.partition;
 /**
  * A piece of a partition's log.
  *
- * @param number names its persistence id; rises by one. Below 0: it has only what was unfinished in
- *     others when they were deleted
+ * @param number names its persistence id; rises by one. Below 0 and random: it has only what was
+ *     unfinished in others when they were deleted
  * @param baseOffset of its first message
  * @param endOffset behind its last message; {@link Long#MAX_VALUE} while it is open
  * @param bytes of frames; 0 while it is open
  * @param sealedAtMillis when it was sealed, in milliseconds since 1970; 0 while it is open
  * @param index where offsets are; empty while it is open
+ * @param carriedCount number of its messages if they were carried over; otherwise 0
  */
 public record Segment(
     long number,
@@ -17,7 +18,19 @@ public record Segment(
     long endOffset,
     long bytes,
     long sealedAtMillis,
-    OffsetIndex index) {
+    OffsetIndex index,
+    long carriedCount) {
+
+  /** A segment that has all messages of its range. */
+  public Segment(
+      long number,
+      long baseOffset,
+      long endOffset,
+      long bytes,
+      long sealedAtMillis,
+      OffsetIndex index) {
+    this(number, baseOffset, endOffset, bytes, sealedAtMillis, index, 0);
+  }
 
   /** A segment that is written to. */
   public static Segment open(long number, long baseOffset) {

@@ -42,7 +42,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("SegmentDeleted", new SegmentDeleted(3)),
         Map.entry(
             "SegmentsCarriedOver",
-            new SegmentsCarriedOver(BASE, BASE + 2500, -1, 300, 1_800_000_000_000L, INDEX)),
+            new SegmentsCarriedOver(BASE, BASE + 2500, -1, 300, 1_800_000_000_000L, INDEX, 0)),
+        Map.entry("CarryOverStarted", new ManifestEvent.CarryOverStarted(-7)),
         Map.entry("ChannelOpened", new ChannelOpened(new ChannelName("a"), BASE + 7)),
         Map.entry("ChannelClosed", new ChannelClosed(new ChannelName("a"))),
         Map.entry("MessagesHeld", new MessagesHeld(BASE + 9)),

@@ -1,0 +1,148 @@
+package io.herald.broker.partition;
+
+import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.inspect.CheckBooks;
+import io.herald.broker.inspect.CheckBooks.ChannelBooks;
+import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.keeper.EventKeeper;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.request.PartitionReply;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** A few unfinished messages never keep a partition full, whatever the store. */
+class CarryOverTest {
+  private static final Limits LIMITS = new Limits(1 << 20, 1, Duration.ofDays(1), 20_000);
+  private static final long NO_TIMEOUT = 600_000;
+  private static final String BODY = "x".repeat(1_000);
+
+  @TempDir private Path directory;
+
+  static Stream<String> stores() {
+    return Stream.of(
+        "--store=embedded",
+        "--store=cassandra",
+        "--store=replicated --cluster-address=127.0.0.1:1 --cluster-seed=127.0.0.1:1"
+            + " --cluster-seed=127.0.0.1:3 --cluster-seed=127.0.0.1:5");
+  }
+
+  /**
+   * The oldest message is larger than the excess over the limit. The consumer always holds one
+   * more, which is carried over and finished afterwards.
+   */
+  @ParameterizedTest
+  @MethodSource("stores")
+  void publishingContinuesBehindAnUnfinishedMessage(String flags) {
+    try (var world = PartitionWorld.embedded(directory, "t", LIMITS, flags.split(" "))) {
+      world.start(false, "c");
+      TestConsumer consumer = world.subscribe("c", NO_TIMEOUT).ready(100);
+      String oldest = "o".repeat(6_000);
+      world.publish(oldest);
+      consumer.next();
+      Queue<Received> held = new ArrayDeque<>();
+      for (int n = 0; n < 120; n++) {
+        Await.until("message " + n + " is stored", () -> isStored(world));
+        Received message = consumer.next();
+        if (n % 6 == 0) {
+          held.add(message);
+        } else {
+          consumer.finish(message);
+        }
+        if (held.size() > 3) {
+          consumer.finish(held.remove());
+        }
+      }
+      world.stop();
+      world.start(false, "c");
+      assertThat(world.subscribe("c", NO_TIMEOUT).ready(1).next().body()).isEqualTo(oldest);
+    }
+  }
+
+  /** The space can be freed, so no publish is refused. */
+  @Test
+  void publishesToAFullPartitionWaitWhileItFreesSpace() {
+    try (var world = PartitionWorld.embedded(directory, "t", LIMITS)) {
+      world.start(false, "c");
+      TestConsumer consumer = world.subscribe("c", NO_TIMEOUT).ready(100);
+      world.expectAppended(world.append(System.currentTimeMillis() + 86_400_000, List.of("later")));
+      for (int n = 0; n < 50; n++) {
+        world.publish(BODY);
+        consumer.finish(consumer.next());
+        Await.until("the FIN is stored", () -> isCursorCurrent(world));
+      }
+    }
+  }
+
+  private static boolean isCursorCurrent(PartitionWorld world) {
+    var answered = (PartitionReply.Answered) world.ask(new CheckBooks());
+    ChannelBooks books = ((PartitionBooks) answered.answer()).channels().get(0);
+    return books.inFlight() == 0 && books.cursor() == ChannelBooks.Cursor.CURRENT;
+  }
+
+  private static boolean isStored(PartitionWorld world) {
+    world.append(0, List.of(BODY));
+    return world.publisher.receiveMessage(PATIENCE) instanceof AppendReply.Appended;
+  }
+
+  @Test
+  void theDataOfAnInterruptedCarryOverIsDeleted() {
+    try (var world = PartitionWorld.embedded(directory, "t", LIMITS)) {
+      world.start(false, "c");
+      world.stop();
+      store(world, new ManifestEvent.CarryOverStarted(-7));
+      String target = world.id.segmentPersistenceId(-7);
+      byte[] frame = new byte[MessageFrame.HEADER_BYTES + 1];
+      MessageFrame.layOut(frame, 0, new byte[1], 0, 1);
+      var batch = new MessageBatch(0, 1, frame, 0, frame.length, Deferrals.NONE);
+      world.shared.eventWriter().orElseThrow().write(target, 1, new MessagesAppended(batch)).join();
+      assertThat(logs(world)).contains(target);
+      world.start(false, "c");
+      Await.until("it is deleted", () -> logs(world), ids -> !ids.contains(target));
+    }
+  }
+
+  private static void store(PartitionWorld world, ManifestEvent event) {
+    TestProbe<EventKeeper.Reply<ManifestState>> owner = world.kit.createTestProbe();
+    ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
+        world.kit.spawn(
+            EventKeeper.durable(
+                world.id.manifestPersistenceId(),
+                world.shared.plugins(),
+                ManifestState.EMPTY,
+                ManifestState::apply,
+                owner.ref()::tell));
+    keeper.tell(new EventKeeper.Persist<>(List.of(event)));
+    assertThat(owner.receiveSeveralMessages(2, PATIENCE).get(1))
+        .isInstanceOf(EventKeeper.Persisted.class);
+    world.kit.stop(keeper, PATIENCE);
+  }
+
+  private static List<String> logs(PartitionWorld world) {
+    try {
+      return world.storedLogs();
+    } catch (Exception failure) {
+      throw new AssertionError(failure);
+    }
+  }
+}
