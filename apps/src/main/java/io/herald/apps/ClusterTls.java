@@ -13,11 +13,15 @@ import akka.remote.artery.tcp.SSLEngineProviderSetup;
 import akka.stream.impl.FanIn;
 import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
+import io.herald.broker.stats.LogLimit;
+import io.netty.util.NetUtil;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
@@ -26,17 +30,33 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SNIMatcher;
+import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
+import javax.net.ssl.StandardConstants;
 import javax.net.ssl.TrustManager;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import scala.Option;
 
-/** TLS for Artery, with {@link ClusterKeys}. */
+/**
+ * TLS for Artery, with {@link ClusterKeys}.
+ *
+ * <p>A caller names the host that it wants (SNI), and any other node refuses the handshake. With
+ * outdated DNS, Artery would otherwise keep a connection to the wrong node, which drops its
+ * messages. After a refusal, it resolves the name again.
+ */
 final class ClusterTls implements SSLEngineProvider {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);
+  private static final String OWN_HOST = "akka.remote.artery.canonical.hostname";
+
   /**
    * TLS 1.2 only. With TLS 1.3, about one shutdown in twenty leaves an Akka connection half closed,
    * and the ActorSystem never terminates (akka-core 29162).
@@ -59,6 +79,7 @@ final class ClusterTls implements SSLEngineProvider {
 
   private final ClusterKeys keys;
   private final Duration handshakeLimit;
+  private final LogLimit misdirected = new LogLimit(Duration.ofSeconds(30));
   private final AtomicInteger unfinished = new AtomicInteger();
   private final long unfinishedMax =
       Runtime.getRuntime().maxMemory() / HEAP_SHARE / CONNECTION_BYTES;
@@ -86,16 +107,56 @@ final class ClusterTls implements SSLEngineProvider {
     SSLEngine engine = newEngine(hostname, port);
     engine.setUseClientMode(false);
     engine.setNeedClientAuth(true);
+    var ownName = new OwnName(connection().system().settings().config().getString(OWN_HOST));
+    SSLParameters parameters = engine.getSSLParameters();
+    parameters.setSNIMatchers(List.of(ownName));
+    engine.setSSLParameters(parameters);
     unfinished.incrementAndGet();
     var observed =
         new ReportingSslEngine(
             engine,
             failure -> {
               unfinished.decrementAndGet();
-              failure.ifPresent(keys::refused);
+              failure.filter(any -> !ownName.hasRefused).ifPresent(keys::refused);
             });
     endUnlessFinished(observed);
     return observed;
+  }
+
+  /** Accepts callers that want this node's host, or name none. */
+  private final class OwnName extends SNIMatcher {
+    private final String host;
+    volatile boolean hasRefused;
+
+    OwnName(String host) {
+      super(StandardConstants.SNI_HOST_NAME);
+      this.host = host;
+    }
+
+    @Override
+    public boolean matches(SNIServerName wanted) {
+      hasRefused = !serverNames(host).contains(wanted);
+      String ending = hasRefused ? misdirected.ending(System.nanoTime()) : null;
+      if (ending != null) {
+        LOG.warn(
+            "Refused a connection to the cluster port that was meant for {}, because this node is"
+                + " {}; the caller will resolve the name again. If this persists, check DNS, and"
+                + " that each --cluster-seed is written exactly as that node's --cluster-address{}",
+            new String(wanted.getEncoded(), StandardCharsets.US_ASCII),
+            host,
+            ending);
+      }
+      return !hasRefused;
+    }
+  }
+
+  /** Empty for IP addresses and for names that SNI does not allow. */
+  private static List<SNIServerName> serverNames(String host) {
+    try {
+      return NetUtil.isValidIpV4Address(host) ? List.of() : List.of(new SNIHostName(host));
+    } catch (IllegalArgumentException noHostName) {
+      return List.of();
+    }
   }
 
   /** Akka would wait for a silent stranger for ever. The actor closes the socket when it stops. */
@@ -120,6 +181,9 @@ final class ClusterTls implements SSLEngineProvider {
   public SSLEngine createClientSSLEngine(String hostname, int port) {
     SSLEngine engine = newEngine(hostname, port);
     engine.setUseClientMode(true);
+    SSLParameters parameters = engine.getSSLParameters();
+    parameters.setServerNames(serverNames(hostname));
+    engine.setSSLParameters(parameters);
     endWithTransport(connection());
     return engine;
   }

@@ -20,6 +20,7 @@ import java.io.PrintStream;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.channels.UnresolvedAddressException;
+import java.security.Security;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -70,6 +71,9 @@ final class StartCommand implements Callable<Integer> {
 
   private static final Duration START_AGAIN = Duration.ofSeconds(2);
 
+  private static final String DNS_TTL = "networkaddress.cache.ttl";
+  private static final String DNS_TTL_SECONDS = "5";
+
   /** A started server; see {@link RunningNode}. Its screen's last line says that it is ready. */
   record RunningServer(
       List<String> screen, Runnable stop, Supplier<Duration> stopLimit, CompletionStage<?> ended) {}
@@ -99,6 +103,7 @@ final class StartCommand implements Callable<Integer> {
    * does not end because others have removed it, or because it cannot start again at once.
    */
   int run(Program program, List<String> flags) throws InterruptedException {
+    limitDnsCache();
     beginAhead();
     if (program == Program.HERALD && flags.contains(TestNode.FLAG)) {
       try (TestNode node = TestNode.prepare()) {
@@ -136,6 +141,17 @@ final class StartCommand implements Callable<Integer> {
       return hasCopy && failure instanceof Node.CutOffException ? CUT_OFF : FAILED;
     }
     return serve(server, signals, hasCopy);
+  }
+
+  /**
+   * Java caches addresses for 30 s, in which a node that has moved stays unreachable. Must run
+   * before the first name is resolved; a value that the operator has set is kept.
+   */
+  private static void limitDnsCache() {
+    if (Security.getProperty(DNS_TTL) == null
+        && System.getProperty("sun.net.inetaddr.ttl") == null) {
+      Security.setProperty(DNS_TTL, DNS_TTL_SECONDS);
+    }
   }
 
   /** A machine may be up before its DNS is. */

@@ -66,6 +66,11 @@ final class ClusterNode implements AutoCloseable {
             Stream.concat(Stream.of(ADDRESS), Stream.of(flags)).toArray(String[]::new)));
   }
 
+  /** The same with a name instead of an IP address. */
+  static ClusterNode startAt(String host) {
+    return new ClusterNode(Settings.ofFlags("--cluster-address=" + host + ":0"));
+  }
+
   /** The same with TLS from the files of a directory. */
   static ClusterNode start(Path clusterTlsPath) {
     return start("--cluster-tls-path=" + clusterTlsPath);

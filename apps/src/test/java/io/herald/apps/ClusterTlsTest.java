@@ -67,6 +67,28 @@ class ClusterTlsTest {
     assertThat(log.lines()).noneMatch(line -> line.contains("TLS"));
   }
 
+  @Test
+  void aConnectionThatIsMeantForAnotherHostIsRefused() throws Exception {
+    Path files = files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1);
+    try (ClusterNode node = ClusterNode.start(files)) {
+      String other = "akka://herald@localhost:" + seed.endpoint().port() + "/user";
+      node.system().classicSystem().actorSelection(other).tell("hello", null);
+      expectLine(
+          "WARN: Refused a connection to the cluster port that was meant for localhost, because"
+              + " this node is 127.0.0.1");
+      assertThat(log.lines()).noneMatch(line -> line.startsWith(REFUSED));
+    }
+  }
+
+  @Test
+  void nodesWithHostNamesJoin() {
+    try (ClusterNode first = ClusterNode.startAt("localhost").alone();
+        ClusterNode second = ClusterNode.startAt("localhost")) {
+      second.join(first);
+      Await.until("both are members", second::members, members -> members.size() == 2);
+    }
+  }
+
   /** Plays the order in which Artery's streams end only now and then. */
   @Test
   void aNodeEndsEvenIfItsOutgoingStreamHasEndedFirst() throws Exception {

@@ -47,10 +47,15 @@ import org.slf4j.LoggerFactory;
  * answers it. So no other thread has to wake up (decision 37). Connections are used again.
  *
  * <pre>
- *  0  kind     1  of a request: {@link Kind}; of an answer: 0, or 1 for the text of an error
+ *  0  kind     1  of a request: {@link Kind}; of an answer: 0, 1 = an error, 2 = the wrong node
  *  1  length   4
  *  5  message     Protocol Buffers
  * </pre>
+ *
+ * <p>A connection begins with the addresses of the caller and of the node that it wants. DNS may be
+ * out of date, for example when pods have swapped their IP addresses. A node that was not meant
+ * answers the first request with its own address instead of handling it, and both sides close the
+ * connection, so that the next call resolves the name again.
  *
  * <p>Sockets have no timeouts, which would not limit writes. One thread closes those that are late.
  */
@@ -78,12 +83,13 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private static final int RECORD_BYTES = 16 << 10; // of TLS
   private static final int ANSWERED = 0;
   private static final int FAILED = 1;
+  private static final int WRONG_NODE = 2;
   private static final long PAUSE_NANOS = Duration.ofMillis(20).toNanos();
   private static final int PROBES = 3;
 
   /** What a request is. They travel as their positions, so new ones go to the end. */
   enum Kind {
-    /** Begins a connection, with the caller's address; has no answer. */
+    /** Begins a connection, with the caller's address and the callee's; has no answer. */
     HELLO,
     STATUS,
     ENTRIES,
@@ -121,6 +127,10 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private final BlockingQueue<Connection> handshakes = new LinkedBlockingQueue<>();
   private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
   private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
+
+  /** Nodes whose address last led to another node, each with a sentence that says so. */
+  private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
+
   private final Map<Endpoint, Integer> probesLeft = new ConcurrentHashMap<>();
   private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
   private volatile long messageBytesMax = MESSAGE_BYTES;
@@ -163,6 +173,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       try {
         connection = old == null ? connect(node, call) : old;
       } catch (IOException failure) { // Raft's callers look at its type
+        misdirected.remove(node);
         throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
       }
       Frame answer;
@@ -183,6 +194,11 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         }
         throw new IOException(node + " does not answer", failure);
       }
+      if (answer.kind() == WRONG_NODE) {
+        IOException failure = onWrongNode(node, connection, answer);
+        throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
+      }
+      misdirected.remove(node);
       refusing.remove(node);
       connection.call = null;
       connection.endAfter(IDLE_LIMIT);
@@ -192,6 +208,27 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       }
       return answer.message();
     }
+  }
+
+  private IOException onWrongNode(Endpoint node, Connection connection, Frame answer)
+      throws IOException {
+    String ip = connection.channel.socket().getInetAddress().getHostAddress();
+    connection.close();
+    String reason =
+        "%s resolves to %s, where the node %s answers"
+            .formatted(node, ip, StringValue.parseFrom(answer.message()).getValue());
+    if (!reason.equals(misdirected.put(node, reason))) {
+      LOG.warn(
+          "{}; resolving the name again and reconnecting. If this persists, check DNS, and that"
+              + " each --cluster-seed is written exactly as that node's --cluster-address",
+          reason);
+    }
+    return new IOException(reason);
+  }
+
+  /** Describes the addresses that currently lead to the wrong node; empty if there are none. */
+  Optional<String> misdirected() {
+    return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
   }
 
   /** Raft's regular calls have found the connections that a restart of that node has closed. */
@@ -256,7 +293,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       connection.endAfter(HANDSHAKE_LIMIT);
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().connect(plain, Member.raftAddress(node)));
-      connection.write(Kind.HELLO.code(), StringValue.of(self.toString()));
+      connection.write(Kind.HELLO.code(), StringValue.of(self + " " + node));
       return connection;
     } catch (IOException | RuntimeException failure) {
       connection.close();
@@ -330,8 +367,14 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     try {
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
-      byte[] hello = connection.read(RECORD_BYTES).message();
-      caller = Optional.of(Endpoint.parse(StringValue.parseFrom(hello).getValue()));
+      String[] hello =
+          StringValue.parseFrom(connection.read(RECORD_BYTES).message()).getValue().split(" ", 2);
+      if (!hello[1].equals(self.toString())) {
+        var unused = connection.read(messageBytesMax); // unread data would reset the connection
+        connection.write(WRONG_NODE, StringValue.of(self.toString()));
+        return Optional.empty();
+      }
+      caller = Optional.of(Endpoint.parse(hello[0]));
       handshakes.remove(connection);
       while (true) {
         connection.endAfter(IDLE_LIMIT.plus(LONG_LIMIT.multipliedBy(2))); // the caller ends it

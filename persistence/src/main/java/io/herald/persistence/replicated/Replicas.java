@@ -359,7 +359,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   /** What keeps this node from starting, in a sentence. */
   String obstacle() {
-    return obstacle;
+    return obstacle
+        + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
   /** Syncs the store, measures lag, balances leadership and removes surplus members. */

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Test;
 
 class RaftConnectionsTest {
   private static final Duration FOR_EVER = Duration.ofHours(1);
+  private static final Duration TICK = Duration.ofMillis(20);
 
   private final Endpoint first = address();
   private final Endpoint second = address();
@@ -84,6 +85,29 @@ class RaftConnectionsTest {
         .callOnce(second.toString(), new byte[] {7}, FOR_EVER)
         .toCompletableFuture()
         .join();
+  }
+
+  /** The node at the second address calls itself differently, as after a swap of IP addresses. */
+  @Test
+  void aCallThatReachesTheWrongNodeIsNotHandledAndTheNextOneReconnects() throws Exception {
+    RaftConnections caller = start(first);
+    var handled = new AtomicInteger();
+    var other = new RaftConnections(Endpoint.parse("pod-2:4550"), Optional.empty(), TICK);
+    opened.add(other);
+    other.listen(
+        second, 0, (kind, request) -> StringValue.of("" + handled.incrementAndGet()), ended::add);
+
+    String reason = second + " resolves to 127.0.0.1, where the node pod-2:4550 answers";
+    assertThatThrownBy(() -> call(caller, "x".repeat(3 << 20))).hasMessage(reason);
+    assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
+    assertThat(new StatusExchange(caller).ask(List.of(second))).isEmpty();
+    assertThat(handled).hasValue(0);
+    assertThat(caller.misdirected()).hasValue(reason);
+
+    other.close();
+    start(second);
+    assertThat(call(caller, "one")).isEqualTo("one");
+    assertThat(caller.misdirected()).isEmpty();
   }
 
   @Test
@@ -205,7 +229,7 @@ class RaftConnectionsTest {
 
   /** A node that repeats what it is told. */
   private RaftConnections start(Endpoint self, Optional<RaftTls> tls) throws IOException {
-    var node = new RaftConnections(self, tls, Duration.ofMillis(20));
+    var node = new RaftConnections(self, tls, TICK);
     opened.add(node);
     node.listen(
         self,
