@@ -74,6 +74,21 @@ groups:
         annotations:
           summary: "some messages may have only {{ $value }} of 3 copies"
 
+      - alert: HeraldReplicaStalled
+        # Likewise. A replica that catches up, however slowly, does not raise it.
+        expr: herald_raft_replica_stalled_seconds > 60
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "the replica of Raft group {{ $labels.group }} on {{ $labels.instance }} is out of sync and makes no progress"
+
+      - alert: HeraldFrequentElections
+        # Likewise. A rolling restart causes about two elections per group.
+        expr: increase(herald_raft_elections_total[15m]) > 10
+        labels: { severity: warning }
+        annotations:
+          summary: "Raft group {{ $labels.group }} keeps changing its leader, as seen by {{ $labels.instance }}"
+
       - alert: HeraldDiskSlow
         # Likewise. After a single pause of the disk, it is 1 for a minute.
         expr: herald_disk_slow == 1

@@ -53,10 +53,8 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           // While nodes start, it complains every 2 s that others have not got as far as this one.
           // If clients have to wait, TopicGateway says so.
           Map.entry("akka.cluster.sharding.DDataShardCoordinator", Level.OFF),
-          // Ratis logs each of its steps. Replicas logs what operators need to know.
-          Map.entry("org.apache.ratis", Level.OFF),
-          // Why a node has had to stop keeping copies.
-          Map.entry("org.apache.ratis.server.impl.StateMachineUpdater", Level.ERROR),
+          // Ratis logs each of its steps at INFO. RatisLog limits its warnings.
+          Map.entry(RatisLog.LOGGER, Level.WARN),
           // The node itself reports that Cassandra is unavailable, once instead of at every
           // attempt.
           Map.entry("com.datastax", Level.WARN),
@@ -95,6 +93,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     Logger root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
     root.setLevel(Level.INFO);
     root.addAppender(appender);
+    RatisLog.install(context);
     return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
   }
 

@@ -356,6 +356,7 @@ final class Node {
         Map.of(
             "cluster", cluster::notJoinedBecause,
             "store", broker::cannotStoreBecause,
+            "replication", store::laggingBecause,
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
     return new LocalNodeStatus(
         NodeActors.of(system), readiness, cluster, shutdown::request, this::stopWhenEmpty, store);
@@ -363,7 +364,7 @@ final class Node {
 
   private ClusterView.NodeProfile profile() {
     if (!isListening) {
-      return ClusterView.NodeProfile.starting(settings.node().nodeName(), store.copyPercent());
+      return ClusterView.NodeProfile.starting(settings.node().nodeName(), store.replicas());
     }
     return new ClusterView.NodeProfile(
         settings.node().nodeName(),
@@ -373,7 +374,7 @@ final class Node {
         broadcast(http.lookup()),
         broker.partitions(),
         Math.round(broker.load()),
-        store.copyPercent());
+        store.replicas());
   }
 
   private String broadcast(int port) {

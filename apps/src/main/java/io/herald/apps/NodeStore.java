@@ -8,6 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.apps.cluster.LocalNodeStatus;
 import io.herald.broker.BrokerStore;
 import io.herald.config.Settings;
+import io.herald.http.answer.ReplicaAnswer;
 import io.herald.persistence.journal.DataDirectory;
 import java.io.IOException;
 import java.time.Duration;
@@ -53,9 +54,14 @@ interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
     return Node.START_DEADLINE;
   }
 
-  /** How complete this node's replicas are, in percent; -1 if nodes keep no copies. */
-  default int copyPercent() {
-    return -1;
+  /** This node's replicas; empty unless the store is replicated. */
+  default List<ReplicaAnswer> replicas() {
+    return List.of();
+  }
+
+  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
+  default Optional<String> laggingBecause() {
+    return Optional.empty();
   }
 
   /** Warnings for the operator, one line each. */

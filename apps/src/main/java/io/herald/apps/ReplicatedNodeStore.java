@@ -12,6 +12,7 @@ import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
+import io.herald.http.answer.ReplicaAnswer;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -22,6 +23,7 @@ import io.herald.persistence.replicated.Detachment;
 import io.herald.persistence.replicated.FencedLeases;
 import io.herald.persistence.replicated.RaftTls;
 import io.herald.persistence.replicated.ReplicaSettings;
+import io.herald.persistence.replicated.ReplicaStatus;
 import io.herald.persistence.replicated.Replicas;
 import java.io.IOException;
 import java.io.InputStream;
@@ -156,8 +158,26 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public int copyPercent() {
-    return replicas.copyPercent();
+  public List<ReplicaAnswer> replicas() {
+    return replicas.replicaStatuses().stream().map(ReplicatedNodeStore::answer).toList();
+  }
+
+  private static ReplicaAnswer answer(ReplicaStatus status) {
+    return new ReplicaAnswer(
+        status.group(),
+        status.role(),
+        status.term(),
+        status.leader(),
+        status.commitIndex(),
+        status.lag(),
+        status.elections(),
+        status.inSync(),
+        status.stalledSeconds());
+  }
+
+  @Override
+  public Optional<String> laggingBecause() {
+    return replicas.laggingBecause();
   }
 
   @Override

@@ -90,6 +90,7 @@ final class Concerns {
     members.stream()
         .filter(member -> !silent.contains(member.httpAddress())) // already reported
         .forEach(member -> addMember(member, found));
+    cluster.stallWarnings().forEach(text -> found.add(urgent(NODES, "%s", text)));
     cluster.copyWarning().ifPresent(text -> found.add(urgent(NODES, "%s", text)));
     for (NodeRow node : figures.nodes()) {
       addNode(node, names.getOrDefault(node.node(), node.node()), found);
@@ -156,7 +157,7 @@ final class Concerns {
   }
 
   private static void addMember(MemberAnswer member, List<Concern> found) {
-    String name = member.name().isEmpty() ? member.address() : member.name();
+    String name = member.displayName();
     String status = member.status();
     if (!member.reachable()) {
       String what =

@@ -327,6 +327,6 @@ final class Upstream implements Directory, HttpSite {
   private static MemberAnswer member(String name, ProducerInfo node) {
     String tcp = new Endpoint(node.broadcastAddress(), node.tcpPort()).toString();
     return new MemberAnswer(
-        node.hostname(), "", "up", List.of(), true, "", tcp, name, "", "", -1, -1, -1);
+        node.hostname(), "", "up", List.of(), true, "", tcp, name, "", "", -1, -1, List.of());
   }
 }

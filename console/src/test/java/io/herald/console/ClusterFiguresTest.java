@@ -17,6 +17,7 @@ import io.herald.console.Watch.Observation;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.http.answer.ReplicaAnswer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -148,7 +149,7 @@ class ClusterFiguresTest {
             topic("late", 10, 1, 0));
     MemberAnswer lost =
         new MemberAnswer(
-            "n2", "two:2551", "up", List.of(), false, "", "", "two:4151", "", "", 0, 0, -1);
+            "n2", "two:2551", "up", List.of(), false, "", "", "two:4151", "", "", 0, 0, List.of());
 
     List<Concern> concerns =
         Concerns.of(
@@ -170,13 +171,28 @@ class ClusterFiguresTest {
   }
 
   @Test
-  void nobodyIsToStopANodeWhileACopyIsIncomplete() {
+  void aStalledReplicaIsNamedAndNoOtherNodeIsToBeStopped() {
     List<MemberAnswer> members =
-        Stream.of(100, 34, 100)
+        Stream.of(
+                new ReplicaAnswer(1, "leader", 2, "n:1", 900, 0, 1, true, 0),
+                new ReplicaAnswer(1, "follower", 2, "n:1", 400, 500, 1, false, 75),
+                new ReplicaAnswer(1, "follower", 2, "n:1", 900, 0, 1, true, 0))
             .map(
-                copy ->
+                replica ->
                     new MemberAnswer(
-                        "n", "n:1", "up", List.of(), true, "", "", "", "", "", 0, 0, copy))
+                        "n",
+                        "n:1",
+                        "up",
+                        List.of(),
+                        true,
+                        "",
+                        "",
+                        "",
+                        "",
+                        "",
+                        0,
+                        0,
+                        List.of(replica)))
             .toList();
     assertThat(
             Concerns.of(
@@ -185,7 +201,10 @@ class ClusterFiguresTest {
                 List.of(),
                 Instant.now()))
         .extracting(Concern::text)
-        .containsExactly("Some messages may have only 2 of 3 copies: do not stop another node.");
+        .containsExactly(
+            "The replica of Raft group 1 on node n has made no progress for 75 s (lag: 500 entries):"
+                + " see its log.",
+            "Some messages may have only 2 of 3 copies: do not stop another node.");
   }
 
   @Test

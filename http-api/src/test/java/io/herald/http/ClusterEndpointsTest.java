@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.http.answer.ReplicaAnswer;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -46,11 +47,14 @@ class ClusterEndpointsTest {
                 + "{\"name\":\"one\",\"address\":\"h1:1\",\"status\":\"up\",\"roles\":[\"broker\"],"
                 + "\"reachable\":true,\"version\":\"0.1.0\",\"tcp_address\":\"b1:2\","
                 + "\"http_address\":\"b1:3\",\"lookup_tcp_address\":\"b1:4\","
-                + "\"lookup_http_address\":\"b1:5\",\"partitions\":7,\"load\":1200,\"copy_percent\":100},"
+                + "\"lookup_http_address\":\"b1:5\",\"partitions\":7,\"load\":1200,"
+                + "\"replicas\":[{\"group\":0,\"role\":\"follower\",\"term\":4,\"leader\":\"h2:1\","
+                + "\"commit_index\":90,\"lag\":3,\"elections\":2,\"in_sync\":true,"
+                + "\"stalled_seconds\":0}]},"
                 + "{\"name\":\"\",\"address\":\"h2:1\",\"status\":\"down\",\"roles\":[],"
                 + "\"reachable\":false,\"version\":\"\",\"tcp_address\":\"\","
                 + "\"http_address\":\"\",\"lookup_tcp_address\":\"\",\"lookup_http_address\":\"\","
-                + "\"partitions\":-1,\"load\":-1,\"copy_percent\":-1}]}");
+                + "\"partitions\":-1,\"load\":-1,\"replicas\":[]}]}");
   }
 
   @Test
@@ -66,7 +70,20 @@ class ClusterEndpointsTest {
   }
 
   private MemberAnswer keeper(String address) {
-    return new MemberAnswer("", address, "up", List.of(), true, "", "", "", "", "", 0, 0, 100);
+    return new MemberAnswer(
+        "",
+        address,
+        "up",
+        List.of(),
+        true,
+        "",
+        "",
+        "",
+        "",
+        "",
+        0,
+        0,
+        List.of(new ReplicaAnswer(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
   }
 
   @Test

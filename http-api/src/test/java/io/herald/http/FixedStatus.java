@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.http.answer.ReplicaAnswer;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.util.List;
@@ -49,9 +50,9 @@ final class FixedStatus implements NodeStatus {
                 "b1:5",
                 7,
                 1200,
-                100),
+                List.of(new ReplicaAnswer(0, "follower", 4, "h2:1", 90, 3, 2, true, 0))),
             new MemberAnswer(
-                "", "h2:1", "down", List.of(), false, "", "", "", "", "", -1, -1, -1)));
+                "", "h2:1", "down", List.of(), false, "", "", "", "", "", -1, -1, List.of())));
   }
 
   @Override

@@ -40,6 +40,8 @@ class MonitoringTest {
       Set.of(
           "herald_complete_copies",
           "herald_disk_slow",
+          "herald_raft_elections_total",
+          "herald_raft_replica_stalled_seconds",
           "herald_lease_renewal_failures_total",
           "herald_leases_lost_total");
   private static final Pattern NAME = Pattern.compile("\\b(herald|jvm|process)_[a-z0-9_]+");
@@ -94,6 +96,8 @@ class MonitoringTest {
           Set.of(
               "herald_complete_copies",
               "herald_disk_slow",
+              "herald_raft_elections_total",
+              "herald_raft_replica_stalled_seconds",
               "herald_disk_free_bytes",
               "herald_disk_min_free_bytes");
       assertThat(missing(metrics(new HttpProbe(node.http())))).isEqualTo(absent);

@@ -141,6 +141,8 @@ class ThreeCopiesTest {
       metrics.append(new HttpProbe(nodes[node].http()).get("/metrics").text());
     }
     assertThat(MonitoringTest.missing(metrics.toString())).isEmpty();
+    assertThat(metrics).contains("herald_raft_term{group=\"0\"}", "herald_raft_commit_index{");
+    assertThat(nodes[0].logged("Raft group 0: ")).anyMatch(line -> line.contains("is the leader"));
     for (int node = 0; node < NODES; node++) {
       HttpProbe http = new HttpProbe(nodes[node].http());
       await(nodes[node], () -> http.post("/channel/create?topic=t&channel=c").status() == 200);
@@ -282,8 +284,9 @@ class ThreeCopiesTest {
 
   private long completeCopies() throws Exception {
     return new HttpProbe(nodes[1].lookupHttp())
-        .get("/cluster").json().findValuesAsText("copy_percent").stream()
-            .filter("100"::equals)
+        .get("/cluster").json().findValues("replicas").stream()
+            .map(replicas -> replicas.findValuesAsText("in_sync"))
+            .filter(inSync -> inSync.contains("true") && !inSync.contains("false"))
             .count();
   }
 }

@@ -1,11 +1,15 @@
 package io.herald.apps.admin;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.config.Endpoint;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HttpAnswers.CopiesLeft;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.http.answer.ReplicaAnswer;
 import java.io.PrintStream;
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
@@ -44,14 +48,24 @@ public final class ClusterCommand extends CommandGroup {
     ClusterAnswer cluster = client.read(answer, ClusterAnswer.class);
     String leader = cluster.leader().isEmpty() ? "" : ", led by " + cluster.leader();
     out.println("cluster " + cluster.cluster() + leader);
-    TextTable.of(cluster.members())
+    TextTable.of(cluster.members().stream().map(NodeRow::of).toList())
         .only(columns(cluster.completeCopies().isPresent()))
         .lines()
         .forEach(out::println);
+    printReplicas(cluster);
+    cluster.stallWarnings().forEach(out::println);
     cluster.copyWarning().ifPresent(out::println);
   }
 
-  private static String[] columns(boolean hasCopies) {
+  record NodeRow(@JsonUnwrapped MemberAnswer member, boolean inSync) {
+    static NodeRow of(MemberAnswer member) {
+      return new NodeRow(member, member.allReplicasInSync());
+    }
+  }
+
+  record ReplicaRow(String name, @JsonUnwrapped ReplicaAnswer replica) {}
+
+  private static String[] columns(boolean isReplicated) {
     return Stream.of(
             "NAME",
             "ADDRESS",
@@ -60,12 +74,40 @@ public final class ClusterCommand extends CommandGroup {
             "ROLES",
             "PARTITIONS",
             "LOAD",
-            "COPY%=COPY PERCENT",
+            "IN SYNC",
             "TCP=TCP ADDRESS",
             "HTTP=HTTP ADDRESS",
             "LOOKUP=LOOKUP HTTP ADDRESS")
-        .filter(column -> hasCopies || !column.startsWith("COPY"))
+        .filter(column -> isReplicated || !column.equals("IN SYNC"))
         .toArray(String[]::new);
+  }
+
+  /** Leaves out unreachable nodes, whose last report is out of date. */
+  private void printReplicas(ClusterAnswer cluster) {
+    List<ReplicaRow> rows =
+        cluster.members().stream()
+            .filter(MemberAnswer::reachable)
+            .flatMap(
+                node ->
+                    node.replicas().stream().map(each -> new ReplicaRow(node.displayName(), each)))
+            .sorted(Comparator.comparingInt(row -> row.replica().group()))
+            .toList();
+    if (!rows.isEmpty()) {
+      out.println();
+      TextTable.of(rows)
+          .only(
+              "GROUP",
+              "NAME",
+              "ROLE",
+              "LEADER",
+              "TERM",
+              "COMMIT INDEX",
+              "LAG",
+              "ELECTIONS",
+              "IN SYNC")
+          .lines()
+          .forEach(out::println);
+    }
   }
 
   @Command(

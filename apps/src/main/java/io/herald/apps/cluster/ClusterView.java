@@ -11,6 +11,7 @@ import io.herald.config.Settings;
 import io.herald.http.NodeStatus.Forgotten;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
+import io.herald.http.answer.ReplicaAnswer;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
@@ -87,7 +88,7 @@ public interface ClusterView {
    * @param lookupHttp address where consumers look up topics
    * @param partitions number of partitions that it runs
    * @param load their load in messages per second
-   * @param copyPercent how complete its replicas are; -1 if nodes do not keep copies
+   * @param replicas empty unless the store is replicated
    */
   public record NodeProfile(
       String name,
@@ -97,20 +98,20 @@ public interface ClusterView {
       String lookupHttp,
       int partitions,
       long load,
-      int copyPercent) {
+      List<ReplicaAnswer> replicas) {
     /** Stands for the profile of a node that has not sent one yet. */
-    static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, -1);
+    static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, List.of());
 
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
     /** The profile of a node whose ports are not open yet. */
-    public static NodeProfile starting(String name, int copyPercent) {
-      return copyPercent < 0 ? UNKNOWN : new NodeProfile(name, "", "", "", "", -1, -1, copyPercent);
+    public static NodeProfile starting(String name, List<ReplicaAnswer> replicas) {
+      return replicas.isEmpty() ? UNKNOWN : new NodeProfile(name, "", "", "", "", -1, -1, replicas);
     }
 
     /** The profile without the values that change while the node runs. */
     NodeProfile withoutLoad() {
-      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, -1);
+      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of());
     }
 
     /** The answer for a node that ended without leaving the cluster. */
@@ -134,7 +135,7 @@ public interface ClusterView {
           lookupHttp,
           partitions,
           load,
-          copyPercent);
+          replicas);
     }
 
     String toJson() {

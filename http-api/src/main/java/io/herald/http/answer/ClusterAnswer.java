@@ -1,5 +1,6 @@
 package io.herald.http.answer;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -14,7 +15,7 @@ import java.util.stream.Stream;
 public record ClusterAnswer(
     String cluster, String self, String leader, List<MemberAnswer> members) {
   private static final int COPIES = 3;
-  private static final int COMPLETE = 100;
+  private static final int STALLED_SECONDS = 60;
 
   public ClusterAnswer {
     members = List.copyOf(members);
@@ -33,12 +34,8 @@ public record ClusterAnswer(
    * on several nodes. A node whose replicas are incomplete may be one of a message's three.
    */
   public OptionalInt completeCopies() {
-    int complete =
-        (int)
-            members.stream()
-                .filter(member -> member.reachable() && member.copyPercent() == COMPLETE)
-                .count();
-    return members.stream().allMatch(member -> member.copyPercent() < 0)
+    int complete = (int) members.stream().filter(MemberAnswer::allReplicasInSync).count();
+    return members.stream().allMatch(member -> member.replicas().isEmpty())
         ? OptionalInt.empty()
         : OptionalInt.of(Math.max(0, Math.min(complete, COPIES - (members.size() - complete))));
   }
@@ -51,5 +48,26 @@ public record ClusterAnswer(
         : Optional.of(
             "Some messages may have only %d of %d copies: do not stop another node."
                 .formatted(complete.getAsInt(), COPIES));
+  }
+
+  /** A warning for each replica that has made no progress for a minute although it should. */
+  public List<String> stallWarnings() {
+    List<String> warnings = new ArrayList<>();
+    for (MemberAnswer member : members) {
+      for (ReplicaAnswer replica : member.replicas()) {
+        if (member.reachable() && replica.stalledSeconds() >= STALLED_SECONDS) {
+          warnings.add(
+              "The replica of Raft group %d on node %s has made no progress for %d s (%s): see its log."
+                  .formatted(
+                      replica.group(),
+                      member.displayName(),
+                      replica.stalledSeconds(),
+                      replica.leader().isEmpty()
+                          ? "no leader"
+                          : "lag: " + replica.lag() + " entries"));
+        }
+      }
+    }
+    return warnings;
   }
 }

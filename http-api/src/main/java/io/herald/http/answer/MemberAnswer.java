@@ -19,8 +19,8 @@ import java.util.List;
  * @param partitions number of partitions on the node; -1 if unknown
  * @param load of these partitions, in messages per second: one for each publish, each finish in a
  *     channel and each KiB; -1 if unknown
- * @param copyPercent how complete the node's replicas are, from 0 to 100; -1 if the store is not
- *     replicated, or if it is unknown
+ * @param replicas one for each Raft group that the node belongs to; empty if the store is not
+ *     replicated, or if they are unknown
  */
 public record MemberAnswer(
     String name,
@@ -35,12 +35,24 @@ public record MemberAnswer(
     String lookupHttpAddress,
     int partitions,
     long load,
-    int copyPercent) {
+    List<ReplicaAnswer> replicas) {
   public MemberAnswer {
     roles = List.copyOf(roles);
+    replicas = List.copyOf(replicas);
+  }
+
+  /** Whether the node is reachable and has replicas, all of which are in sync. */
+  public boolean allReplicasInSync() {
+    return reachable && !replicas.isEmpty() && replicas.stream().allMatch(ReplicaAnswer::inSync);
+  }
+
+  /** The node's name, or its address if the name is unknown. */
+  public String displayName() {
+    return name.isEmpty() ? address : name;
   }
 
   static MemberAnswer away(String address) {
-    return new MemberAnswer("", address, "away", List.of(), false, "", "", "", "", "", -1, -1, -1);
+    return new MemberAnswer(
+        "", address, "away", List.of(), false, "", "", "", "", "", -1, -1, List.of());
   }
 }

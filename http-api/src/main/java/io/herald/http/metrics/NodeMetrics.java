@@ -72,7 +72,9 @@ public final class NodeMetrics {
     scrape.addNode();
     scrape.addDisk(stats.disk());
     stats.leases().ifPresent(scrape::addLeases);
-    scrape.addMembers(cluster.get());
+    ClusterAnswer view = cluster.get();
+    scrape.addMembers(view);
+    scrape.all.addAll(RaftMetrics.of(view));
     scrape.addTimes(stats.times());
     jvm.get().scrape().forEach(scrape.all::add);
     return new MetricSnapshots(scrape.all);

@@ -113,7 +113,7 @@ public final class Detachment {
     for (Path group : groups) {
       if (ReplicaMachine.isHalfCopied(group) || !isMember(own.self(), group)) {
         throw new IllegalStateException(
-            ("this node has no complete copy of part %d of %d. Use a node with 100 under COPY%%, or"
+            ("this node has no complete copy of part %d of %d. Use a node that is IN SYNC, or"
                     + " remove other nodes from the cluster first")
                 .formatted(groups.indexOf(group) + 1, groups.size()));
       }

@@ -81,7 +81,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final StatusExchange statuses;
   private final List<Membership> groups = new CopyOnWriteArrayList<>();
   private final DiskWatch disk = new DiskWatch(groups, this::diskHasFailed);
-  private final CopyProgress progress;
+  private final ReplicaMonitor monitor;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> admitted = new CompletableFuture<>();
@@ -91,6 +91,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
   private final ScheduledExecutorService electing = thread("herald-replica-elect");
+  private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
   private volatile Consumer<Endpoint> whenEnded = node -> {};
   private volatile Identity identity;
   private volatile String obstacle = "Waiting for the other nodes";
@@ -118,8 +119,10 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     this.transport =
         new RaftTransport(
             settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
-    this.progress = new CopyProgress(settings.self(), groups);
     this.statuses = new StatusExchange(connections);
+    this.monitor =
+        new ReplicaMonitor(
+            settings.self(), groups, nodes -> connections.async(() -> peers(statuses.ask(nodes))));
   }
 
   /**
@@ -160,6 +163,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, DiskPace.CHECK_MILLIS, this::watch);
     repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
+    repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
   }
 
@@ -363,7 +367,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
-  /** Syncs the store, measures lag, balances leadership and removes surplus members. */
+  /** Syncs the store, balances leadership and removes surplus members. */
   private void maintainGroups() {
     makeDurable();
     if (groups.isEmpty()) {
@@ -374,21 +378,15 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     Placement placement = members.placement();
     for (Membership group : groups) {
       try {
-        if (group.isMember()) {
-          progress.compareWithLeader(group, answers);
-          if (placement.isKnown()) {
-            balanceLeadership(group, placement.preferredLeader(group.number()));
-            members.removeSurplus(group, placement);
-          }
+        if (group.isMember() && placement.isKnown()) {
+          balanceLeadership(group, placement.preferredLeader(group.number()));
+          members.removeSurplus(group, placement);
         }
       } catch (IOException | RuntimeException e) {
         LOG.debug("cannot maintain group {}", group.number(), e);
       }
     }
     members.forgetRemoved(placement);
-    if (!admitted.isDone()) {
-      progress.log();
-    }
   }
 
   private Map<Endpoint, NodeStatus> compareDisks() {
@@ -633,9 +631,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return admitted.thenCombine(balanced, (done, too) -> done);
   }
 
-  /** How complete this node's replicas are, in percent. */
-  public int copyPercent() {
-    return progress.percent();
+  /** The replicas that this node has or should have; empty until it knows its cluster. */
+  public List<ReplicaStatus> replicaStatuses() {
+    return monitor.statuses();
+  }
+
+  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
+  public Optional<String> laggingBecause() {
+    return monitor.lagging();
   }
 
   /** All nodes that keep copies, reachable or not. */
@@ -796,6 +799,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   public void close() throws IOException {
     syncing.shutdown();
     electing.shutdown();
+    monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
     for (Membership group : groups) {

@@ -123,10 +123,4 @@ class PlacementTest {
     assertThat(now.groupToRebalance(node(9))).isEmpty();
     assertThat(now.surplus(1)).isEmpty();
   }
-
-  @Test
-  void aCopyIsCompleteWhenItHasWhatWasCommittedSomeSecondsAgo() {
-    assertThat(CopyProgress.percent(100, 100, 5000)).isEqualTo(100);
-    assertThat(CopyProgress.percent(99, 100, 100)).isEqualTo(98);
-  }
 }

@@ -492,10 +492,41 @@ class ReplicasTest extends ThreeMachines {
   @Tag("long")
   void nobodyKnowsWithoutALeaderWhetherACopyIsComplete() throws Exception {
     store(0, 1, "one");
-    Await.until("all is there", () -> machines[2].replicas().copyPercent() == 100);
+    Await.until("all is there", () -> isInSync(2));
     stop(0);
     stop(1);
-    Await.until("the others may have more", () -> machines[2].replicas().copyPercent() < 100);
+    Await.until("the others may have more", () -> !isInSync(2));
+  }
+
+  @Test
+  void aReplicaThatMakesNoProgressIsReportedUntilItHasCaughtUp() {
+    store(0, 1, "one");
+    int leader = home(ID);
+    int follower = (leader + 1) % machines.length;
+    Replicas replicas = machines[follower].replicas();
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.laggingBecause().isEmpty());
+
+    machines[follower].disk().stall();
+    store(leader, 2, "two");
+    Await.until("it lags", LIMIT, replicas::laggingBecause, Optional::isPresent);
+    ReplicaStatus stalled =
+        Await.until(
+            "it is stalled",
+            LIMIT,
+            () -> replicas.replicaStatuses().get(replicas.partOf(ID)),
+            status -> status.stalledSeconds() > 0);
+    assertThat(stalled.inSync()).isFalse();
+    assertThat(stalled.lag()).isPositive();
+    assertThat(stalled.term()).isPositive();
+    assertThat(stalled.elections()).isPositive();
+
+    machines[follower].disk().answer();
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.laggingBecause().isEmpty());
+  }
+
+  private boolean isInSync(int machine) {
+    List<ReplicaStatus> replicas = machines[machine].replicas().replicaStatuses();
+    return !replicas.isEmpty() && replicas.stream().allMatch(ReplicaStatus::inSync);
   }
 
   /** That thread needs the log's lock, so nobody may wait for it while holding the lock. */

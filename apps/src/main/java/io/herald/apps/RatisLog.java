@@ -1,0 +1,69 @@
+package io.herald.apps;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.IThrowableProxy;
+import ch.qos.logback.core.UnsynchronizedAppenderBase;
+import io.herald.broker.stats.LogLimit;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Limits the warnings and errors of Ratis, which repeats them for every request while a node is
+ * down: each of its classes gets a few lines a minute. A warning is one line, with the root cause
+ * instead of a stack trace. Lower levels pass unchanged if the operator enables them.
+ */
+final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
+  static final String LOGGER = "org.apache.ratis";
+
+  private static final int LINES_MAX = 3;
+  private static final Duration INTERVAL = Duration.ofMinutes(1);
+
+  private final Map<String, LogLimit> limits = new ConcurrentHashMap<>(); // by class and level
+  private final Logger target;
+
+  private RatisLog(LoggerContext context) {
+    target = context.getLogger("Ratis");
+    setContext(context);
+  }
+
+  static void install(LoggerContext context) {
+    var appender = new RatisLog(context);
+    appender.start();
+    Logger ratis = context.getLogger(LOGGER);
+    ratis.setAdditive(false);
+    ratis.addAppender(appender);
+  }
+
+  @Override
+  protected void append(ILoggingEvent event) {
+    if (!event.getLevel().isGreaterOrEqual(Level.WARN)) {
+      target.callAppenders(event);
+      return;
+    }
+    String ending =
+        limits
+            .computeIfAbsent(
+                event.getLoggerName() + event.getLevel(),
+                first -> new LogLimit(LINES_MAX, INTERVAL))
+            .ending(System.nanoTime());
+    if (ending != null && event.getLevel().equals(Level.WARN)) {
+      target.warn("{}{}{}", event.getFormattedMessage(), rootCause(event), ending);
+    } else if (ending != null) {
+      target.callAppenders(event);
+    }
+  }
+
+  private static String rootCause(ILoggingEvent event) {
+    IThrowableProxy root = event.getThrowableProxy();
+    while (root != null && root.getCause() != null) {
+      root = root.getCause();
+    }
+    return root == null
+        ? ""
+        : ": " + (root.getMessage() == null ? root.getClassName() : root.getMessage());
+  }
+}

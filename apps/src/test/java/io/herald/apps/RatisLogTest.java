@@ -1,0 +1,39 @@
+package io.herald.apps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import java.io.IOException;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class RatisLogTest {
+  @Test
+  void repeatedWarningsAreLimitedAndHideNoOthers() {
+    var context = new LoggerContext();
+    var seen = new ListAppender<ILoggingEvent>();
+    seen.start();
+    context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(seen);
+    RatisLog.install(context);
+
+    Logger noisy = context.getLogger("org.apache.ratis.Noisy");
+    for (int n = 0; n < 1000; n++) {
+      noisy.warn("failed {}", n, new IOException(new IOException("refused")));
+    }
+    noisy.error("closed");
+    context.getLogger("org.apache.ratis.Other").warn("lost leadership");
+
+    assertThat(seen.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .containsExactly(
+            "failed 0: refused",
+            "failed 1: refused",
+            "failed 2: refused",
+            "closed",
+            "lost leadership");
+  }
+}

@@ -1,0 +1,64 @@
+package io.herald.persistence.replicated;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Decides whether a replica keeps up with its group. Like Kafka's {@code replica.lag.time.max.ms},
+ * it measures time and not entries, so the result does not depend on the load: what counts is how
+ * long a committed entry waits to be applied here. Times are those of {@link System#nanoTime}.
+ *
+ * <pre>
+ *            applied what the leader had committed 3 s ago
+ *  lagging ─────────────────────────────────────────────────► caught up
+ *  (at first) ◄──────────────────────────────────────────────
+ *            has not applied what was committed 10 s ago
+ * </pre>
+ */
+final class ReplicaLag {
+  private static final long CAUGHT_UP_NANOS = TimeUnit.SECONDS.toNanos(3);
+  private static final long LAGGING_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private record Commit(long index, boolean isFromLeader, long seenAt) {}
+
+  private final Deque<Commit> unapplied = new ArrayDeque<>(); // oldest first
+  private long committed = -1;
+  private long applied = -1;
+  private boolean isCaughtUp;
+
+  /**
+   * Records the commit index of any replica of the group.
+   *
+   * @param isFromLeader whether it is current; that of a follower is only a lower bound
+   */
+  void onCommitted(long index, boolean isFromLeader, long now) {
+    committed = Math.max(committed, index);
+    unapplied.add(new Commit(committed, isFromLeader, now));
+  }
+
+  /** Records this replica's applied index, and decides. */
+  void onApplied(long index, long now) {
+    applied = index;
+    for (Commit oldest = unapplied.peek(); oldest != null; oldest = unapplied.peek()) {
+      long age = now - oldest.seenAt();
+      if (oldest.index() <= applied) {
+        isCaughtUp |= oldest.isFromLeader() && age <= CAUGHT_UP_NANOS;
+      } else if (age > LAGGING_NANOS) {
+        isCaughtUp = false;
+      } else {
+        break;
+      }
+      unapplied.remove();
+    }
+  }
+
+  boolean isCaughtUp() {
+    return isCaughtUp;
+  }
+
+  /** The number of entries that are known to be committed and are not applied here. */
+  long entries() {
+    return Math.max(0, committed - applied);
+  }
+}

@@ -1,0 +1,233 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.StatusExchange.GroupStatus;
+import io.herald.persistence.replicated.StatusExchange.NodeStatus;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.apache.ratis.server.DivisionInfo;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Measures this node's replicas for metrics and readiness, and logs elections and lag. It asks the
+ * leaders for their commit indexes instead of trusting what replication delivers, because a replica
+ * that has stopped following would seem up to date. One thread calls {@link #measure}; any may read
+ * the results.
+ */
+final class ReplicaMonitor {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaMonitor.class);
+
+  /** The time between two calls of {@link #measure}. */
+  static final long INTERVAL_MILLIS = 500;
+
+  /** While all replicas are in sync, other nodes are polled only in every fourth measurement. */
+  private static final int MEASUREMENTS_PER_POLL = 4;
+
+  private static final int LOGGED_PERCENT_STEP = 10;
+
+  private final Endpoint self;
+  private final List<Membership> groups;
+  private final Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask;
+  private final Map<Integer, Replica> replicas = new HashMap<>(); // by group
+  private CompletableFuture<Map<Endpoint, NodeStatus>> poll; // null unless one is in progress
+  private int measurements;
+  private volatile List<ReplicaStatus> statuses = List.of();
+  private volatile Optional<String> lagging = Optional.of("replica lag has not been measured yet");
+
+  /**
+   * Measures nothing before the first call of {@link #measure}.
+   *
+   * @param ask polls nodes of this cluster; completes with those that answer in time
+   */
+  ReplicaMonitor(
+      Endpoint self,
+      List<Membership> groups,
+      Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask) {
+    this.self = self;
+    this.groups = groups;
+    this.ask = ask;
+  }
+
+  /** The replicas that this node has or should have, by group. */
+  List<ReplicaStatus> statuses() {
+    return statuses;
+  }
+
+  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
+  Optional<String> lagging() {
+    return lagging;
+  }
+
+  void measure() {
+    if (groups.isEmpty()) {
+      return;
+    }
+    Map<Endpoint, NodeStatus> answers = takeAnswers();
+    List<ReplicaStatus> measured = new ArrayList<>();
+    List<String> behind = new ArrayList<>();
+    Set<Endpoint> toAsk = new HashSet<>();
+    for (Membership group : groups) {
+      if (group.number() > 0 && isNotNeeded(group)) {
+        replicas.remove(group.number());
+        continue;
+      }
+      Replica replica = replicas.computeIfAbsent(group.number(), number -> new Replica(group));
+      measured.add(replica.measure(StatusExchange.parts(answers, group.number())));
+      replica.problem.ifPresent(behind::add);
+      toAsk.addAll(group.leader().map(leader -> List.of(leader.node())).orElseGet(group::nodes));
+    }
+    statuses = List.copyOf(measured);
+    lagging =
+        behind.isEmpty()
+            ? Optional.empty()
+            : Optional.of(String.join("; ", behind) + ". Do not stop another node");
+    toAsk.remove(self);
+    boolean isDue =
+        ++measurements % MEASUREMENTS_PER_POLL == 0
+            || !measured.stream().allMatch(ReplicaStatus::inSync);
+    if (poll == null && isDue && !toAsk.isEmpty()) {
+      poll = ask.apply(toAsk).exceptionally(failure -> Map.of());
+    }
+  }
+
+  /** Does not wait, so that a silent node delays no measurement. */
+  private Map<Endpoint, NodeStatus> takeAnswers() {
+    if (poll == null || !poll.isDone()) {
+      return Map.of();
+    }
+    Map<Endpoint, NodeStatus> answers = poll.join();
+    poll = null;
+    return answers;
+  }
+
+  /** Whether a group has enough replicas without this node, which may be making another one. */
+  private boolean isNotNeeded(Membership group) {
+    List<Endpoint> nodes = group.nodes();
+    return group.isElsewhere() || (nodes.size() >= Placement.COPIES && !nodes.contains(self));
+  }
+
+  /** The state of a replica as Ratis reports it. */
+  private record RaftState(String role, long term, boolean isLed, long applied) {
+    static final RaftState NONE = new RaftState("follower", 0, false, -1);
+
+    static RaftState of(Membership group) {
+      try {
+        DivisionInfo info = group.division().getInfo();
+        return new RaftState(
+            info.getCurrentRole().name().toLowerCase(Locale.ROOT),
+            info.getCurrentTerm(),
+            info.getLeaderId() != null
+                && info.getLeaderId().toString().equals(group.group().leader()),
+            info.getLastAppliedIndex());
+      } catch (IOException | IllegalStateException notRunning) {
+        return NONE;
+      }
+    }
+  }
+
+  /** What is remembered of one replica between measurements. */
+  private final class Replica {
+    private final Membership group;
+    private final ReplicaLag lag = new ReplicaLag();
+    private boolean isVoter;
+    private boolean isListedByLeader; // a replica that installs a snapshot may not know it
+    private long electedTerm = -1;
+    private long elections;
+    private long applied;
+    private int copiedPercent;
+    private long progressedAt = System.nanoTime();
+    private boolean hasWarned;
+    private boolean wasInSync;
+    private Optional<String> problem = Optional.empty();
+
+    Replica(Membership group) {
+      this.group = group;
+    }
+
+    ReplicaStatus measure(List<GroupStatus> others) {
+      long now = System.nanoTime();
+      Optional<GroupStatus> own = group.part();
+      RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
+      isVoter = own.map(part -> part.members().contains(part.self())).orElse(false);
+      Admission.leader(others)
+          .map(part -> part.members().stream().map(Member::node).anyMatch(self::equals))
+          .ifPresent(isListed -> isListedByLeader = isListed);
+      own.ifPresent(part -> lag.onCommitted(part.committed(), part.leads(), now));
+      others.forEach(part -> lag.onCommitted(part.committed(), part.leads(), now));
+      lag.onApplied(raft.applied(), now);
+
+      String leader = group.leader().map(member -> member.node().toString()).orElse("");
+      if (raft.isLed() && !leader.isEmpty() && raft.term() > electedTerm) {
+        electedTerm = raft.term();
+        elections++;
+        LOG.info("Raft group {}: {} is the leader in term {}", group.number(), leader, raft.term());
+      }
+      boolean isIntact = group.machine().filter(ReplicaMachine::isIntact).isPresent();
+      boolean isInSync = isVoter && isIntact && lag.isCaughtUp() && group.hasLeader();
+      if (trackProgress(raft.applied()) || isInSync) {
+        progressedAt = now;
+      }
+      updateProblem(isInSync);
+      return new ReplicaStatus(
+          group.number(),
+          isVoter ? raft.role() : "learner",
+          raft.term(),
+          leader,
+          own.map(GroupStatus::committed).orElse(-1L),
+          lag.entries(),
+          elections,
+          isInSync,
+          TimeUnit.NANOSECONDS.toSeconds(now - progressedAt));
+    }
+
+    /** Returns whether the replica has applied or copied anything since the last call. */
+    private boolean trackProgress(long nowApplied) {
+      int percent = group.machine().map(ReplicaMachine::copiedPercent).orElse(0);
+      boolean hasProgressed = nowApplied != applied || percent != copiedPercent;
+      if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP) {
+        LOG.info("Raft group {}: copied {} % of a snapshot", group.number(), percent);
+      }
+      applied = nowApplied;
+      copiedPercent = percent;
+      return hasProgressed;
+    }
+
+    /** A group without any leader is not this node's fault, and concerns only its own topics. */
+    private void updateProblem(boolean isInSync) {
+      boolean isLagging =
+          (isVoter || isListedByLeader)
+              && !lag.isCaughtUp()
+              && (lag.entries() > 0 || group.hasLeader());
+      problem =
+          isLagging
+              ? Optional.of(
+                  "the replica of Raft group %d is catching up (lag: %d entries)"
+                      .formatted(group.number(), lag.entries()))
+              : Optional.empty();
+      if (isLagging && wasInSync && !hasWarned) {
+        hasWarned = true;
+        LOG.warn(
+            "Raft group {}: this node's replica is {} entries behind. The node is not ready until"
+                + " it has caught up; do not stop another node",
+            group.number(),
+            lag.entries());
+      } else if (isInSync && hasWarned) {
+        hasWarned = false;
+        LOG.info("Raft group {}: this node's replica is in sync again", group.number());
+      }
+      wasInSync |= isInSync;
+    }
+  }
+}
