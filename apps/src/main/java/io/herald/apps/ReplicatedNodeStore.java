@@ -8,6 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.ClusterDetachCommand;
 import io.herald.apps.cluster.EarlyRemoval;
 import io.herald.broker.BrokerStore;
+import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -91,6 +92,7 @@ final class ReplicatedNodeStore implements NodeStore {
     return new ReplicaSettings(
         cluster.clusterName(),
         cluster.announcedAddress(),
+        zone(settings.broker()),
         cluster.listenAddress(),
         cluster.clusterSeed(),
         directory.resolve(ClusterDetachCommand.COPIES),
@@ -98,6 +100,13 @@ final class ReplicatedNodeStore implements NodeStore {
         Math.max(commandBytes, StoreSettings.BATCH_BYTES_MAX) + EVENT_ROOM_BYTES,
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         Optional.of(new RaftTls(keys.shown(), keys.accepted(), keys::refused)));
+  }
+
+  /** Zones of different regions may have the same name. */
+  private static String zone(BrokerSettings broker) {
+    return broker.topologyRegion().isEmpty()
+        ? broker.topologyZone()
+        : broker.topologyRegion() + "/" + broker.topologyZone();
   }
 
   /** Refuses to open a copy without the others, which would miss what is stored then. */

@@ -200,7 +200,8 @@ public record BrokerSettings(
   static final Setting<String> TOPOLOGY_ZONE =
       Setting.ofNsqd("topology-zone", TEXT, "")
           .meaning(
-              "Zone of the region in which this node runs; consumers of the same zone come first.");
+              "Zone of the region in which this node runs; consumers of the same zone come first."
+                  + " With --store=replicated, replicas are spread over zones.");
 
   // Bounds of memory, threads and waiting times that nsqd does not have.
 

@@ -70,7 +70,7 @@ final class ClusterRoutes {
             "POST",
             "/cluster/free",
             ADMIN_NODE,
-            exchange -> removed(node.free(node(exchange)), noCopy))
+            exchange -> removed(orCannotLeave(node.free(node(exchange))), noCopy))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node));
   }
 
@@ -98,16 +98,17 @@ final class ClusterRoutes {
    * Starts moving a node's replicas to other nodes; repeating the request reports how many remain.
    */
   private static CompletionStage<CopiesLeft> remove(Exchange exchange, NodeStatus node) {
-    return node.remove(node(exchange))
-        .handle(
-            (left, failure) -> {
-              if (HttpError.rootOf(failure) instanceof IllegalStateException refusal) {
-                throw new HttpError(409, "CANNOT_LEAVE", refusal.getMessage());
-              } else if (failure != null) {
-                throw new CompletionException(failure);
-              }
-              return new CopiesLeft(left);
-            });
+    return orCannotLeave(node.remove(node(exchange))).thenApply(CopiesLeft::new);
+  }
+
+  private static <T> CompletionStage<T> orCannotLeave(CompletionStage<T> change) {
+    return change.exceptionally(
+        failure -> {
+          if (HttpError.rootOf(failure) instanceof IllegalStateException refusal) {
+            throw new HttpError(409, "CANNOT_LEAVE", refusal.getMessage());
+          }
+          throw new CompletionException(failure);
+        });
   }
 
   private static CompletionStage<Done> removed(CompletionStage<Forgotten> result, String unknown) {

@@ -126,9 +126,7 @@ public final class StoreChange {
         LogRecord state = events(change).get(0);
         return store -> store.saveSnapshotHere(id, state, timestamp);
       case DELETE_SNAPSHOTS:
-        var which =
-            SnapshotSelectionCriteria.create(
-                change.getLong(), change.getLong(), change.getLong(), change.getLong());
+        SnapshotSelectionCriteria which = criteria(change);
         return store -> store.deleteSnapshotsHere(id, which);
       case DELETE_EVENTS:
         long highest = change.getLong();
@@ -150,6 +148,10 @@ public final class StoreChange {
         long timestamp = change.getLong();
         snapshots.save(id, events(change).get(0), timestamp);
       }
+      case DELETE_SNAPSHOTS -> {
+        SnapshotSelectionCriteria which = criteria(change);
+        snapshots.delete(id, name -> name.matches(which));
+      }
       case DELETE_EVENTS -> log.deleteTo(change.getLong());
       default -> throw new IllegalArgumentException("not part of a copy: " + kind);
     }
@@ -169,6 +171,11 @@ public final class StoreChange {
     var name = new byte[Short.toUnsignedInt(change.getShort())];
     change.get(name);
     return new String(name, StandardCharsets.UTF_8);
+  }
+
+  private static SnapshotSelectionCriteria criteria(ByteBuffer change) {
+    return SnapshotSelectionCriteria.create(
+        change.getLong(), change.getLong(), change.getLong(), change.getLong());
   }
 
   private static List<LogRecord> events(ByteBuffer records) {

@@ -7,6 +7,7 @@ import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,6 +26,8 @@ import java.util.stream.Stream;
  *   <li>A new disk copies the members' data and then becomes a member by a change of the group's
  *       configuration, replacing any disk that its node has lost. Until then it has no vote and
  *       does not count towards a quorum.
+ *   <li>A member that has lost its replica of a group is removed from that group first, and then
+ *       joins it as a new one. So no node counts on the entries and votes that it has lost.
  * </ul>
  */
 final class Admission {
@@ -59,6 +62,8 @@ final class Admission {
     WAIT,
     /** It makes a copy, and asks the leader to become a member. */
     COPY,
+    /** It has lost its replica, and asks the leader to remove it from the group. */
+    RESIGN,
     /** The group has enough replicas on other nodes. */
     PASS,
     /** A committed configuration no longer includes it. */
@@ -92,7 +97,7 @@ final class Admission {
           ? Entry.into(cluster)
           : Entry.waiting(
               "This node joins when the cluster that %s belongs to has a leader. %s"
-                  .formatted(node, whyNoLeader(own.self(), List.of(), seeds, others)));
+                  .formatted(node, whyNoLeader(own, 0, List.of(), seeds, others)));
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
@@ -118,8 +123,11 @@ final class Admission {
         founders.stream()
             .min(Comparator.comparing(founder -> founder.node().toString()))
             .orElseThrow();
+    Map<Member, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
+    others.values().forEach(other -> zones.put(other.self(), other.zone()));
+    List<Member> ring = Placement.ring(founders, zones);
     return first.equals(own.self())
-        ? Entry.into(Cluster.begin(own.name(), own.self(), founders, seeds.size()))
+        ? Entry.into(Cluster.begin(own.name(), own.self(), ring, seeds.size()))
         : Entry.waiting("Waiting until " + first.node() + " begins the cluster");
   }
 
@@ -188,7 +196,7 @@ final class Admission {
    */
   static Step next(
       Member self, Optional<GroupStatus> own, Collection<GroupStatus> others, boolean isWanted) {
-    if (own.isPresent() && own.get().members().contains(self)) {
+    if (own.isPresent() && own.get().hasMember(self)) {
       return others.stream().anyMatch(other -> other.excludes(self, own.get()))
           ? Step.LEAVE
           : Step.STAY;
@@ -196,23 +204,12 @@ final class Admission {
     Optional<GroupStatus> leader = leader(others);
     if (leader.isEmpty()) {
       return Step.WAIT;
+    } else if (own.isEmpty() && !leader.get().hasReleased(self)) {
+      return leader.get().members().contains(self) ? Step.RESIGN : Step.WAIT;
     }
     return own.isPresent() || isWanted || replacesLostDisk(self, leader.get().members())
         ? Step.COPY
         : Step.PASS;
-  }
-
-  /**
-   * Whether every group has a quorum without a disk, so that its data may be deleted. Until then, a
-   * damaged replica may still be the most complete one.
-   */
-  static boolean hasQuorumWithout(Member self, Cluster cluster, Collection<NodeStatus> others) {
-    return parts(cluster, others)
-            .filter(part -> part.hasQuorumWithout(self))
-            .mapToInt(GroupStatus::number)
-            .distinct()
-            .count()
-        == cluster.parts();
   }
 
   /**
@@ -270,29 +267,31 @@ final class Admission {
   /**
    * Explains why a group has no leader, so that the operator does not delete the best replica.
    *
-   * @param known the members of the group; if empty, those of the first group are taken
+   * @param known the members of the group; empty if this node does not know them
    * @param answers of the nodes that can be reached
    */
   static String whyNoLeader(
-      Member self, List<Member> known, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
+      NodeStatus own,
+      int number,
+      List<Member> known,
+      List<Endpoint> seeds,
+      Map<Endpoint, NodeStatus> answers) {
     List<Member> members =
         Stream.concat(
                 Stream.of(known),
-                answers.values().stream()
-                    .flatMap(other -> other.parts().stream())
-                    .filter(part -> part.number() == 0)
-                    .map(GroupStatus::members))
+                StatusExchange.parts(answers, number).stream().map(GroupStatus::members))
             .filter(each -> !each.isEmpty())
             .findFirst()
             .orElseGet(() -> seeds.stream().map(seed -> new Member("", seed)).toList());
     List<Endpoint> silent = new ArrayList<>();
     List<Endpoint> renewed = new ArrayList<>();
     for (Member member : members) {
-      NodeStatus answer = answers.get(member.node());
-      boolean isHere = member.node().equals(self.node());
-      if (answer == null && !isHere) {
+      NodeStatus answer =
+          member.node().equals(own.self().node()) ? own : answers.get(member.node());
+      if (answer == null) {
         silent.add(member.node());
-      } else if (!member.disk().isEmpty() && !member.equals(isHere ? self : answer.self())) {
+      } else if (answer.quarantined().contains(number)
+          || (!member.disk().isEmpty() && !member.equals(answer.self()))) {
         renewed.add(member.node());
       }
     }
@@ -306,7 +305,7 @@ final class Admission {
       return "Waiting until the nodes that keep copies agree on a leader";
     }
     String lost =
-        "%s came back with a new disk and cannot vote. Do not delete any data directory"
+        "%s came back with a new or damaged disk and cannot vote. Do not delete any data directory"
             .formatted(names(renewed, " and "));
     if (missing > silent.size()) {
       return "No leader can be elected: %s; see herald cluster detach".formatted(lost);

@@ -104,6 +104,11 @@ final class Appender extends LogAppenderBase {
       } catch (IOException | RuntimeException e) {
         LOGGER.debug("{} cannot send", this, e);
       }
+      if (!hasProgressed && getLeaderState().isFollowerBootstrapping(getFollower())) {
+        // Makes Ratis check whether a joining replica is lost. A busy leader never does otherwise,
+        // and would refuse all further membership changes.
+        getLeaderState().onFollowerSuccessAppendEntries(getFollower());
+      }
       failures = hasProgressed ? 0 : Math.min(DOUBLINGS_MAX, failures + 1);
     }
   }
@@ -123,12 +128,10 @@ final class Appender extends LogAppenderBase {
     FollowerInfo follower = getFollower();
     long next = follower.getNextIndex();
     AppendEntriesRequestProto request =
-        getLeaderState()
-            .newAppendEntriesRequestProto(
-                follower,
-                isHeartbeat ? List.of() : entriesFrom(next),
-                entryBefore(next),
-                calls.getAndIncrement());
+        request(
+            entryBefore(next),
+            isHeartbeat ? List.of() : entriesFrom(next),
+            calls.getAndIncrement());
     boolean isEmpty = request.getEntriesCount() == 0;
     follower.updateLastRpcSendTime(isEmpty);
     AppendEntriesReplyProto reply = transport.appendEntries(request, this::sendHeartbeat);
@@ -149,6 +152,24 @@ final class Appender extends LogAppenderBase {
     }
     getLeaderState().onAppendEntriesReply(this, reply);
     return reply.getResult() == AppendResult.SUCCESS;
+  }
+
+  /**
+   * Commits only entries that the request shows to be the leader's (Raft paper, section 5.3).
+   * Without a previous entry, Ratis would commit one more, which may be a deposed leader's.
+   */
+  private AppendEntriesRequestProto request(
+      TermIndex previous, List<LogEntryProto> entries, long callId) {
+    AppendEntriesRequestProto request =
+        getLeaderState().newAppendEntriesRequestProto(getFollower(), entries, previous, callId);
+    if (previous != null) {
+      return request;
+    }
+    long verified =
+        entries.isEmpty() ? RaftLog.INVALID_LOG_INDEX : entries.get(entries.size() - 1).getIndex();
+    return request.toBuilder()
+        .setLeaderCommit(Math.min(request.getLeaderCommit(), verified))
+        .build();
   }
 
   private List<LogEntryProto> entriesFrom(long first) throws IOException {
@@ -183,13 +204,7 @@ final class Appender extends LogAppenderBase {
    */
   private boolean sendHeartbeat() {
     try {
-      onAnswered(
-          transport.heartbeat(
-              getLeaderState()
-                  .newAppendEntriesRequestProto(getFollower(), List.of(), null, 0)
-                  .toBuilder()
-                  .setLeaderCommit(RaftLog.INVALID_LOG_INDEX)
-                  .build()));
+      onAnswered(transport.heartbeat(request(null, List.of(), 0)));
       return true;
     } catch (IOException failure) {
       return failure instanceof UnknownHostException; // DNS is away, not the follower

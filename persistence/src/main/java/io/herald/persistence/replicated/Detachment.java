@@ -7,7 +7,6 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -19,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
-import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,7 +83,7 @@ public final class Detachment {
   private void run() throws IOException {
     List<Path> groups = groups();
     for (Path group : groups) { // finds gaps before anything is changed
-      read(group, ReplicaMachine.durable(group, new LeaseRows(), store::expect), entry -> {});
+      read(group, AppliedState.read(group), entry -> {});
     }
     Files.write(directory.resolve(BEGUN), new byte[0]);
     PrivateDirectory.sync(directory);
@@ -109,20 +107,33 @@ public final class Detachment {
   /** The directories of all groups that the cluster has; none if it has never begun. */
   private List<Path> groups() throws IOException {
     Identity own = Identity.read(directory);
-    List<Path> groups = own.cluster().map(all -> all.directories(directory)).orElse(List.of());
-    for (Path group : groups) {
-      if (ReplicaMachine.isHalfCopied(group) || !isMember(own.self(), group)) {
-        throw new IllegalStateException(
-            ("this node has no complete copy of part %d of %d. Use a node that is IN SYNC, or"
-                    + " remove other nodes from the cluster first")
-                .formatted(groups.indexOf(group) + 1, groups.size()));
+    List<Path> groups = new ArrayList<>();
+    for (Path live : own.cluster().map(all -> all.directories(directory)).orElse(List.of())) {
+      Path group = Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
+      AppliedState applied;
+      try {
+        applied = AppliedState.read(group);
+      } catch (RaftFiles.DamagedException damaged) {
+        throw new IllegalStateException(damaged.getMessage() + ". Use another node", damaged);
       }
+      if (!isMember(own.self(), group, applied)) {
+        throw new IllegalStateException(
+            ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
+                    + " or remove other nodes from the cluster first")
+                .formatted(groups.size()));
+      } else if (applied.isCatchingUp() && !acceptsDamage) {
+        throw new IllegalStateException(
+            ("this node was still catching up in Raft group %d. If no other node has a better"
+                    + " replica, add --accept-damage")
+                .formatted(groups.size()));
+      }
+      groups.add(group);
     }
     return groups;
   }
 
   /** Whether this disk is a member in the group's last configuration. */
-  private boolean isMember(Member self, Path group) throws IOException {
+  private boolean isMember(Member self, Path group, AppliedState applied) throws IOException {
     Path first = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
     List<LogEntryProto> last = new ArrayList<>();
     if (Files.exists(first)) {
@@ -130,7 +141,7 @@ public final class Detachment {
     }
     read(
         group,
-        ReplicaMachine.durable(group, new LeaseRows(), (id, highest) -> {}),
+        applied,
         entry -> {
           if (entry.hasConfigurationEntry()) {
             last.add(entry);
@@ -144,31 +155,25 @@ public final class Detachment {
   private void applyAll(List<Path> groups) throws IOException {
     changes = 0;
     for (Path group : groups) {
-      var leases = new LeaseRows();
-      long applied = ReplicaMachine.durable(group, leases, store::expect);
+      AppliedState applied = AppliedState.read(group);
+      applied.lengths().forEach(store::expect);
       read(
           group,
           applied,
           entry -> {
-            if (entry.getIndex() > applied && entry.hasStateMachineLogEntry()) {
-              apply(entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(), leases);
+            if (entry.getIndex() > applied.index() && entry.hasStateMachineLogEntry()) {
+              apply(
+                  entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(),
+                  applied.leases());
             }
           });
     }
   }
 
-  private void read(Path group, long applied, Consumer<LogEntryProto> entries) throws IOException {
+  private void read(Path group, AppliedState applied, Consumer<LogEntryProto> entries)
+      throws IOException {
     try {
-      RaftFiles.read(
-          group,
-          applied,
-          (index, bytes) -> {
-            try {
-              entries.accept(LogEntryProto.parseFrom(bytes));
-            } catch (InvalidProtocolBufferException impossible) { // its checksum is right
-              throw new UncheckedIOException(impossible);
-            }
-          });
+      RaftFiles.read(group, applied, (index, bytes) -> entries.accept(RaftFiles.parse(bytes)));
     } catch (RaftFiles.DamagedException damaged) {
       if (!acceptsDamage) {
         throw new IllegalStateException(

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -20,7 +21,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 
 /**
  * This node's member id and cluster, stored in a file beside Raft's logs. It changes when the node
- * begins or finds its cluster, and when it has lost what it had stored.
+ * founds or finds its cluster.
  *
  * @param changeBytesMax the largest change that this disk must be able to read, whatever today's
  *     settings say
@@ -36,7 +37,7 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
    *
    * @param id unlike that of any other cluster, also of one with the same name
    * @param parts the number of Raft groups, which never changes
-   * @param founders the members that begin it
+   * @param founders the members that found it, in the order of {@link Placement#ring}
    */
   record Cluster(String id, int parts, List<Member> founders) {
     /** A cluster that one disk begins. No disk does so twice. */
@@ -80,15 +81,23 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
   /**
    * The status for other nodes; it names the cluster only if this disk founds it or has data of it.
    */
-  NodeStatus status(String name, Optional<DiskStatus> disk, List<GroupStatus> parts) {
+  NodeStatus status(
+      String name,
+      String zone,
+      Optional<DiskStatus> disk,
+      List<GroupStatus> parts,
+      Set<Integer> quarantined) {
+    boolean hasData =
+        !quarantined.isEmpty() || parts.stream().anyMatch(part -> !part.members().isEmpty());
     return new NodeStatus(
         name,
         self,
+        zone,
         changeBytesMax,
         disk,
-        cluster.filter(
-            found -> begins || parts.stream().anyMatch(part -> !part.members().isEmpty())),
-        parts);
+        cluster.filter(found -> begins || hasData),
+        parts,
+        quarantined);
   }
 
   /**
@@ -103,11 +112,6 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
   /** The same identity after all groups that it founds have been created on the disk. */
   Identity begun() {
     return new Identity(self, changeBytesMax, cluster, false);
-  }
-
-  /** A new member in the same cluster, because this disk has lost something. */
-  Identity renewed(RandomGenerator random) {
-    return new Identity(Member.create(self.node(), random), changeBytesMax, cluster, false);
   }
 
   Identity taking(int bytesMax) {

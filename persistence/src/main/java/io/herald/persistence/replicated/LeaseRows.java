@@ -191,6 +191,18 @@ final class LeaseRows {
         });
   }
 
+  /** The rows that {@link #toBytes} has serialized. */
+  static LeaseRows of(byte[] bytes) throws IOException {
+    var rows = new LeaseRows();
+    rows.read(bytes);
+    return rows;
+  }
+
+  /** Replaces all rows with those that {@link #toBytes} has serialized. */
+  void read(byte[] bytes) throws IOException {
+    read(new DataInputStream(new ByteArrayInputStream(bytes)));
+  }
+
   /** Replaces all rows. */
   synchronized void read(DataInputStream in) throws IOException {
     sessions.clear();

@@ -26,13 +26,16 @@ import org.slf4j.LoggerFactory;
  * The members of all Raft groups, and how nodes are added and removed ({@link Placement}).
  *
  * @param seeds the nodes that should keep copies, by the settings of this one
+ * @param zones the zone of this node, and of each other one that answered the last poll;
+ *     thread-safe
  */
 record Members(
     Member self,
     List<Endpoint> seeds,
     List<Membership> groups,
     LeaseTable leases,
-    ToIntFunction<String> partOf) {
+    ToIntFunction<String> partOf,
+    Map<Endpoint, String> zones) {
   private static final Logger LOG = LoggerFactory.getLogger(Members.class);
 
   /** Instead of a session: the key of such a lease is a node that is to leave. */
@@ -83,7 +86,7 @@ record Members(
    * groups have the same members.
    */
   boolean canWait(Membership group) {
-    return !group.hasLeader() && group.number() > 0 && groups.size() > Placement.COPIES;
+    return !group.hasLeader() && group.number() > 0 && nodes().size() > Placement.COPIES;
   }
 
   /** Removes a surplus member from a group, if all other replicas are intact. */
@@ -94,7 +97,7 @@ record Members(
         || (isOwn
             ? group.number() == 0
             : !group.leads() || !placement.leaving().contains(surplus.get()))
-        || !areIntact(group, surplus.get())) {
+        || !areIntact(group, surplus.get(), placement.leaving())) {
       return;
     }
     if (isOwn && group.leads()) {
@@ -110,9 +113,12 @@ record Members(
     }
   }
 
-  private static boolean areIntact(Membership group, Endpoint except) throws IOException {
+  /** Other nodes that are leaving may have been switched off already. */
+  private static boolean areIntact(Membership group, Endpoint except, Set<Endpoint> leaving)
+      throws IOException {
     for (Member member : group.others()) {
       if (!member.node().equals(except)
+          && !leaving.contains(member.node())
           && !new RemoteReplica(group.group(), member).fitness().countsAsCopy()) {
         return false;
       }
@@ -148,14 +154,20 @@ record Members(
     }
   }
 
+  /** Notes which other nodes are reachable, and their zones. */
+  void noteZones(Map<Endpoint, NodeStatus> answers) {
+    Set<Endpoint> reachable = new HashSet<>(Set.of(self.node()));
+    for (NodeStatus other : answers.values()) {
+      reachable.add(other.self().node());
+      zones.put(other.self().node(), other.zone());
+    }
+    zones.keySet().retainAll(reachable);
+  }
+
   /** Joins and leaves groups according to the statuses of the other nodes. */
   void update(Map<Endpoint, NodeStatus> answers) {
-    Placement placement = placement();
-    Set<Integer> wanted = new HashSet<>(placement.missing(self.node()));
-    wanted.add(0);
-    if (answers.keySet().containsAll(groups.get(0).others().stream().map(Member::node).toList())) {
-      placement.groupToRebalance(self.node()).ifPresent(wanted::add);
-    }
+    noteZones(answers);
+    Set<Integer> wanted = placement().wanted(self.node());
     for (Membership group : groups) {
       try {
         group.update(
@@ -180,7 +192,7 @@ record Members(
   }
 
   /** What keeps this node from starting, in a sentence. */
-  String obstacle(Map<Endpoint, NodeStatus> answers) {
+  String obstacle(NodeStatus own, Map<Endpoint, NodeStatus> answers) {
     Membership group =
         groups.stream().filter(each -> !each.hasPlace()).findFirst().orElse(groups.get(0));
     Optional<Member> leader = group.leader();
@@ -193,7 +205,8 @@ record Members(
     }
     return leader
         .map(copied -> "Copying the store of " + copied.node())
-        .orElseGet(() -> Admission.whyNoLeader(self, group.members(), seeds, answers));
+        .orElseGet(
+            () -> Admission.whyNoLeader(own, group.number(), group.members(), seeds, answers));
   }
 
   /** The current members of each group, from which the desired ones are calculated. */
@@ -202,7 +215,8 @@ record Members(
     return new Placement(
         groups.stream().map(group -> Set.copyOf(group.nodes())).toList(),
         leaving(),
-        isNew ? Set.copyOf(seeds) : Set.of());
+        isNew ? Set.copyOf(seeds) : Set.of(),
+        Map.copyOf(zones));
   }
 
   /** The nodes that are marked for removal. */
@@ -221,12 +235,19 @@ record Members(
   /**
    * Removes a node that is gone for good from all groups, so that a new one can replace it.
    *
+   * <p>The first group is the last, so that the node stays listed until nothing is left to repeat.
+   *
    * @return whether that node was a member
+   * @throws IllegalStateException with a sentence for the operator, if a group has no leader
    */
   boolean free(Endpoint gone) {
     boolean wasMember = false;
-    for (Membership group : groups) {
-      if (group.nodes().contains(gone)) {
+    for (int number = groups.size() - 1; number >= 0; number--) {
+      Membership group = groups.get(number);
+      if (group.nodes().isEmpty()) {
+        throw new IllegalStateException(
+            "Raft group %d has no leader, so its members are unknown; try again".formatted(number));
+      } else if (group.nodes().contains(gone)) {
         wasMember = true;
         removeWithRetries(group, gone);
       }
@@ -252,7 +273,7 @@ record Members(
   /**
    * Marks a node for removal, so that other nodes take over its replicas.
    *
-   * @return completes with the number of groups of which it still has copies
+   * @return completes with the number of groups that may still need it
    * @throws IllegalStateException with a sentence for the operator, if it cannot leave
    */
   CompletionStage<Integer> remove(Endpoint node) {
@@ -263,8 +284,12 @@ record Members(
             ? CompletableFuture.completedFuture(true)
             : leases.change(node.toString(), Optional.empty(), new LeaseTable.Owner(0, LEAVING));
     return noted.thenApply(
-        done ->
-            (int) groups.stream().skip(1).filter(group -> group.nodes().contains(node)).count());
+        done -> (int) groups.stream().skip(1).filter(group -> mayNeed(group, node)).count());
+  }
+
+  /** Without a leader, the members of a group are not known for certain. */
+  private static boolean mayNeed(Membership group, Endpoint node) {
+    return group.leader().isEmpty() || group.nodes().contains(node);
   }
 
   private void checkMayLeave(Endpoint node, Set<Endpoint> leaving) {

@@ -1,8 +1,10 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.Comparator;
@@ -11,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupManagementRequest;
@@ -23,7 +26,6 @@ import org.apache.ratis.protocol.SetConfigurationRequest;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /**
@@ -37,6 +39,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
  *    │ └───────────────────┘ Step.PASS                   │
  *    └───────────────────────────────────────────────────┘ Step.LEAVE, or enough other replicas
  * </pre>
+ *
+ * <p>A quarantined replica ({@link OwnDisk}) counts as nothing, and joins again after Step.RESIGN.
  */
 final class Membership {
   /** A leader copies its whole store before it answers, and does so for one node at a time. */
@@ -45,6 +49,10 @@ final class Membership {
   private final int number;
   private final ReplicaGroup group;
   private final Member self;
+  private final EmbeddedStore store;
+  private final Predicate<String> isMine;
+  private final Path files;
+  private volatile boolean isQuarantined;
   private RaftTransport transport;
   private volatile RaftServer server; // null before Raft runs
   private volatile Optional<ReplicaMachine> machine = Optional.empty(); // of this node's copy
@@ -55,8 +63,21 @@ final class Membership {
   private long formerBytes; // guarded by this
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
 
-  Membership(int number, ReplicaGroup group, Member self) {
-    this.number = number;
+  /**
+   * @param isMine selects the persistence ids of the group
+   * @param directory of the Raft logs of all groups
+   */
+  Membership(
+      ReplicaGroup group,
+      Member self,
+      EmbeddedStore store,
+      Predicate<String> isMine,
+      Path directory) {
+    this.number = group.number();
+    this.store = store;
+    this.isMine = isMine;
+    this.files = directory.resolve(group.id().getUuid().toString());
+    this.isQuarantined = Files.exists(RaftFiles.quarantine(files));
     this.group = group;
     this.self = self;
   }
@@ -121,11 +142,20 @@ final class Membership {
               own.getInfo().isLeaderReady(),
               // Those that leave count until the change is complete.
               members.getAllPeers().stream().map(Member::of).toList(),
+              joining(members),
               members.getLogEntryIndex(),
               confirmed(own)));
     } catch (IOException | IllegalStateException notJoined) { // or Raft is about to read its log
       return Optional.empty();
     }
+  }
+
+  private static List<Member> joining(RaftConfiguration members) {
+    Collection<RaftPeer> before = members.getPreviousPeers();
+    return members.getCurrentPeers().stream()
+        .filter(peer -> !before.isEmpty() && !before.contains(peer))
+        .map(Member::of)
+        .toList();
   }
 
   /**
@@ -153,7 +183,24 @@ final class Membership {
 
   /** Whether this disk is a voting member. */
   boolean isMember() {
-    return part().filter(own -> own.members().contains(self)).isPresent();
+    return part().filter(own -> own.hasMember(self)).isPresent();
+  }
+
+  /**
+   * Whether this replica is joining or leaving. Ratis closes it if the leader fails meanwhile, but
+   * the next leader may need its vote, so {@link #update} starts it again.
+   */
+  boolean isInTransition() throws IOException {
+    return !isMember() || !division().getRaftConf().getCurrentPeers().contains(self.toPeer());
+  }
+
+  private boolean isClosed() throws IOException {
+    return division().getInfo().getLifeCycleState().isClosingOrClosed();
+  }
+
+  /** Whether this disk's replica is damaged, and waits to be removed from the group. */
+  boolean isQuarantined() {
+    return isQuarantined;
   }
 
   /** Whether the group has enough replicas on other nodes, and none on this one. */
@@ -168,7 +215,7 @@ final class Membership {
 
   /** Whether the group has a leader and more than one member, or does not need this node. */
   boolean hasPlace() {
-    return isElsewhere() || (members().size() > 1 && leader().isPresent());
+    return isElsewhere() || (!isQuarantined && members().size() > 1 && leader().isPresent());
   }
 
   /** Makes this node a mere observer of the group, because it has stopped replicating. */
@@ -181,7 +228,7 @@ final class Membership {
   /** The members, as far as this node knows, in the same order on all nodes. */
   List<Member> members() {
     return part()
-        .filter(own -> own.members().contains(self))
+        .filter(own -> own.hasMember(self))
         .or(() -> seenLeader)
         .map(GroupStatus::members)
         .orElse(List.of())
@@ -234,12 +281,23 @@ final class Membership {
     if (hasWithdrawn) {
       return;
     }
-    Admission.Step next = Admission.next(self, part(), others, isWanted);
-    if (next != Admission.Step.WAIT) { // the copies are where they were, also without a leader
+    if (isJoined() && isInTransition() && isClosed()) {
+      stopGroup();
+      startGroup(List.of());
+    }
+    Admission.Step next = Admission.next(self, part(), others, isWanted || isQuarantined);
+    if (next == Admission.Step.PASS && step != next) {
+      leave(); // the node may have stopped while it deleted its logs
+    }
+    if (next != Admission.Step.WAIT) { // the replicas are where they were, also without a leader
       step = next;
     }
-    if (next == Admission.Step.COPY) {
+    if (next == Admission.Step.RESIGN) {
+      remove(self.node());
+    } else if (next == Admission.Step.COPY) {
       if (!isJoined()) {
+        RaftFiles.deleteAll(RaftFiles.quarantine(files)); // the logs stay, for the catch-up
+        isQuarantined = false;
         join(List.of());
       }
       requestMembership();
@@ -253,13 +311,27 @@ final class Membership {
    *     has no vote before the members' configuration says so
    */
   void join(List<Member> founders) throws IOException {
-    if (RaftFiles.hasNoEntries(files())) {
-      RaftFiles.deleteAll(files()); // what a failed attempt has left, which Ratis still locks
+    if (RaftFiles.hasNoEntries(files)) {
+      RaftFiles.deleteAll(files); // what a failed attempt has left, which Ratis still locks
     }
+    startGroup(founders);
+  }
+
+  private void startGroup(List<Member> founders) throws IOException {
     RaftGroup all = RaftGroup.valueOf(group.id(), peers(founders));
     check(
         server.groupManagement(
             GroupManagementRequest.newAdd(ClientId.randomId(), server.getId(), 0, all, false)));
+  }
+
+  /** Keeps the group's files. */
+  private void stopGroup() throws IOException {
+    machine.ifPresent(own -> own.backups().endAll());
+    machine(null);
+    check(
+        server.groupManagement(
+            GroupManagementRequest.newRemove(
+                ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
   }
 
   private static List<RaftPeer> peers(Collection<Member> members) {
@@ -274,25 +346,14 @@ final class Membership {
 
   /** Deletes this node's copy, which is no member any more. */
   void leave() throws IOException {
-    Optional<ReplicaMachine> own = machine;
-    machine(null);
     if (isJoined()) {
-      check(
-          server.groupManagement(
-              GroupManagementRequest.newRemove(
-                  ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
-      RaftFiles.deleteAll(files());
+      stopGroup();
+      RaftFiles.deleteAll(files);
     }
     step = Admission.Step.PASS;
-    if (own.isPresent()) {
-      own.get().backups().endAll(); // they would keep the files
-      own.get().drop();
+    for (String id : ReplicaMachine.allIds(store, isMine)) {
+      store.purgeHere(id).join();
     }
-  }
-
-  private Path files() {
-    Path all = RaftServerConfigKeys.storageDir(server.getProperties()).get(0).toPath();
-    return all.resolve(group.id().getUuid().toString());
   }
 
   /** Asks the leader to make this disk a member as soon as it has copied everything. */

@@ -3,36 +3,34 @@ package io.herald.persistence.replicated;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.persistence.replicated.Identity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks this node's disk before Raft starts: its identity, and whether it still has everything
- * that it has acknowledged.
+ * Checks this node's disk before Raft starts: its identity, and whether each replica still has
+ * everything that it has acknowledged. A replica that has lost data is quarantined: it neither
+ * votes nor counts towards a quorum, and keeps its data until it can rejoin its group ({@link
+ * Admission.Step#RESIGN}). The node's other replicas are not affected.
  */
 record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
   private static final Logger LOG = LoggerFactory.getLogger(OwnDisk.class);
-  private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final int POLLS_PER_LOG = 30;
 
   /**
-   * Reads or creates this node's identity. After a loss of data, waits until the other nodes have a
-   * quorum without it.
+   * Reads or creates this node's identity, and quarantines its damaged replicas.
    *
    * @throws IllegalStateException with a reason for the operator, if it cannot be a member
    */
@@ -65,16 +63,7 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
     }
-    Optional<String> loss = findLoss(own, answers.values());
-    if (loss.isPresent()) {
-      awaitOthers(own.self(), own.cluster().orElseThrow(), loss.get());
-      own = own.renewed(ThreadLocalRandom.current());
-      own.write(directory); // from now on, nobody counts on what is deleted next
-      deleteGroups(own);
-      for (String id : store.ids()) {
-        store.purgeHere(id).join();
-      }
-    }
+    own = checkReplicas(own, answers.values());
     own.write(directory);
     return own;
   }
@@ -87,7 +76,8 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
     if (!store.ids().isEmpty()) {
       Admission.Entry entry =
           Admission.enter(
-              first.status(settings.cluster(), Optional.empty(), List.of()),
+              first.status(
+                  settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of()),
               true,
               settings.members(),
               answers);
@@ -106,59 +96,81 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
     return settings.members().stream().filter(each -> !each.equals(settings.self())).toList();
   }
 
-  /** Describes the data that this disk has lost; empty if it has lost none. */
-  private Optional<String> findLoss(Identity own, Collection<NodeStatus> others)
-      throws IOException {
-    if (own.cluster().isPresent() && hasNothing(own)) {
-      return Optional.of("Raft's log is missing in " + settings.directory());
-    }
+  /** Returns the identity, which founds no more groups once it has lost data. */
+  private Identity checkReplicas(Identity own, Collection<NodeStatus> others) throws IOException {
     List<Path> groups = files(own);
-    for (Path files : groups) {
-      if (ReplicaMachine.isHalfCopied(files)) {
-        return Optional.of("This node was stopped while it copied a part of the store");
-      } else if (RaftFiles.isUnbegun(files)) {
-        RaftFiles.deleteAll(files);
-      }
-      RaftFiles.restoreVote(files);
+    Map<Integer, String> losses = new HashMap<>();
+    if (!groups.isEmpty() && hasNothing(own)) {
+      losses.put(0, "the Raft logs are missing in " + settings.directory());
+    }
+    List<Integer> acknowledgedMore = new ArrayList<>();
+    for (int number = 0; number < groups.size(); number++) {
       try {
-        long durable = ReplicaMachine.durable(files, new LeaseRows(), (id, highest) -> {});
-        long last = RaftFiles.read(files, durable, (index, entry) -> {});
-        if (Admission.hasLostEntries(own.self(), groups.indexOf(files), last, others)) {
-          return Optional.of(
-              "This disk lacks data that it has acknowledged, as if it were restored from a backup");
+        if (Files.notExists(RaftFiles.quarantine(groups.get(number)))
+            && Admission.hasLostEntries(own.self(), number, check(groups.get(number)), others)) {
+          acknowledgedMore.add(number);
         }
       } catch (RaftFiles.DamagedException damaged) {
-        return Optional.of(damaged.getMessage());
+        losses.put(number, damaged.getMessage());
       }
     }
-    return Optional.empty();
+    // A disk that went back in time has forgotten votes and entries in all of its groups.
+    boolean isRestored = acknowledgedMore.stream().anyMatch(any -> Files.exists(groups.get(any)));
+    for (int number = 0; number < groups.size(); number++) {
+      if (acknowledgedMore.contains(number) || (isRestored && Files.exists(groups.get(number)))) {
+        losses.putIfAbsent(
+            number, "this disk lacks data that it has acknowledged, as after a restore");
+      }
+    }
+    if (losses.isEmpty()) {
+      return own;
+    }
+    own.begun().write(settings.directory());
+    for (Map.Entry<Integer, String> loss : losses.entrySet()) {
+      quarantine(loss.getKey(), groups.get(loss.getKey()), loss.getValue());
+    }
+    return own.begun();
   }
 
   /**
-   * Keeps a damaged replica until the others have a quorum without it: it may be the best one. Just
-   * after a crash, a leader may still count on this node.
+   * Checks the files of a group, and tells the store how long its logs must be.
+   *
+   * @return the index of the last entry; −1 if there is none
    */
-  private void awaitOthers(Member self, Cluster cluster, String loss)
-      throws InterruptedIOException {
-    long begun = System.nanoTime();
-    for (int polls = 0; System.nanoTime() - begun < settings.failureAfter().toNanos(); polls++) {
-      if (!Admission.hasQuorumWithout(
-          self, cluster, statuses.askAround(settings.self(), others()).values())) {
-        begun = System.nanoTime();
-      }
-      if (polls % POLLS_PER_LOG == 0) {
-        LOG.warn(
-            "{}. Keeping this copy until the other nodes have a leader and a complete majority"
-                + " without it, then copying everything from them. Do not delete any data"
-                + " directory. If they are gone for good, see herald cluster detach",
-            loss);
-      }
-      LockSupport.parkNanos(POLL_NANOS);
-      if (Thread.interrupted()) {
-        throw new InterruptedIOException("stopped while it waited for other nodes");
-      }
+  private long check(Path group) throws IOException {
+    if (RaftFiles.isUnbegun(group)) {
+      RaftFiles.deleteAll(group);
     }
-    LOG.warn("{}. Copying everything from the other nodes", loss);
+    RaftFiles.restoreVote(group);
+    AppliedState applied = AppliedState.read(group);
+    Map<String, Long> lengths = new HashMap<>(applied.lengths());
+    long last =
+        RaftFiles.read(
+            group,
+            applied,
+            (index, entry) -> {
+              if (index > applied.index()) { // what it deletes may be gone already
+                var content = RaftFiles.parse(entry).getStateMachineLogEntry().getLogData();
+                Proposal.purgedIds(content.asReadOnlyByteBuffer()).forEach(lengths::remove);
+              }
+            });
+    lengths.forEach(store::expect);
+    return last;
+  }
+
+  private void quarantine(int number, Path group, String reason) throws IOException {
+    LOG.warn(
+        "This node's replica of Raft group {} is damaged: {}. It rejoins the group and catches up"
+            + " as soon as the other members have a leader. Do not delete any data directory. If"
+            + " they are lost permanently, see herald cluster detach",
+        number,
+        reason);
+    if (Files.exists(group)) {
+      Files.move(group, RaftFiles.quarantine(group), StandardCopyOption.ATOMIC_MOVE);
+    } else {
+      Files.createDirectories(RaftFiles.quarantine(group));
+    }
+    PrivateDirectory.sync(settings.directory());
   }
 
   private List<Path> files(Identity own) {
@@ -174,7 +186,9 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
   /** Whether it has no copy of any group, and is not about to begin some. */
   private boolean hasNothing(Identity own) throws IOException {
     for (Path files : files(own)) {
-      if (own.begins() || (Files.exists(files) && !RaftFiles.isUnbegun(files))) {
+      if (own.begins()
+          || Files.exists(RaftFiles.quarantine(files))
+          || (Files.exists(files) && !RaftFiles.isUnbegun(files))) {
         return false;
       }
     }

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -16,13 +17,19 @@ import java.util.stream.Stream;
 /**
  * Calculates which nodes should have a replica of which group. The first group, which has the
  * leases, is on all nodes; each other one is on three. Every node comes to the same result, and
- * acts on what concerns it.
+ * acts on what concerns it. A group's replicas are in as many zones as possible; within that, all
+ * nodes have about equally many.
  *
  * @param members the nodes that have a replica now, by group; empty if that is not known
  * @param leaving nodes that are marked for removal
  * @param expected nodes that are about to join
+ * @param zones the zone of each reachable node; the empty string if it has none
  */
-record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoint> expected) {
+record Placement(
+    List<Set<Endpoint>> members,
+    Set<Endpoint> leaving,
+    Set<Endpoint> expected,
+    Map<Endpoint, String> zones) {
   static final int COPIES = 3;
 
   private static final Comparator<Endpoint> BY_NAME = Comparator.comparing(Endpoint::toString);
@@ -44,13 +51,24 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
     return group > 0 || groups == COPIES;
   }
 
-  /** The first members of a group in a new cluster. */
-  static List<Endpoint> founders(int group, List<Endpoint> nodes) {
-    List<Endpoint> sorted = nodes.stream().sorted(BY_NAME).toList();
-    return group == 0 || nodes.size() <= COPIES
-        ? sorted
+  /** Orders the founders of a cluster so that neighbours are in different zones. */
+  static List<Member> ring(List<Member> founders, Map<Member, String> zones) {
+    Map<String, Integer> sizes = new HashMap<>();
+    Map<Member, Integer> ranks = new HashMap<>(); // within the zone
+    founders.stream()
+        .sorted(Comparator.comparing(Member::node, BY_NAME))
+        .forEach(founder -> ranks.put(founder, sizes.merge(zones.get(founder), 1, Integer::sum)));
+    return founders.stream()
+        .sorted(Comparator.<Member, Integer>comparing(ranks::get).thenComparing(zones::get))
+        .toList();
+  }
+
+  /** The first members of a group in a new cluster, given the nodes of its {@link #ring}. */
+  static List<Endpoint> founders(int group, List<Endpoint> ring) {
+    return group == 0 || ring.size() <= COPIES
+        ? ring
         : IntStream.range(group, group + COPIES)
-            .mapToObj(next -> sorted.get(next % sorted.size()))
+            .mapToObj(next -> ring.get(next % ring.size()))
             .toList();
   }
 
@@ -81,6 +99,22 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
         .thenComparing(BY_NAME);
   }
 
+  /** The number of other members that are in a node's zone. */
+  private long zoneMates(Endpoint node, Set<Endpoint> group) {
+    String zone = zones.getOrDefault(node, "");
+    return group.stream()
+        .filter(other -> !zone.isEmpty() && !other.equals(node) && zone.equals(zones.get(other)))
+        .count();
+  }
+
+  /** The groups that a node should join now, unless it is a member already. */
+  Set<Integer> wanted(Endpoint node) {
+    Set<Integer> wanted = missing(node);
+    wanted.add(0);
+    groupToRebalance(node).ifPresent(wanted::add);
+    return wanted;
+  }
+
   /** The under-replicated groups that a node should join. */
   Set<Integer> missing(Endpoint node) {
     Set<Integer> missing = new HashSet<>();
@@ -91,7 +125,13 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
       assigned.removeAll(leaving);
       while (assigned.size() < Math.min(COPIES, nodes.size())) {
         Endpoint next =
-            nodes.stream().filter(Predicate.not(assigned::contains)).min(by(loads)).orElseThrow();
+            nodes.stream()
+                .filter(Predicate.not(assigned::contains))
+                .min(
+                    Comparator.<Endpoint, Boolean>comparing(any -> !zones.containsKey(any))
+                        .thenComparingLong(any -> zoneMates(any, assigned))
+                        .thenComparing(by(loads)))
+                .orElseThrow();
         assigned.add(next);
         loads.merge(next, 1, Integer::sum);
         if (next.equals(node)) {
@@ -103,29 +143,64 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
   }
 
   /**
-   * The group that a node should join because it has fewer replicas than others; empty while any
-   * group has too few or too many members.
+   * A node joins a group, and its {@link #surplus} member leaves.
+   *
+   * @param zoneGain how many fewer pairs of members share a zone afterwards
+   * @param loadGap how many more replicas the leaving member has than the joining one
+   */
+  private record Move(int group, Endpoint to, long zoneGain, int loadGap) {
+    boolean isImprovement() {
+      return zoneGain > 0 || (zoneGain == 0 && loadGap > 1);
+    }
+  }
+
+  /**
+   * The group that a node should join, to spread it over more zones or to even out the replicas.
+   * One replica moves at a time: empty while any group has too few or too many members, or a node
+   * is unreachable.
    */
   Optional<Integer> groupToRebalance(Endpoint node) {
     Set<Endpoint> nodes = nodes();
     if (!isKnown()
         || nodes.size() <= COPIES
         || !members.get(0).contains(node)
+        || !zones.keySet().containsAll(nodes)
         || members.stream()
             .skip(1)
             .anyMatch(all -> all.size() != COPIES || !nodes.containsAll(all))) {
       return Optional.empty();
     }
+    List<Move> moves = new ArrayList<>();
+    for (int group = 1; group < members.size(); group++) {
+      for (Endpoint to : nodes) {
+        if (!members.get(group).contains(to)) {
+          moves.add(move(group, to));
+        }
+      }
+    }
+    return moves.stream()
+        .filter(Move::isImprovement)
+        .max(Comparator.comparingLong(Move::zoneGain).thenComparingInt(Move::loadGap))
+        .filter(best -> best.to().equals(node))
+        .map(Move::group);
+  }
+
+  private Move move(int group, Endpoint to) {
+    Set<Endpoint> all = new HashSet<>(members.get(group));
+    all.add(to);
     Map<Endpoint, Integer> loads = loads();
-    Endpoint least = nodes.stream().min(by(loads)).orElseThrow();
-    Endpoint most = nodes.stream().max(by(loads)).orElseThrow();
-    return least.equals(node) && loads.get(most) - loads.getOrDefault(least, 0) > 1
-        ? IntStream.range(1, members.size())
-            .boxed()
-            .filter(group -> members.get(group).contains(most))
-            .filter(group -> !members.get(group).contains(least))
-            .findFirst()
-        : Optional.empty();
+    int before = loads.merge(to, 1, Integer::sum) - 1;
+    Endpoint from = leastNeeded(all, loads);
+    return new Move(group, to, zoneMates(from, all) - zoneMates(to, all), loads.get(from) - before);
+  }
+
+  private Endpoint leastNeeded(Set<Endpoint> group, Map<Endpoint, Integer> loads) {
+    return group.stream()
+        .max(
+            Comparator.<Endpoint, Boolean>comparing(leaving::contains)
+                .thenComparingLong(member -> zoneMates(member, group))
+                .thenComparing(by(loads)))
+        .orElseThrow();
   }
 
   /** The member to remove from a group that has enough replicas without it. */
@@ -142,9 +217,7 @@ record Placement(List<Set<Endpoint>> members, Set<Endpoint> leaving, Set<Endpoin
     }
     long staying = all.stream().filter(member -> !leaving.contains(member)).count();
     return all.size() > COPIES && staying >= COPIES
-        ? all.stream()
-            .max(
-                Comparator.<Endpoint, Boolean>comparing(leaving::contains).thenComparing(by(loads)))
+        ? Optional.of(leastNeeded(all, loads))
         : Optional.empty();
   }
 

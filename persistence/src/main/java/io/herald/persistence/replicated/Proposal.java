@@ -62,7 +62,7 @@ final class Proposal implements Message {
   static List<CompletableFuture<?>> apply(ByteBuffer entry, EmbeddedStore store, LeaseRows leases) {
     long sender = entry.getLong(0);
     long number = entry.getLong(Long.BYTES);
-    return changes(entry.position(HEADER_BYTES)).stream()
+    return split(entry.position(HEADER_BYTES)).stream()
         .<CompletableFuture<?>>map(change -> apply(change, sender, number, store, leases))
         .toList();
   }
@@ -89,7 +89,22 @@ final class Proposal implements Message {
     return store.apply(change);
   }
 
-  private static List<ByteBuffer> changes(ByteBuffer rest) {
+  /** The persistence ids that an entry of the Raft log purges; none if it cannot be read. */
+  static List<String> purgedIds(ByteBuffer entry) {
+    try {
+      return split(entry.position(HEADER_BYTES)).stream()
+          .filter(StoreChange::isPurge)
+          .map(StoreChange::persistenceId)
+          .toList();
+    } catch (BufferUnderflowException
+        | IndexOutOfBoundsException
+        | IllegalArgumentException malformed) {
+      return List.of();
+    }
+  }
+
+  /** Splits the rest of a buffer into parts that each follow their length of 4 bytes. */
+  static List<ByteBuffer> split(ByteBuffer rest) {
     List<ByteBuffer> changes = new ArrayList<>();
     while (rest.hasRemaining()) {
       int bytes = rest.getInt();

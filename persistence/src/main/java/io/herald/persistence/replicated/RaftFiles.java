@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -23,6 +24,7 @@ import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
 import org.apache.ratis.statemachine.StateMachine;
+import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.ProtoUtils;
 
 /**
@@ -112,6 +114,11 @@ final class RaftFiles implements StateMachine.DataApi {
         && hasNoEntries(group);
   }
 
+  /** Where the files of a damaged replica are kept. Ratis does not start a group from there. */
+  static Path quarantine(Path group) {
+    return group.resolveSibling(group.getFileName() + ".damaged");
+  }
+
   static boolean hasNoEntries(Path group) throws IOException {
     return segments(group).isEmpty();
   }
@@ -167,14 +174,15 @@ final class RaftFiles implements StateMachine.DataApi {
   /**
    * Reads the log of a group that does not run.
    *
-   * @param durable the last entry that had surely been forced to the disk; −1 if none was
+   * @param applied names the last entry that had surely been forced to the disk
    * @param entries gets the index and the bytes of each entry that can be read
    * @return the last entry that there is; −1 if there has been none
    * @throws DamagedException if an entry is missing on which the others may count. What a power cut
    *     has left half written at the end does not matter: nobody has relied on it
    */
-  static long read(Path group, long durable, BiConsumer<Long, ByteBuffer> entries)
+  static long read(Path group, AppliedState applied, BiConsumer<Long, ByteBuffer> entries)
       throws IOException {
+    long durable = applied.index();
     long next = -1;
     for (Segment segment : withoutRemains(segments(group), durable)) {
       if (next < 0 ? segment.first() > durable + 1 : segment.first() != next) {
@@ -191,9 +199,24 @@ final class RaftFiles implements StateMachine.DataApi {
       }
     }
     if (next >= 0 && next <= durable) {
-      throw new DamagedException(group, next);
+      if (!applied.isFromCatchUp()) {
+        throw new DamagedException(group, next);
+      }
+      // The node stopped before Ratis had dropped the log that the catch-up replaces.
+      for (Segment obsolete : segments(group)) {
+        Files.delete(obsolete.file());
+      }
     }
     return Math.max(next - 1, durable);
+  }
+
+  /** Parses an entry that {@link #read} has found. */
+  static LogEntryProto parse(ByteBuffer entry) {
+    try {
+      return LogEntryProto.parseFrom(entry);
+    } catch (InvalidProtocolBufferException impossible) { // its checksum is right
+      throw new UncheckedIOException(impossible);
+    }
   }
 
   /** The next entry: its length in as few bytes as it needs, the entry, and a checksum of both. */
@@ -217,12 +240,16 @@ final class RaftFiles implements StateMachine.DataApi {
     return segment.getInt() == (int) checksum.getValue() ? entry : null;
   }
 
-  /** An entry of Raft's log cannot be read, although it had been forced to the disk. */
+  /** A group's files lack data that had been forced to the disk. */
   static final class DamagedException extends IOException {
     private static final long serialVersionUID = 1L;
 
+    DamagedException(String reason) {
+      super(reason);
+    }
+
     DamagedException(Path group, long entry) {
-      super("Raft's log in %s is damaged: entry %d cannot be read".formatted(group, entry));
+      this("the Raft log in %s is damaged: entry %d cannot be read".formatted(group, entry));
     }
   }
 

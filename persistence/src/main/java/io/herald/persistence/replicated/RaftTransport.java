@@ -60,7 +60,6 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
-import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
@@ -283,9 +282,10 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   /** Asks the state machine on another node, which may have to read much. */
-  RaftClientReply ask(Member other, RaftClientRequest request) throws IOException {
+  RaftClientReply ask(Member other, RaftClientRequest request, BooleanSupplier isWorthWaiting)
+      throws IOException {
     MessageLite proto = ClientProtoUtils.toRaftClientRequestProto(request);
-    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_LIMIT));
+    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_LIMIT, isWorthWaiting));
   }
 
   /** Asks a leader, also this node, to change the members. That goes on if this call is late. */
@@ -386,9 +386,13 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return last == null ? TermIndexProto.getDefaultInstance() : last.toProto();
   }
 
-  /** Null if this node has nothing. The log is empty right after the store has been copied. */
   private TermIndex lastEntry(Division own) throws IOException {
-    TermIndex last = inTurn(own, () -> completedFuture(own.getRaftLog().getLastEntryTermIndex()));
+    return inTurn(own, () -> completedFuture(lastEntryInTurn(own)));
+  }
+
+  /** Null if this replica has nothing. The log is empty right after a catch-up. */
+  private static TermIndex lastEntryInTurn(Division own) {
+    TermIndex last = own.getRaftLog().getLastEntryTermIndex();
     SnapshotInfo copied = own.getStateMachine().getLatestSnapshot();
     return last == null && copied != null ? copied.getTermIndex() : last;
   }
@@ -423,7 +427,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private MessageLite vote(RequestVoteRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
     RequestVoteReplyProto vote =
-        inTurn(own, () -> completedFuture(((RaftServerProtocol) own).requestVote(request)));
+        inTurn(own, () -> completedFuture(Votes.answer(own, lastEntryInTurn(own), request)));
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
         new RaftFiles(

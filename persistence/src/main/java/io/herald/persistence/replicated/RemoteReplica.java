@@ -1,21 +1,36 @@
 package io.herald.persistence.replicated;
 
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.journal.LogSum;
+import io.herald.persistence.journal.StoreCopy.Page;
+import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.journal.StoreCopy.Progress;
 import io.herald.persistence.replicated.Comparison.BehindException;
 import io.herald.persistence.replicated.Comparison.Lengths;
 import io.herald.persistence.replicated.Comparison.Piece;
-import io.herald.persistence.replicated.ReplicaMachine.CopyHead;
+import io.herald.persistence.replicated.ReplicaMachine.Snapshot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 
-/** A client for the replica of a group on another node. */
-record RemoteReplica(ReplicaGroup group, Member member) {
+/**
+ * A client for the replica of a group on another node.
+ *
+ * @param isWorthWaiting is checked while a response is late; if false, the request fails
+ */
+record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthWaiting)
+    implements CatchUp.Source {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  RemoteReplica(ReplicaGroup group, Member member) {
+    this(group, member, () -> true);
+  }
 
   /** What a replica is good for. */
   enum Fitness {
@@ -38,8 +53,8 @@ record RemoteReplica(ReplicaGroup group, Member member) {
 
   private enum Kind {
     FITNESS,
-    COPY,
-    COPY_LOG,
+    SNAPSHOT,
+    HAS_LOG,
     PAGE,
     PIECE,
     LENGTHS,
@@ -50,20 +65,20 @@ record RemoteReplica(ReplicaGroup group, Member member) {
   }
 
   /** What a node asks another one; the numbers are what the method of the same name takes. */
-  private record Question(Kind kind, String id, List<Long> numbers) {}
+  private record Query(Kind kind, String id, List<Long> numbers, List<Position> positions) {}
 
   /** Answers another node; with nothing if it has to ask again later. */
   static ByteBuffer answer(ByteBuffer question, ReplicaMachine machine) throws IOException {
-    Question asked = Json.read(question, Question.class);
+    Query asked = Json.read(question, Query.class);
     String id = asked.id();
     List<Long> numbers = asked.numbers();
     try {
       Object answer =
           switch (asked.kind()) {
             case FITNESS -> machine.fitness();
-            case COPY -> machine.beginCopy();
-            case COPY_LOG -> machine.beginCopy(id, numbers.get(0), numbers.get(1));
-            case PAGE -> machine.page(numbers.get(0), numbers.get(1));
+            case SNAPSHOT -> machine.snapshot();
+            case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
+            case PAGE -> encode(machine.page(asked.positions()));
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
             case LACKS -> machine.lacks(id, numbers.get(0));
@@ -104,8 +119,11 @@ record RemoteReplica(ReplicaGroup group, Member member) {
   }
 
   private ByteBuffer ask(Kind kind, String id, long... numbers) throws IOException {
-    var question = new Question(kind, id, LongStream.of(numbers).boxed().toList());
-    return group.askMachine(member, ByteBuffer.wrap(Json.write(question)));
+    return ask(new Query(kind, id, LongStream.of(numbers).boxed().toList(), List.of()));
+  }
+
+  private ByteBuffer ask(Query query) throws IOException {
+    return group.askMachine(member, ByteBuffer.wrap(Json.write(query)), isWorthWaiting);
   }
 
   private <T> T ask(Class<T> type, Kind kind, String id, long... numbers) throws IOException {
@@ -120,25 +138,39 @@ record RemoteReplica(ReplicaGroup group, Member member) {
     return ask(Fitness.class, Kind.FITNESS, "");
   }
 
-  /** Begins a copy of the whole group, as {@link ReplicaMachine#beginCopy()} does. */
-  CopyHead copy() throws IOException {
-    return ask(CopyHead.class, Kind.COPY, "");
+  /** The same as {@link ReplicaMachine#snapshot} there. */
+  Snapshot snapshot() throws IOException {
+    return ask(Snapshot.class, Kind.SNAPSHOT, "");
   }
 
-  /**
-   * Begins a copy of a log, and returns its number.
-   *
-   * @param highest the sequence number that the log must reach at least
-   * @param index the entry of Raft's log that the node must have applied
-   * @return {@link ReplicaMachine#NO_COPY} if the log is damaged there, too
-   */
-  long copy(String id, long highest, long index) throws IOException {
-    return ask(Long.class, Kind.COPY_LOG, id, highest, index);
+  /** The same as {@link ReplicaMachine#hasLog} there. */
+  boolean hasLog(String id, long highest, long index) throws IOException {
+    return ask(Boolean.class, Kind.HAS_LOG, id, highest, index);
   }
 
-  /** Reads a copy. */
-  Copying.Pages pages(long copy) {
-    return new Copying.Pages(page -> ask(Kind.PAGE, "", copy, page));
+  @Override
+  public Page read(List<Position> positions) throws IOException {
+    List<ByteBuffer> parts = Proposal.split(ask(new Query(Kind.PAGE, "", List.of(), positions)));
+    return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
+  }
+
+  /** The progress as JSON, and then the changes; each after its length of 4 bytes. */
+  private static ByteBuffer encode(Page page) {
+    List<ByteBuffer> parts = new ArrayList<>(page.changes());
+    parts.add(0, ByteBuffer.wrap(Json.write(page.progress())));
+    var all =
+        ByteBuffer.allocate(
+            parts.stream().mapToInt(part -> Integer.BYTES + part.remaining()).sum());
+    parts.forEach(part -> all.putInt(part.remaining()).put(part));
+    return all.flip();
+  }
+
+  @Override
+  public void verify(String id) throws IOException {
+    LogSum read = piece(id, 1, Long.MAX_VALUE, 0).sum();
+    while (read.to() < read.highest()) {
+      read = piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
+    }
   }
 
   /** The same as {@link ReplicaMachine#piece} there. */

@@ -24,6 +24,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
@@ -153,6 +154,10 @@ final class ReplicaGroup {
     proposeLater();
   }
 
+  int number() {
+    return number;
+  }
+
   RaftGroupId id() {
     return id;
   }
@@ -230,17 +235,20 @@ final class ReplicaGroup {
     return change.outcome();
   }
 
-  /** Asks the machine of this group on another node. */
-  ByteBuffer askMachine(Member other, ByteBuffer question) throws IOException {
+  /** Queries the state machine of this group on another node. */
+  ByteBuffer askMachine(Member other, ByteBuffer query, BooleanSupplier isWorthWaiting)
+      throws IOException {
     RaftClientRequest request =
         request(
             other.id(),
             // Also if it does not know yet what is committed.
             RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX),
-            Message.valueOf(UnsafeByteOperations.unsafeWrap(question)));
+            Message.valueOf(UnsafeByteOperations.unsafeWrap(query)));
     RaftClientReply reply =
         RemoteReplica.withRetries(
-            () -> transport.ask(other, request), RETRY_NANOS, IOException.class::isInstance);
+            () -> transport.ask(other, request, isWorthWaiting),
+            RETRY_NANOS,
+            failure -> failure instanceof IOException && isWorthWaiting.getAsBoolean());
     if (reply.getException() != null) {
       throw reply.getException();
     }

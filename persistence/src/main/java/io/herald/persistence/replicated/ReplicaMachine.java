@@ -1,39 +1,39 @@
 package io.herald.persistence.replicated;
 
 import io.herald.persistence.LocalPart;
+import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogSum;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.journal.StoreCopy;
+import io.herald.persistence.journal.StoreCopy.Page;
+import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.Comparison.BehindException;
 import io.herald.persistence.replicated.Comparison.Lengths;
 import io.herald.persistence.replicated.Comparison.Piece;
 import io.herald.persistence.replicated.RemoteReplica.Fitness;
-import java.io.ByteArrayInputStream;
-import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
-import java.util.zip.CRC32C;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
@@ -48,7 +48,6 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.server.storage.RaftStorageDirectory;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
@@ -67,13 +66,16 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaMachine extends BaseStateMachine {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaMachine.class);
-  private static final String MARK = "applied";
-  private static final String COPYING = "copying";
   private static final int COPIED_MAX = 99; // log files are not read to the byte
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** Instead of the number of a copy: this node's own one is damaged. */
-  static final long NO_COPY = 0;
+  /** A replica that has requested no page for this long has ended its catch-up. */
+  private static final long CATCH_UP_IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /** How long {@link #close} waits for a catch-up to stop; longer only if the disk hangs. */
+  private static final long CLOSE_SECONDS = 5;
 
   /** The least of Raft's log that is retained, unless the settings ask for less. */
   private static final long LOG_BYTES_MIN = 4 << 20;
@@ -88,22 +90,27 @@ final class ReplicaMachine extends BaseStateMachine {
   private final long keptLogBytes;
   private final List<Member> founders;
   private final LeaseRows leases = new LeaseRows();
-  private final Copying.Source source;
   private final RemotePart.Source backups = new RemotePart.Source(this::part);
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
   private volatile RaftServer.Division started; // null before Raft has started it
   private RaftFiles files;
-  private Path mark;
+  private Path directory;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
   private final AtomicLong bytes = new AtomicLong(); // of all entries applied
   private volatile long bytesDurable; // up to the last durable entry
   private long bytesAtTrim; // up to where the next one ends
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
-  private int trims; // used by one thread, as is the next one
-  private long storeBytes;
-  private volatile int copiedPercent;
+  private int trims; // used by one thread
+  private volatile long storeBytes;
+  private volatile IntSupplier copiedPercent = () -> 0;
+  private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
+  private long catchUpIndex; // see AppliedState; guarded by marking
+  private volatile CompletableFuture<TermIndex> catchingUp =
+      CompletableFuture.completedFuture(null);
+  private volatile boolean hasCatchUpFailed; // since the last one that succeeded
+  private volatile boolean isClosed;
   private volatile TermIndex durable; // null: nothing
   private volatile boolean isCopying;
   private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
@@ -123,7 +130,6 @@ final class ReplicaMachine extends BaseStateMachine {
       List<Member> founders,
       Consumer<Throwable> diskHasFailed) {
     this.store = store;
-    this.source = new Copying.Source(store);
     this.group = group;
     this.isMine = isMine;
     this.keptLogBytes = keptLogBytes;
@@ -136,14 +142,13 @@ final class ReplicaMachine extends BaseStateMachine {
       throws IOException {
     super.initialize(server, id, storage);
     started = server.getDivision(id);
-    files = new RaftFiles(storage.getStorageDir().getRoot().toPath(), PrivateDirectory::sync);
+    directory = storage.getStorageDir().getRoot().toPath();
+    files = new RaftFiles(directory, PrivateDirectory::sync);
     files.makeDurable();
-    mark = storage.getStorageDir().getStateMachineDir().toPath().resolve(MARK);
-    Files.createDirectories(mark.getParent());
     files.begin(founders);
-    if (founders.size() == 1 && Files.notExists(mark)) {
-      // Raft's log begins behind what the store has, so that other nodes copy that.
-      writeMark(TermIndex.valueOf(0, 0), leases.toBytes(), lengths().toBytes());
+    if (founders.size() == 1 && AppliedState.read(directory).index() < 0) {
+      // The Raft log begins after what the store has, so that other nodes fetch that.
+      new AppliedState(0, 0, leases, lengths().byId(), -1).write(directory);
     }
     getLifeCycle().startAndTransition(this::readMark, IOException.class);
   }
@@ -160,40 +165,15 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   private void readMark() throws IOException {
-    boolean isStart = durable == null;
-    if (Files.exists(mark)) {
-      durable = read(mark, leases, isStart ? store::expect : (id, highest) -> {});
-      setLastAppliedTermIndex(durable);
+    synchronized (marking) {
+      AppliedState stored = AppliedState.read(directory);
+      catchUpIndex = stored.catchUpIndex();
+      if (stored.index() >= 0) {
+        leases.read(stored.leases().toBytes());
+        durable = TermIndex.valueOf(stored.term(), stored.index());
+        setLastAppliedTermIndex(durable);
+      }
     }
-  }
-
-  private static TermIndex read(Path mark, LeaseRows leases, BiConsumer<String, Long> lengths)
-      throws IOException {
-    byte[] content = Files.readAllBytes(mark);
-    int bytes = content.length - Long.BYTES;
-    try (var in = new DataInputStream(new ByteArrayInputStream(content, Long.BYTES, bytes))) {
-      TermIndex applied = TermIndex.valueOf(in.readLong(), in.readLong());
-      leases.read(in);
-      Lengths.from(in).byId().forEach(lengths);
-      return applied;
-    }
-  }
-
-  /**
-   * Reads the index of the last entry that is durable in the store of a stopped node.
-   *
-   * @param leases receives the rows as of that entry
-   * @param lengths receives the minimum length of each log
-   * @return −1 if no entry is known to be durable
-   */
-  static long durable(Path group, LeaseRows leases, BiConsumer<String, Long> lengths)
-      throws IOException {
-    Path mark = markOf(group);
-    return Files.exists(mark) ? read(mark, leases, lengths).getIndex() : -1;
-  }
-
-  private static Path markOf(Path group) {
-    return group.resolve(RaftStorageDirectory.STATE_MACHINE_DIR_NAME).resolve(MARK);
   }
 
   @Override
@@ -276,19 +256,26 @@ final class ReplicaMachine extends BaseStateMachine {
 
   /** Forces the store to the disk and records the last entry that it contains. */
   void makeDurable() throws IOException {
+    long before;
+    synchronized (marking) {
+      before = catchUpIndex;
+    }
     State now = state();
     TermIndex applied = now.applied();
-    if (applied.getIndex() < 0 || applied.equals(durable) || !isIntact()) {
+    if (applied.getIndex() < 0 || applied.equals(durable) || isCopying || !isIntact()) {
       return;
     }
     now.applying().join();
-    byte[] lengths = lengths().toBytes();
+    Map<String, Long> lengths = lengths().byId();
     store.syncAll();
     boolean isInLog = // a leader can have applied what only the others have forced to their disks
         division().getRaftLog().getFlushIndex() >= applied.getIndex();
-    if (isInLog && isIntact()) { // else Raft's log must keep what may be missing
-      writeMark(applied, now.leases(), lengths);
-      bytesDurable = now.bytes();
+    synchronized (marking) {
+      // A catch-up since then may have deleted some of these logs.
+      if (isInLog && isIntact() && !isCopying && catchUpIndex == before) {
+        writeMark(applied, now.leases(), lengths);
+        bytesDurable = now.bytes();
+      }
     }
   }
 
@@ -300,32 +287,17 @@ final class ReplicaMachine extends BaseStateMachine {
     return new Lengths(index, byId);
   }
 
-  /** Does nothing if another node's store, which has more, has been copied meanwhile. */
-  private void writeMark(TermIndex applied, byte[] rows, byte[] lengths) throws IOException {
+  /** Does nothing if a catch-up has come further meanwhile. */
+  private void writeMark(TermIndex applied, byte[] rows, Map<String, Long> lengths)
+      throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
-        replaceMark(applied, rows, lengths);
-      }
-      if (!isCopying && isIntact()) { // also if a copy has failed, and was repaired log by log
-        Files.deleteIfExists(mark.resolveSibling(COPYING));
+        new AppliedState(
+                applied.getTerm(), applied.getIndex(), LeaseRows.of(rows), lengths, catchUpIndex)
+            .write(directory);
+        durable = applied;
       }
     }
-  }
-
-  private void replaceMark(TermIndex applied, byte[] rows, byte[] lengths) throws IOException {
-    ByteBuffer content = ByteBuffer.allocate(3 * Long.BYTES + rows.length + lengths.length);
-    content.putLong(0).putLong(applied.getTerm()).putLong(applied.getIndex());
-    content.put(rows).put(lengths).putLong(0, checksum(content.array()));
-    PrivateDirectory.replace(mark, content.array());
-    PrivateDirectory.sync(mark.getParent());
-    durable = applied;
-  }
-
-  /** The checksum of everything after the checksum field. */
-  private static long checksum(byte[] content) {
-    var checksum = new CRC32C();
-    checksum.update(content, Long.BYTES, content.length - Long.BYTES);
-    return checksum.getValue();
   }
 
   /**
@@ -337,11 +309,13 @@ final class ReplicaMachine extends BaseStateMachine {
     long end;
     boolean isMeasuring = trims++ % TRIMS_PER_MEASUREMENT == 0;
     if (isMeasuring) {
-      storeBytes = new StoreCopy(store, isMine).bytes();
+      storeBytes = StoreCopy.bytes(store, ids());
     }
     // To copy a small store costs no more than to read as much of the log.
     long enough = Math.min(keptLogBytes, Math.max(LOG_BYTES_MIN, storeBytes));
-    long kept = Math.max(enough, source.bytesInUse());
+    // A replica that is catching up needs the log from where it has begun.
+    boolean isSource = System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
+    long kept = isSource ? Math.max(enough, storeBytes) : enough;
     synchronized (this) {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
@@ -382,34 +356,40 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * The beginning of a copy.
+   * Where a {@link CatchUp} from this replica leads. What is applied here while it runs is applied
+   * again after it.
    *
-   * @param term of the last entry of Raft's log that is surely in it, with the next one
-   * @param bytes about how many will come
-   * @param leases after that entry
+   * @param term of the last entry that the store surely contains
+   * @param index of that entry
+   * @param bytes the approximate size of the group's logs
+   * @param leases the lease rows after that entry
+   * @param ids the persistence ids of the group
    */
-  record CopyHead(long number, long term, long index, long bytes, ByteBuffer leases) {}
+  record Snapshot(long term, long index, long bytes, ByteBuffer leases, List<String> ids) {}
 
-  /**
-   * Begins a copy of the whole group for another node. What is applied while the copy is read is
-   * applied again behind it.
-   */
-  CopyHead beginCopy() throws IOException {
-    if (!isIntact()) {
-      throw new IOException("this node's own copy is damaged and must be repaired first");
+  /** Describes this replica for another one that is about to catch up. */
+  Snapshot snapshot() throws IOException {
+    if (isCopying || !isIntact()) {
+      throw new IOException("this node's own replica is incomplete and must be repaired first");
     }
     State now = state();
     now.applying().join();
-    long number = source.begin(isMine);
-    TermIndex from = now.applied();
-    ByteBuffer rows = ByteBuffer.wrap(now.leases());
-    return new CopyHead(number, from.getTerm(), from.getIndex(), source.bytes(number), rows);
+    Set<String> ids = new TreeSet<>(ids());
+    ids.addAll(lengths().byId().keySet()); // a log that is lost here must not count as deleted
+    pageServedNanos = System.nanoTime();
+    storeBytes = StoreCopy.bytes(store, ids);
+    return new Snapshot(
+        now.applied().getTerm(),
+        now.applied().getIndex(),
+        storeBytes,
+        ByteBuffer.wrap(now.leases()),
+        List.copyOf(ids));
   }
 
-  /** Begins a copy of a log that must reach {@code highest}, once {@code index} is applied. */
-  long beginCopy(String id, long highest, long index) throws IOException {
+  /** Whether a log is intact and reaches {@code highest}, once {@code index} is applied. */
+  boolean hasLog(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
-    return highest(id) >= highest ? source.begin(id::equals) : NO_COPY;
+    return highest(id) >= highest;
   }
 
   /** Topics of the group for a backup, or all: with everything that is committed. */
@@ -426,8 +406,12 @@ final class ReplicaMachine extends BaseStateMachine {
     return backups;
   }
 
-  ByteBuffer page(long copy, long page) throws IOException {
-    return source.page(copy, page);
+  /** Reads what another replica lacks. */
+  Page page(List<Position> positions) throws IOException {
+    pageServedNanos = System.nanoTime();
+    Page page = StoreCopy.read(store, positions);
+    checkIsOpen(); // a node that has left the group deletes its logs
+    return page;
   }
 
   /** The highest sequence number of a log; −1 if it is damaged. */
@@ -461,61 +445,117 @@ final class ReplicaMachine extends BaseStateMachine {
     return true;
   }
 
-  /** Copies the leader's store, because its log no longer has the entries that this node needs. */
+  /** Catches up from the leader's store, because its log lacks entries that this replica needs. */
   @Override
   public CompletableFuture<TermIndex> notifyInstallSnapshotFromLeader(
       RoleInfoProto role, TermIndex firstInLog) {
     Member leader =
         Member.of(ProtoUtils.toRaftPeer(role.getFollowerInfo().getLeaderInfo().getId()));
-    return CompletableFuture.supplyAsync(
-        () -> {
-          synchronized (marking) {
-            isCopying = true;
-          }
-          try {
-            return copyFrom(leader);
-          } catch (IOException e) {
-            throw new CompletionException(e);
-          } finally {
-            isCopying = false;
-          }
-        });
+    catchingUp =
+        CompletableFuture.supplyAsync(
+            () -> {
+              synchronized (order) { // waits for a repair that is running
+                isCopying = true;
+              }
+              try {
+                return catchUpFrom(leader);
+              } catch (IOException | RuntimeException e) {
+                onCatchUpFailed(leader, e);
+                throw new CompletionException(e);
+              } finally {
+                isCopying = false;
+              }
+            },
+            task -> new DaemonThread("herald-replica-catch-up").newThread(task).start());
+    return catchingUp;
   }
 
-  private TermIndex copyFrom(Member leader) throws IOException {
-    awaitApplied();
-    var remote = new RemoteReplica(group, leader);
-    CopyHead head = remote.copy();
-    LOG.info(
-        "Copying a part of the store (Raft {}, {} KiB) from {}, because this node is new or far"
-            + " behind",
-        getGroupId(),
-        head.bytes() >> 10,
-        leader.node());
-    Path copying = mark.resolveSibling(COPYING);
-    Files.write(copying, new byte[0]);
-    PrivateDirectory.sync(mark.getParent());
-    Map<String, Long> had = lengths().byId();
-    Map<String, Long> lost = damaged();
-    had.putAll(lost);
-    try {
-      drop();
-      copyAll(remote.pages(head.number()), head.bytes());
-    } catch (IOException | RuntimeException e) {
-      had.forEach(store::lacks); // the next leader's log may go on where this node was
-      throw e;
-    }
-    for (String id : ids()) {
-      if (lost.containsKey(id)) {
+  /** Pauses, because the leader asks again at once. */
+  private void onCatchUpFailed(Member leader, Exception cause) {
+    if (!isClosed) {
+      if (!hasCatchUpFailed) {
         LOG.warn(
-            "This node's copy of {} was damaged; replaced it with that of {}", id, leader.node());
+            "The catch-up of Raft group {} from {} was interrupted ({}); resuming it",
+            group.number(),
+            leader.node(),
+            (cause instanceof CompletionException ? cause.getCause() : cause).getMessage());
       }
+      hasCatchUpFailed = true;
+      LockSupport.parkNanos(RETRY_NANOS);
     }
-    var from = TermIndex.valueOf(head.term(), head.index());
-    writeMark(from, head.leases().array(), lengths().toBytes());
-    Files.delete(copying);
-    PrivateDirectory.sync(mark.getParent());
-    return from;
+  }
+
+  private TermIndex catchUpFrom(Member leader) throws IOException {
+    awaitApplied();
+    var remote =
+        new RemoteReplica(group, leader, () -> !isClosed && group.leader().equals(leader.disk()));
+    Snapshot snapshot = remote.snapshot();
+    if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
+      throw new IOException("the leader has applied fewer entries than this replica");
+    }
+    deleteObsolete(snapshot);
+    long kept = StoreCopy.bytes(store, snapshot.ids());
+    if (!hasCatchUpFailed) {
+      LOG.info(
+          "Raft group {} is catching up from {}: this node has {} of about {} KiB",
+          group.number(),
+          leader.node(),
+          kept >> 10,
+          snapshot.bytes() >> 10);
+    }
+    var catchUp = new CatchUp(store, untilClosed(remote));
+    long total = Math.max(1, snapshot.bytes());
+    copiedPercent = () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.bytes()) / total);
+    catchUp.fetch(snapshot.ids());
+    Map<String, Long> lengths = lengths().byId();
+    store.syncAll();
+    checkIsOpen();
+    if (!isIntact()) {
+      throw new IOException("this node's disk has failed during the catch-up");
+    }
+    var reached = TermIndex.valueOf(snapshot.term(), snapshot.index());
+    writeMark(reached, snapshot.leases().array(), lengths);
+    hasCatchUpFailed = false;
+    LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
+    return reached;
+  }
+
+  /** Records the start of a catch-up, and makes room by deleting logs that the leader deleted. */
+  private void deleteObsolete(Snapshot snapshot) throws IOException {
+    Set<String> obsolete = allIds(store, isMine);
+    snapshot.ids().forEach(obsolete::remove);
+    synchronized (marking) {
+      checkIsOpen();
+      AppliedState.read(directory).catchingUp(snapshot.index(), obsolete).write(directory);
+      catchUpIndex = snapshot.index();
+    }
+    for (String id : obsolete) {
+      checkIsOpen();
+      store.purgeHere(id).join();
+    }
+  }
+
+  private CatchUp.Source untilClosed(RemoteReplica remote) {
+    return new CatchUp.Source() {
+      @Override
+      public Page read(List<Position> positions) throws IOException {
+        Page page = remote.read(positions);
+        checkIsOpen();
+        return page;
+      }
+
+      @Override
+      public void verify(String id) throws IOException {
+        remote.verify(id);
+        checkIsOpen();
+      }
+    };
+  }
+
+  private void checkIsOpen() throws IOException {
+    if (isClosed) {
+      throw new IOException("Raft group " + group.number() + " has stopped on this node");
+    }
   }
 
   /** What this node is still applying would change the copy, which has come further. */
@@ -528,7 +568,7 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Resumes replication after {@link #copyFrom}. Ratis waits until the leader asks, and refuses all
+   * Resumes replication after a catch-up. Ratis waits until the leader asks, and refuses all
    * entries before that, for ever if a new leader has no reason to ask. So this node asks itself.
    */
   void resume() throws IOException {
@@ -564,49 +604,18 @@ final class ReplicaMachine extends BaseStateMachine {
     return started.getRaftServer().getDivision(getGroupId());
   }
 
-  private void copyAll(Copying.Pages pages, long total) throws IOException {
-    List<CompletableFuture<?>> applied = new ArrayList<>();
-    for (ByteBuffer change = pages.next(); change != null; change = pages.next()) {
-      applied.add(store.apply(change));
-      if (pages.isAtPageEnd()) {
-        CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new)).join();
-        applied.clear();
-        copiedPercent = (int) Math.min(COPIED_MAX, 100 * pages.bytes() / Math.max(1, total));
-      }
-    }
-    store.syncAll();
-    if (!isIntact()) {
-      throw new IOException("this node's disk has failed while the store was copied");
-    }
-    LOG.info("Finished copying Raft {}: {} bytes", getGroupId(), pages.bytes());
+  /** The logs of a group that a store has, or should have. */
+  static Set<String> allIds(EmbeddedStore store, Predicate<String> isMine) throws IOException {
+    Set<String> all = new HashSet<>(store.ids());
+    all.addAll(store.damaged().keySet());
+    all.addAll(store.highestSequenceNrs().keySet());
+    all.removeIf(isMine.negate());
+    return all;
   }
 
-  /** Deletes all logs of the group from this node's store, including damaged ones. */
-  void drop() throws IOException {
-    Set<String> all = new HashSet<>(damaged().keySet());
-    all.addAll(ids());
-    for (String id : all) {
-      store.purgeHere(id).join();
-    }
-  }
-
-  /** How much of another node's store this one has copied, as far as it is known before the end. */
+  /** How much of the leader's store this replica has during a catch-up: 0 to 99. */
   int copiedPercent() {
-    return copiedPercent;
-  }
-
-  /**
-   * Whether a crash has interrupted {@link #copyFrom}, or the record of the last durable entry is
-   * corrupt. Then the replica is unusable.
-   */
-  static boolean isHalfCopied(Path group) throws IOException {
-    Path mark = markOf(group);
-    boolean isCopying = Files.exists(mark.resolveSibling(COPYING));
-    if (isCopying || Files.notExists(mark)) {
-      return isCopying;
-    }
-    byte[] content = Files.readAllBytes(mark);
-    return content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content);
+    return copiedPercent.getAsInt();
   }
 
   Fitness fitness() {
@@ -660,7 +669,7 @@ final class ReplicaMachine extends BaseStateMachine {
     for (Map.Entry<String, Long> log : damaged().entrySet()) {
       synchronized (order) { // so the copy is exact, and what comes next follows it
         applying.join();
-        if (!isRepaired(log.getKey(), log.getValue(), sources)) {
+        if (isCopying || !isRepaired(log.getKey(), log.getValue(), sources)) {
           return;
         }
       }
@@ -673,13 +682,10 @@ final class ReplicaMachine extends BaseStateMachine {
     for (Member other : others) {
       var remote = new RemoteReplica(group, other);
       try {
-        long number = remote.copy(id, highest, index);
-        if (number == NO_COPY) {
+        if (!remote.hasLog(id, highest, index)) {
           damaged++;
         } else {
-          readAll(id, remote); // before anything is deleted here: what is left may be the best
-          store.lacks(id, highest); // nobody else knows that when the files are gone
-          store.renew(id, remote.pages(number)::next).join();
+          new CatchUp(store, remote).replace(id, highest);
           LOG.info("Repaired {} with a copy from {}", id, other.node());
           return true;
         }
@@ -698,14 +704,6 @@ final class ReplicaMachine extends BaseStateMachine {
     return damaged == others.size();
   }
 
-  /** Fails if a log on another node turns out to be damaged as well. */
-  private static void readAll(String id, RemoteReplica remote) throws IOException {
-    LogSum read = remote.piece(id, 1, Long.MAX_VALUE, 0).sum();
-    while (read.to() < read.highest()) {
-      read = remote.piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
-    }
-  }
-
   /** Raft's own log cannot be written. */
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
@@ -713,11 +711,17 @@ final class ReplicaMachine extends BaseStateMachine {
   }
 
   /**
-   * Ends the thread that evicts Raft's log from memory. Ratis (3.2.2 and 3.3.0) closes the log
-   * next, and would wait for that thread while it holds a lock that the thread may be waiting for.
+   * Stops a catch-up, and ends the thread that evicts the Raft log from memory. Ratis (3.2.2 and
+   * 3.3.0) closes the log next, and would wait for that thread while it holds a lock that the
+   * thread may be waiting for.
    */
   @Override
   public void close() {
+    isClosed = true;
+    catchingUp
+        .handle((reached, failure) -> null)
+        .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
+        .join();
     RaftLog log = started.getRaftLog();
     try {
       Field eviction = log.getClass().getDeclaredField("cacheEviction");

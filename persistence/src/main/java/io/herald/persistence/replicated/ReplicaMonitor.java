@@ -160,7 +160,7 @@ final class ReplicaMonitor {
       long now = System.nanoTime();
       Optional<GroupStatus> own = group.part();
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
-      isVoter = own.map(part -> part.members().contains(part.self())).orElse(false);
+      isVoter = own.map(part -> part.hasMember(part.self())).orElse(false);
       Admission.leader(others)
           .map(part -> part.members().stream().map(Member::node).anyMatch(self::equals))
           .ifPresent(isListed -> isListedByLeader = isListed);
@@ -197,7 +197,7 @@ final class ReplicaMonitor {
       int percent = group.machine().map(ReplicaMachine::copiedPercent).orElse(0);
       boolean hasProgressed = nowApplied != applied || percent != copiedPercent;
       if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP) {
-        LOG.info("Raft group {}: copied {} % of a snapshot", group.number(), percent);
+        LOG.info("Raft group {}: the catch-up is {} % complete", group.number(), percent);
       }
       applied = nowApplied;
       copiedPercent = percent;

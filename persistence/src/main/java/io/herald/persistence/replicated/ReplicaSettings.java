@@ -17,6 +17,7 @@ import org.apache.ratis.util.TimeDuration;
  *
  * @param cluster its name; nodes with another one are refused
  * @param self one of the members
+ * @param zone this node's failure domain; empty if it has none
  * @param listen where this node listens; others may reach it by another address, its own
  * @param members the cluster addresses of all nodes that have a copy. Raft uses the port after
  *     each, and after {@code listen}
@@ -31,6 +32,7 @@ import org.apache.ratis.util.TimeDuration;
 public record ReplicaSettings(
     String cluster,
     Endpoint self,
+    String zone,
     Endpoint listen,
     List<Endpoint> members,
     Path directory,

@@ -24,6 +24,7 @@ import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -33,6 +34,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -134,7 +137,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     store = opened;
     space = DiskSpace.of(store.dataDirectory());
     identity = new OwnDisk(settings, store, statuses).identify();
-    members = new Members(identity.self(), settings.members(), groups, leaseTable(), this::partOf);
+    members =
+        new Members(
+            identity.self(),
+            settings.members(),
+            groups,
+            leaseTable(),
+            this::partOf,
+            new ConcurrentHashMap<>(Map.of(settings.self(), settings.zone())));
     comparison = new Comparison(members, comparing);
     identity.cluster().ifPresent(this::createGroups); // Raft goes on with those that are there
     server =
@@ -199,8 +209,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     return identity.status(
         settings.cluster(),
+        settings.zone(),
         disk.status(space),
-        groups.stream().flatMap(group -> group.part().stream()).toList());
+        groups.stream().flatMap(group -> group.part().stream()).toList(),
+        groups.stream()
+            .filter(Membership::isQuarantined)
+            .map(Membership::number)
+            .collect(Collectors.toSet()));
   }
 
   private void createGroups(Cluster cluster) {
@@ -213,8 +228,12 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
               Math.min(identity.changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
               settings.failureAfter(),
               this::leaderHasChanged);
-      groups.add(new Membership(number, group, identity.self()));
+      groups.add(new Membership(group, identity.self(), store, isIn(number), settings.directory()));
     }
+  }
+
+  private Predicate<String> isIn(int group) {
+    return key -> partOf(key) == group;
   }
 
   private ReplicaMachine createMachine(RaftGroupId id) {
@@ -224,7 +243,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         new ReplicaMachine(
             store,
             group.group(),
-            key -> partOf(key) == group.number(),
+            isIn(group.number()),
             settings.keptLogBytes(),
             identity.begins()
                 ? identity.cluster().orElseThrow().founders(group.number())
@@ -332,7 +351,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     Map<Endpoint, NodeStatus> peers = peers(answers);
     limitChanges(peers);
     members.update(peers);
-    obstacle = members.obstacle(answers); // a new disk is no peer yet
+    obstacle = members.obstacle(status(), answers); // a new disk is no peer yet
     return peers.isEmpty() // else they go on, whoever else answers at a seed's address
         ? Admission.otherCluster(settings.cluster(), identity.cluster(), answers)
             .map(Admission.Entry::reason)
@@ -375,6 +394,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     Map<Endpoint, NodeStatus> answers = compareDisks();
     limitChanges(answers);
+    members.noteZones(answers);
     Placement placement = members.placement();
     for (Membership group : groups) {
       try {
@@ -421,7 +441,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       try {
         if (stopReason.isPresent()) {
           return;
-        } else if (!group.refreshLeader() && placed.isDone()) {
+        } else if (!group.refreshLeader() && placed.isDone() && !each.isInTransition()) {
           if (each.number() == 0 || endedChecks == ENDED_CHECKS_MAX) {
             stopReplication("its Raft server has closed a group", "Restart this node");
             return;

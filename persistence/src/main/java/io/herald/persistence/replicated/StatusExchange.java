@@ -35,17 +35,21 @@ final class StatusExchange {
    * The status that a node reports.
    *
    * @param name of the cluster, by its settings
+   * @param zone its failure domain; empty if it has none
    * @param disk empty if its data directory is gone
    * @param cluster empty as long as it has no data of one
    * @param parts the groups of which it has a replica
+   * @param quarantined the groups whose replica on this node is damaged and has no vote
    */
   record NodeStatus(
       String name,
       Member self,
+      String zone,
       int changeBytesMax,
       Optional<DiskStatus> disk,
       Optional<Cluster> cluster,
-      List<GroupStatus> parts) {}
+      List<GroupStatus> parts,
+      Set<Integer> quarantined) {}
 
   /**
    * The status of a node's disk.
@@ -61,6 +65,7 @@ final class StatusExchange {
    * @param self the disk that has it
    * @param committed its commit index
    * @param members the members in its latest configuration
+   * @param joining those of the members that a configuration change in progress is adding
    * @param since the index of that configuration
    * @param confirmed the last entry that each disk is known to have had, by disk
    */
@@ -70,6 +75,7 @@ final class StatusExchange {
       long committed,
       boolean leads,
       List<Member> members,
+      List<Member> joining,
       long since,
       Map<String, Long> confirmed) {
     /** Whether a committed configuration has removed a member that does not know it yet. */
@@ -77,14 +83,16 @@ final class StatusExchange {
       return since > its.since() && since <= committed && !members.contains(member);
     }
 
-    /** Whether this is the leader, and a quorum has all committed entries without one member. */
-    boolean hasQuorumWithout(Member gone) {
-      long inSync =
-          members.stream()
-              .filter(member -> !member.equals(gone))
-              .filter(member -> member.equals(self) || hasConfirmed(member, committed))
-              .count();
-      return leads && 2 * inSync > members.size();
+    /** Whether a disk is a member. The change that adds one may be lost with its leader. */
+    boolean hasMember(Member member) {
+      return members.contains(member) && !joining.contains(member);
+    }
+
+    /** Whether this leader counts on no entry or vote of a disk, now or after a failover. */
+    boolean hasReleased(Member member) {
+      return since <= committed
+          && !members.contains(member)
+          && !confirmed.containsKey(member.disk());
     }
 
     /** Whether a disk is known to have had an entry. */

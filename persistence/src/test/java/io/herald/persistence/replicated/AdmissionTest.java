@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -25,27 +26,29 @@ import org.junit.jupiter.params.provider.EnumSource;
 class AdmissionTest {
   private static final int CLUSTERS =
       Integer.getInteger("herald.simulated-clusters", Volume.of(50, 2000));
-  private static final int STEPS = 1000;
+  private static final int STEPS = 3000;
 
   @Test
-  void nothingAcknowledgedIsEverLost() {
-    long first = Long.getLong("seed", 0); // not at random: see "Known gaps" in docs/reliability.md
-    int acknowledged = 0;
+  void nothingAcknowledgedIsLostAndAnIntactMajorityServesAgain() {
+    long first = Long.getLong("seed", 0);
+    Map<String, Integer> completed = new TreeMap<>();
     for (long seed = first; seed < first + CLUSTERS; seed++) {
-      acknowledged += run(seed, Set.of());
+      run(seed, Set.of()).forEach((what, count) -> completed.merge(what, count, Integer::sum));
     }
-    System.out.printf("%d messages in %d clusters%n", acknowledged, CLUSTERS);
-    assertThat(acknowledged).isGreaterThan(10 * CLUSTERS);
+    System.out.printf("%s in %d clusters%n", completed, CLUSTERS);
+    assertThat(completed).containsKeys("detach", "quarantine", "remove", "replace");
+    assertThat(completed.get("commit")).isGreaterThan(100 * CLUSTERS);
+    assertThat(completed.get("recovery")).isGreaterThan(CLUSTERS / 2);
   }
 
-  private static int run(long seed, Set<Fault> faults) {
+  private static Map<String, Integer> run(long seed, Set<Fault> faults) {
     var simulation = new ClusterSimulation(seed, faults);
     try {
       simulation.run(STEPS);
     } catch (AssertionError | RuntimeException e) {
       throw new AssertionError("-Dseed=" + seed, e);
     }
-    return simulation.acknowledged();
+    return simulation.completed();
   }
 
   /** DNS or wrong seeds can lead to a node whose groups have got further than this one's. */
@@ -53,15 +56,24 @@ class AdmissionTest {
   void nobodyDeletesACopyBecauseOfAnotherCluster() {
     Member self = member(1);
     Member stranger = member(2);
-    GroupStatus own = new GroupStatus(1, self, 9, false, List.of(self, member(3)), 5, Map.of());
-    GroupStatus theirs = new GroupStatus(1, stranger, 900, true, List.of(stranger), 500, Map.of());
+    GroupStatus own =
+        new GroupStatus(1, self, 9, false, List.of(self, member(3)), List.of(), 5, Map.of());
+    GroupStatus theirs =
+        new GroupStatus(1, stranger, 900, true, List.of(stranger), List.of(), 500, Map.of());
     Cluster cluster = Cluster.begin("herald", self, List.of(self), 3);
     Cluster another = Cluster.begin("herald", stranger, List.of(stranger), 3);
     Map<Endpoint, NodeStatus> answers =
         Map.of(
             stranger.node(),
             new NodeStatus(
-                "herald", stranger, 0, Optional.empty(), Optional.of(another), List.of(theirs)));
+                "herald",
+                stranger,
+                "",
+                0,
+                Optional.empty(),
+                Optional.of(another),
+                List.of(theirs),
+                Set.of()));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -86,36 +98,35 @@ class AdmissionTest {
     List<Member> members = List.of(member(1), member(2), member(3));
     List<Endpoint> seeds = members.stream().map(Member::node).toList();
     Map<Endpoint, NodeStatus> second = Map.of(seeds.get(1), newcomer(2));
-    assertThat(Admission.whyNoLeader(member(1), members, seeds, Map.of()))
+    assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, Map.of()))
         .isEqualTo(
             "Waiting for %s or %s: a leader needs the votes of 2 of the 3 nodes that keep copies"
                 .formatted(seeds.get(1), seeds.get(2)));
-    Member renewed = new Member("new", seeds.get(0));
-    assertThat(Admission.whyNoLeader(renewed, members, seeds, second))
+    NodeStatus renewed = status(new Member("new", seeds.get(0)), Set.of());
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, second))
         .startsWith("Waiting for " + seeds.get(2) + ", which may have data")
         .endsWith(
             seeds.get(0)
-                + " came back with a new disk and cannot vote. Do not delete any data directory");
-    var replaced =
-        new NodeStatus(
-            "herald",
-            new Member("other", seeds.get(1)),
-            0,
-            Optional.empty(),
-            Optional.empty(),
-            List.of());
-    assertThat(Admission.whyNoLeader(renewed, members, seeds, Map.of(seeds.get(1), replaced)))
+                + " came back with a new or damaged disk and cannot vote. Do not delete any data directory");
+    assertThat(Admission.whyNoLeader(status(member(1), Set.of(0)), 0, members, seeds, second))
+        .isEqualTo(Admission.whyNoLeader(renewed, 0, members, seeds, second));
+    NodeStatus replaced = status(new Member("other", seeds.get(1)), Set.of());
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, Map.of(seeds.get(1), replaced)))
         .startsWith("No leader can be elected")
         .endsWith("see herald cluster detach");
     String soon = "Waiting until the nodes that keep copies agree on a leader";
-    assertThat(Admission.whyNoLeader(member(1), members, seeds, second)).isEqualTo(soon);
+    assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, second)).isEqualTo(soon);
     Map<Endpoint, NodeStatus> all = Map.of(seeds.get(1), newcomer(2), seeds.get(2), newcomer(3));
-    assertThat(Admission.whyNoLeader(renewed, members, seeds, all)).isEqualTo(soon);
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, all)).isEqualTo(soon);
   }
 
   private static NodeStatus newcomer(int number) {
+    return status(member(number), Set.of());
+  }
+
+  private static NodeStatus status(Member self, Set<Integer> quarantined) {
     return new NodeStatus(
-        "herald", member(number), 0, Optional.empty(), Optional.empty(), List.of());
+        "herald", self, "", 0, Optional.empty(), Optional.empty(), List.of(), quarantined);
   }
 
   private static Member member(int number) {
@@ -128,7 +139,7 @@ class AdmissionTest {
   void theSimulationFindsEachFault(Fault fault) {
     for (long seed = fault.seed; seed < 10_000; seed++) {
       try {
-        run(seed, Set.of(fault));
+        var unused = run(seed, Set.of(fault));
       } catch (AssertionError found) {
         System.out.printf("%s: found in cluster %d%n", fault, seed);
         return;

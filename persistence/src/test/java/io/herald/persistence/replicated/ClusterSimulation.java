@@ -3,55 +3,67 @@ package io.herald.persistence.replicated;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.Admission.Step;
 import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.SimulatedReplica.Entry;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.EnumSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Nodes that keep copies, in one thread: the rules of {@link Admission} on top of a plain model of
- * Raft, in a world where processes are killed, links fail, disks vanish and rot, and operators
- * replace machines. Every step happens at a random moment, and a seed repeats all of them.
+ * A replicated cluster in one thread: the real {@link Admission} and {@link Placement} on a model
+ * of Raft with one replica per group. Processes are killed, links fail, disks are lost, damaged and
+ * restored, and an operator adds, removes, replaces and detaches nodes. Every step happens at a
+ * random moment, and a seed repeats all of them.
  *
- * <p>After each step, whoever leads must have everything that was ever acknowledged. In the end,
- * when nothing fails any more, all nodes serve again, unless too many disks are gone.
+ * <ul>
+ *   <li>Safety: a leader has every acknowledged message of its group, and a term has one leader.
+ *   <li>Liveness: when the faults end and a majority of each group's members have intact data,
+ *       every group commits again, has all its replicas, and every removal completes.
+ * </ul>
  */
 final class ClusterSimulation {
   private static final int KEPT_ENTRIES = 4;
-  private static final int SETTLING_STEPS = 10_000;
+  private static final int SETTLING_STEPS = 30_000;
+  private static final int NODES_MAX = 6;
 
   /** What was wrong before, or could be: the simulation must find each of these. */
   enum Fault {
-    /** Two empty nodes begin a cluster without the third, which is only away. */
-    BEGINS_WITHOUT_ALL(1),
+    /** Two empty nodes found a cluster without the third, which is only offline. */
+    BEGINS_WITHOUT_ALL(6),
     /** A node answers before it has looked at its disk, as if that were empty. */
-    ANSWERS_TOO_EARLY(4),
-    /** A disk answers for the one that was there before. */
-    ANSWERS_FOR_ANOTHER_DISK(344),
-    /** A machine that has lost its disk has its old name. */
-    LOST_DISK_KEEPS_ITS_NAME(1),
-    /** A node that was stopped while it copied goes on with what it has. */
-    HALF_A_COPY_COUNTS(4),
-    /** What cannot be read in Raft's log is cut off, and the node goes on. */
+    ANSWERS_TOO_EARLY(5),
+    /** A replica that was stopped during a catch-up counts as damaged. */
+    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(73),
+    /** Damage in one group takes all of a node's replicas out of their groups. */
+    DAMAGE_TAKES_THE_WHOLE_DISK(4),
+    /** What cannot be read in the Raft log is cut off, and the replica stays a member. */
     DAMAGE_IS_CUT_OFF(4),
-    /** A damaged copy is given up although nobody else leads. */
-    DAMAGE_IS_FORGOTTEN_AT_ONCE(457),
-    /** A disk that was restored from a backup goes on where that was made. */
-    BACKUPS_COUNT(297),
+    /** A disk that was restored from a backup continues where that was made. */
+    BACKUPS_COUNT(20),
     /** A node leaves before most members have agreed that it may. */
-    LEAVES_TOO_EARLY(19),
+    LEAVES_TOO_EARLY(0),
     /** A vote does not survive a crash. */
-    FORGETS_VOTES(108);
+    FORGETS_VOTES(6),
+    /** Ratis without {@link Votes}: no vote before a replica has heard that it is a member. */
+    JOINING_REPLICAS_DO_NOT_VOTE(1),
+    /** Ratis without {@link Votes}: no vote for a candidate outside the voter's configuration. */
+    UNKNOWN_CANDIDATES_GET_NO_VOTE(56),
+    /** Ratis as it is, unlike the model: see "Known gaps" in docs/reliability.md. */
+    LEAVING_MEMBERS_DO_NOT_STAND(17);
 
     /** The first cluster in which it has consequences, when this was written. */
     final long seed;
@@ -61,22 +73,12 @@ final class ClusterSimulation {
     }
   }
 
-  /**
-   * An entry of Raft's log: a message, or who the members are from then on.
-   *
-   * @param since the last entry up to this one that says who the members are; −1 = none
-   */
-  private record Entry(
-      long term, int message, List<Member> before, List<Member> members, int since) {
-    boolean isConfiguration() {
-      return !members.isEmpty();
-    }
-  }
-
-  /** What a disk has. */
+  /** What a data directory has. */
   private static final class Disk {
     private Identity identity;
-    private Copy copy; // null: none
+    private final Map<Integer, SimulatedReplica> replicas = new TreeMap<>(); // by group
+    private final Set<Integer> quarantined = new TreeSet<>();
+    private Set<Integer> store = Set.of(); // messages from its time as a single node
 
     Disk(Endpoint node, Random random) {
       identity = new Identity(Member.create(node, random), 0, Optional.empty(), false);
@@ -84,79 +86,22 @@ final class ClusterSimulation {
 
     Disk(Disk original) {
       identity = original.identity;
-      copy = original.copy == null ? null : new Copy(original.copy);
-    }
-  }
-
-  private static final class Copy {
-    private final List<Member> founders;
-    private final List<Entry> log = new ArrayList<>(); // the first ones are in the store alone
-    private int stored; // entries that are in the store, and no more in the log
-    private int committed; // as far as this node knows
-    private long term;
-    private Optional<Member> vote = Optional.empty();
-    private boolean isHalf; // the store is being copied from another node
-
-    Copy(List<Member> founders) {
-      this.founders = founders;
-    }
-
-    Copy(Copy original) {
-      founders = original.founders;
-      log.addAll(original.log);
-      stored = original.stored;
-      committed = original.committed;
-      term = original.term;
-      vote = original.vote;
-      isHalf = original.isHalf;
-    }
-
-    void add(int message) {
-      log.add(new Entry(term, message, List.of(), List.of(), since()));
-    }
-
-    void add(List<Member> before, List<Member> members) {
-      log.add(new Entry(term, -1, before, members, log.size()));
-    }
-
-    int since() {
-      return log.isEmpty() ? -1 : log.get(log.size() - 1).since();
-    }
-
-    List<Member> members() {
-      return since() < 0 ? founders : log.get(since()).members();
-    }
-
-    List<Member> before() {
-      return since() < 0 ? List.of() : log.get(since()).before();
-    }
-
-    boolean agree(Collection<Member> members) {
-      return isMajority(members, members())
-          && (before().isEmpty() || isMajority(members, before()));
-    }
-
-    private static boolean isMajority(Collection<Member> some, List<Member> all) {
-      return 2 * all.stream().filter(some::contains).count() > all.size();
-    }
-
-    long lastTerm() {
-      return log.isEmpty() ? 0 : log.get(log.size() - 1).term();
+      original.replicas.forEach((group, own) -> replicas.put(group, new SimulatedReplica(own)));
+      quarantined.addAll(original.quarantined);
+      store = original.store;
     }
   }
 
   private static final class Node {
     private final Endpoint address;
+    private final String zone;
     private Disk disk;
     private Optional<Disk> backup = Optional.empty();
     private boolean isUp;
-    private boolean isWaiting; // with a damaged copy, until others lead
-    private boolean leads;
-    private final Map<Member, Integer> matching = new HashMap<>(); // as a leader
-    private Optional<Member> joining = Optional.empty(); // as a leader
 
-    Node(Endpoint address, Random random) {
+    Node(Endpoint address, String zone, Random random) {
       this.address = address;
+      this.zone = zone;
       this.disk = new Disk(address, random);
     }
 
@@ -164,521 +109,699 @@ final class ClusterSimulation {
       return disk.identity.self();
     }
 
-    void stepDown() {
-      leads = false;
-      matching.clear();
-      joining = Optional.empty();
+    Optional<SimulatedReplica> replica(int group) {
+      return Optional.ofNullable(disk.replicas.get(group));
+    }
+
+    boolean leads(int group) {
+      return replica(group).filter(own -> own.leads).isPresent();
     }
   }
 
   private final Random random;
   private final Set<Fault> faults;
-  private final List<Node> nodes = new ArrayList<>();
-  private final List<Endpoint> seeds;
+  private final int zones;
+  private final List<Node> nodes = new ArrayList<>(); // without those that are switched off
+  private final Set<Endpoint> removing = new TreeSet<>(Comparator.comparing(Endpoint::toString));
+  private final List<Endpoint> replacing = new ArrayList<>();
   private final Set<Integer> acknowledged = new HashSet<>();
-  private final Map<String, Member> leaders = new HashMap<>(); // by cluster and term
+  private final Map<String, Member> leaders = new HashMap<>(); // by cluster, group and term
   private final Set<Set<Endpoint>> cut = new HashSet<>(); // pairs of nodes without a link
+  private final Map<String, Integer> completed = new TreeMap<>(); // by operation
+  private final Map<List<?>, SimulatedReplica> wronglyQuarantined = new HashMap<>();
   private int messages;
   private int addresses;
 
   ClusterSimulation(long seed, Set<Fault> faults) {
-    this.random = new Random(seed);
-    this.faults = faults.isEmpty() ? EnumSet.noneOf(Fault.class) : EnumSet.copyOf(faults);
-    for (int i = 0; i < 3 + 2 * random.nextInt(2); i++) {
-      nodes.add(new Node(address(), random));
-    }
-    this.seeds = new ArrayList<>(nodes.stream().map(node -> node.address).toList());
+    this.random = new Random(new Random(seed).nextLong());
+    this.faults = faults;
+    this.zones = random.nextInt(1, 4);
+    IntStream.range(0, random.nextInt(3, 6)).forEach(any -> add());
   }
 
-  private Endpoint address() {
-    return new Endpoint("10.0.0." + ++addresses, 4550);
+  /** How often each operation has completed, and how many messages have been acknowledged. */
+  Map<String, Integer> completed() {
+    return completed;
   }
 
-  /** How many messages have been acknowledged. */
-  int acknowledged() {
-    return acknowledged.size();
+  private void count(String operation) {
+    completed.merge(operation, 1, Integer::sum);
   }
 
-  /** Lives through some steps with failures, and then until everything is as it should be. */
+  /** Runs some steps with faults, and then without any until the cluster has recovered. */
   void run(int steps) {
+    int calm = random.nextInt(10, 100);
     for (int i = 0; i < steps; i++) {
-      step(true);
+      if (random.nextInt(calm) == 0) {
+        disturb(anyNode());
+      } else {
+        step(anyNode(), true);
+      }
     }
     cut.clear();
-    for (int i = 0; i < SETTLING_STEPS && (i % 20 > 0 || !isSettled()); i++) {
-      step(false);
+    nodes.stream().filter(node -> !node.isUp).forEach(this::start);
+    int first = messages;
+    for (int i = 0; i % 100 > 0 || !hasRecovered(first); i++) {
+      if (i % 100 == 0 && !hasIntactMajorities()) {
+        count("lost majority");
+        return;
+      } else if (i == SETTLING_STEPS) {
+        throw new AssertionError("the cluster does not recover: " + this);
+      }
+      step(anyNode(), false);
     }
-    if (!isSettled() && canSettle()) {
-      throw new AssertionError("the cluster does not serve again: " + this);
-    }
+    count("recovery");
   }
 
-  private void step(boolean mayFail) {
-    Node node = nodes.get(random.nextInt(nodes.size()));
-    int dice = random.nextInt(mayFail ? 100 : 90);
+  private Node anyNode() {
+    return nodes.get(random.nextInt(nodes.size()));
+  }
+
+  private void step(Node node, boolean mayFail) {
+    int dice = random.nextInt(100);
+    int group = random.nextInt(groups(node));
     if (!node.isUp) {
-      if (dice < 30) {
+      if (dice < 10) {
         start(node);
-      } else if (dice >= 97) {
-        loseDisk(node);
-      } else if (dice >= 94) {
-        restore(node);
       }
-    } else if (node.isWaiting) {
-      start(node);
-    } else if (dice < 25) {
-      look(node);
+    } else if (dice < 10) {
+      discover(node);
+    } else if (dice < 12) {
+      repeatCommands(node);
     } else if (dice < 30) {
-      if (mayFail || others(node).noneMatch(other -> other.leads)) { // else it would hear of one
-        elect(node);
+      boolean hearsLeader = others(node).anyMatch(other -> other.leads(group));
+      if (!hearsLeader || (mayFail && dice == 12)) {
+        elect(node, group);
       }
-    } else if (dice < 85) {
-      lead(node);
-    } else if (dice < 90) {
-      cut.clear();
-    } else if (dice < 94) {
-      cutOff(node);
-    } else if (dice < 98) {
-      stop(node);
     } else {
-      replace(node);
+      for (int each = 0; each < groups(node); each++) {
+        if (node.leads(each) && random.nextBoolean()) {
+          lead(node, each, mayFail);
+        }
+      }
     }
   }
 
-  private void cutOff(Node node) {
-    Node other = nodes.get(random.nextInt(nodes.size()));
-    if (other != node) {
-      cut.add(Set.of(node.address, other.address));
+  private static int groups(Node node) {
+    return node.disk.identity.cluster().map(Cluster::parts).orElse(1);
+  }
+
+  private void disturb(Node node) {
+    int dice = random.nextInt(200);
+    if (dice < 70) {
+      cut.clear();
+    } else if (dice < 115) {
+      Node other = anyNode();
+      if (other != node) {
+        cut.add(Set.of(node.address, other.address));
+      }
+    } else if (dice < 150) {
+      stop(node);
+    } else if (dice < 155) {
+      nodes.forEach(this::stop);
+    } else if (dice < 162) {
+      if (nodes.size() < NODES_MAX) {
+        add();
+      }
+    } else if (dice < 170) {
+      remove(node);
+    } else if (dice < 172) {
+      detach(node);
+    } else if (dice < 182) {
+      damage(node, random.nextInt(groups(node)));
+    } else if (mayLose(List.copyOf(node.disk.replicas.values()))) {
+      if (dice < 187) {
+        stop(node);
+        node.disk = new Disk(node.address, random);
+      } else if (dice < 194) {
+        restore(node);
+      } else {
+        replace(node);
+      }
     }
   }
 
-  private boolean reaches(Node one, Node other) {
-    return one != other
-        && other.isUp
-        && !other.isWaiting
-        && !cut.contains(Set.of(one.address, other.address));
+  /** Most losses leave the majorities intact, or few clusters would be checked for liveness. */
+  private boolean mayLose(List<SimulatedReplica> replicas) {
+    List<SimulatedReplica> intact = replicas.stream().filter(own -> !own.isDamaged).toList();
+    intact.forEach(own -> own.isDamaged = true);
+    boolean survives = hasIntactMajorities();
+    intact.forEach(own -> own.isDamaged = false);
+    return survives || random.nextInt(10) == 0;
   }
 
   private Stream<Node> others(Node node) {
-    return nodes.stream().filter(other -> reaches(node, other));
+    return nodes.stream()
+        .filter(other -> other != node && other.isUp)
+        .filter(other -> cut.isEmpty() || !cut.contains(Set.of(node.address, other.address)));
   }
 
   // Processes and disks
 
   private void stop(Node node) {
     node.isUp = false;
-    node.isWaiting = false;
-    node.stepDown();
-    Copy copy = node.disk.copy;
-    if (copy != null && random.nextInt(10) == 0) {
-      damage(copy);
+    for (SimulatedReplica own : node.disk.replicas.values()) {
+      own.stepDown();
+      if (faults.contains(Fault.FORGETS_VOTES)) {
+        own.vote = Optional.empty();
+      }
     }
-    if (copy != null && faults.contains(Fault.FORGETS_VOTES)) {
-      copy.vote = Optional.empty();
-    }
-    if (node.backup.filter(old -> old.identity.self().equals(node.self())).isEmpty()) {
+    if (node.backup.filter(old -> old.identity.self().equals(node.self())).isEmpty()
+        && !node.disk.replicas.isEmpty()) {
       node.backup = Optional.of(new Disk(node.disk));
     }
   }
 
-  /** An operator should not do that, but the one that leads can tell. */
+  /** Entries that others count on cannot be read any more. */
+  private void damage(Node node, int group) {
+    node.replica(group)
+        .filter(own -> own.log.size() > own.stored && mayLose(List.of(own)))
+        .ifPresent(
+            own -> {
+              stop(node);
+              own.log.subList(random.nextInt(own.stored, own.log.size()), own.log.size()).clear();
+              own.committed = Math.min(own.committed, own.log.size());
+              own.isDamaged = true;
+              own.looksDamaged = !faults.contains(Fault.DAMAGE_IS_CUT_OFF);
+            });
+  }
+
+  /** Only while a leader can tell: see "Known gaps" in docs/reliability.md. */
   private void restore(Node node) {
-    boolean isKnown =
-        others(node).anyMatch(other -> other.leads && other.matching.containsKey(node.self()));
-    if (isKnown && node.backup.filter(old -> old.identity.self().equals(node.self())).isPresent()) {
-      node.disk = new Disk(node.backup.get());
+    Optional<Disk> backup = node.backup.filter(old -> old.identity.self().equals(node.self()));
+    if (backup.isPresent()
+        && backup.get().replicas.entrySet().stream()
+            .anyMatch(
+                old ->
+                    Admission.hasLostEntries(
+                        node.self(),
+                        old.getKey(),
+                        old.getValue().log.size() - 1,
+                        statuses(node).values()))) {
+      node.disk = new Disk(backup.get());
+      node.disk.replicas.values().forEach(own -> own.isDamaged = true);
       start(node);
     }
   }
 
-  /** Entries that others count on cannot be read any more. */
-  private void damage(Copy copy) {
-    if (copy.log.size() > copy.stored) {
-      int left = copy.stored + random.nextInt(copy.log.size() - copy.stored);
-      copy.log.subList(left, copy.log.size()).clear();
-      copy.committed = Math.min(copy.committed, left);
-      copy.isHalf |= !faults.contains(Fault.DAMAGE_IS_CUT_OFF);
-    }
-  }
-
-  private void loseDisk(Node node) {
-    Member before = node.self();
-    node.disk = new Disk(node.address, random);
-    if (faults.contains(Fault.LOST_DISK_KEEPS_ITS_NAME)) {
-      node.disk.identity = new Identity(before, 0, Optional.empty(), false);
-    }
-  }
-
-  /** See {@code Replicas.identify}. */
+  /** See {@link OwnDisk}. */
   private void start(Node node) {
     node.isUp = true;
-    Identity own = node.disk.identity;
-    Copy copy = node.disk.copy;
-    node.isWaiting = false;
-    Collection<NodeStatus> others = statuses(node).values();
-    boolean hasLostEntries =
-        !faults.contains(Fault.BACKUPS_COUNT)
-            && Admission.hasLostEntries(
-                own.self(), 0, copy == null ? -1 : copy.log.size() - 1, others);
-    if (hasLostEntries && own.begins() && copy == null) {
-      copy = new Copy(List.of());
-      node.disk.copy = copy;
+    Disk disk = node.disk;
+    var answers = others(node).map(this::status).toList();
+    if (!disk.store.isEmpty() && disk.identity.cluster().isEmpty()) {
+      node.isUp = enter(node, seeds());
     }
-    if (copy != null) {
-      copy.isHalf |= hasLostEntries;
+    disk.replicas.values().removeIf(own -> own.members().isEmpty());
+    if (!disk.identity.begins()
+        && disk.replicas.isEmpty()
+        && disk.quarantined.isEmpty()
+        && disk.identity.cluster().isPresent()) {
+      disk.identity = disk.identity.alone(random);
     }
-    if (!own.begins() && (copy == null || copy.members().isEmpty())) {
-      node.disk.identity = own.cluster().isPresent() || hasLostEntries ? own.alone(random) : own;
-      node.disk.copy = null;
-    } else if (copy != null && copy.isHalf) {
-      if (faults.contains(Fault.HALF_A_COPY_COUNTS)) {
-        copy.isHalf = false;
-      } else if (faults.contains(Fault.DAMAGE_IS_FORGOTTEN_AT_ONCE)
-          || Admission.hasQuorumWithout(own.self(), own.cluster().orElseThrow(), others)) {
-        node.disk.identity = own.renewed(random);
-        node.disk.copy = null;
-      } else {
-        node.isWaiting = true;
+    boolean isAllLost =
+        disk.replicas.entrySet().stream()
+            .anyMatch(
+                own ->
+                    own.getValue().looksDamaged
+                        ? faults.contains(Fault.DAMAGE_TAKES_THE_WHOLE_DISK)
+                        : !faults.contains(Fault.BACKUPS_COUNT)
+                            && Admission.hasLostEntries(
+                                node.self(), own.getKey(), own.getValue().log.size() - 1, answers));
+    for (int group : List.copyOf(disk.replicas.keySet())) {
+      SimulatedReplica own = disk.replicas.get(group);
+      own.start(node.self());
+      if (isAllLost || own.looksDamaged) {
+        disk.replicas.remove(group);
+        disk.quarantined.add(group);
+        disk.identity = disk.identity.begun();
+        count("quarantine");
+        if (!own.isDamaged) { // by a fault of the rules, so it still counts as intact
+          wronglyQuarantined.put(List.of(node.self(), group), own);
+        }
       }
     }
   }
 
-  private static boolean hasSomething(Node node) {
-    return node.disk.copy != null && !node.disk.copy.log.isEmpty();
+  // The operator
+
+  private void add() {
+    var address = new Endpoint("10.0.0." + ++addresses, 4550);
+    nodes.add(new Node(address, "zone" + random.nextInt(zones), random));
   }
 
-  /** A machine is gone for good, and another one gets its place. */
+  /** {@code herald cluster remove}, which is repeated until the node can be switched off. */
+  private void remove(Node node) {
+    if (nodes.size() - removing.size() > Placement.COPIES && isListed(node.address)) {
+      removing.add(node.address);
+    }
+  }
+
+  private boolean isListed(Endpoint node) {
+    return nodes.stream()
+        .filter(any -> any.leads(0))
+        .flatMap(leader -> leader.disk.replicas.get(0).members().stream())
+        .anyMatch(member -> member.node().equals(node));
+  }
+
+  /** A node is lost permanently, and {@code herald cluster replace} makes room for a new one. */
   private void replace(Node gone) {
-    Optional<Node> leader = nodes.stream().filter(node -> node.leads && node != gone).findAny();
-    if (leader.isPresent() && isStable(leader.get().disk.copy) && nodes.size() < 7) {
-      List<Member> left =
-          leader.get().disk.copy.members().stream()
-              .filter(member -> !member.node().equals(gone.address))
-              .toList();
-      if (left.size() >= 2) {
-        configure(leader.get(), left);
-        Node next = new Node(address(), random);
-        nodes.add(next);
-        seeds.set(seeds.indexOf(gone.address) < 0 ? 0 : seeds.indexOf(gone.address), next.address);
+    if (isListed(gone.address) && !removing.contains(gone.address)) {
+      nodes.remove(gone);
+      replacing.add(gone.address);
+      add();
+    }
+  }
+
+  /** {@code herald cluster detach} of a node that is in sync, which then founds a new cluster. */
+  private void detach(Node node) {
+    Set<Integer> store = new HashSet<>();
+    node.disk.replicas.values().forEach(own -> store.addAll(own.messages()));
+    if (!acknowledged.isEmpty() && store.containsAll(acknowledged)) {
+      for (Node each : nodes) {
+        stop(each);
+        each.disk = new Disk(each.address, random);
+      }
+      node.disk.store = store;
+      removing.clear();
+      replacing.clear();
+      count("detach");
+    }
+  }
+
+  /** The operator's commands are sent to any node, again and again. See {@link Members}. */
+  private void repeatCommands(Node node) {
+    if (node.replica(0).isEmpty()) {
+      return;
+    }
+    Map<Endpoint, NodeStatus> peers = peers(node);
+    List<Optional<GroupStatus>> led =
+        IntStream.range(0, groups(node)).mapToObj(group -> leader(node, group, peers)).toList();
+    if (led.stream().anyMatch(Optional::isEmpty)) {
+      return;
+    }
+    List<GroupStatus> groups = led.stream().map(Optional::get).toList();
+    for (Endpoint gone : List.copyOf(replacing)) {
+      Optional<GroupStatus> last = groups.stream().filter(has(gone)).reduce((one, next) -> next);
+      last.ifPresent(leader -> change(node, leader, without(gone, leader.members())));
+      if (last.isEmpty() && groups.stream().allMatch(any -> any.since() <= any.committed())) {
+        replacing.remove(gone);
+        count("replace");
       }
     }
+    for (Endpoint leaving : List.copyOf(removing)) {
+      if (!node.disk.replicas.get(0).leaving().contains(leaving)) {
+        find(node, groups.get(0).self(), 0).ifPresent(own -> own.addLeaving(leaving));
+      } else if (groups.stream().skip(1).noneMatch(has(leaving))) {
+        nodes.removeIf(any -> any.address.equals(leaving));
+        removing.remove(leaving);
+        count("remove");
+      }
+    }
+  }
+
+  private static Predicate<GroupStatus> has(Endpoint node) {
+    return group -> group.members().stream().anyMatch(member -> member.node().equals(node));
+  }
+
+  private static List<Member> without(Endpoint node, List<Member> members) {
+    return members.stream().filter(member -> !member.node().equals(node)).toList();
   }
 
   // What the nodes decide
 
   private NodeStatus status(Node node) {
-    Copy copy = node.disk.copy;
+    List<GroupStatus> parts = new ArrayList<>();
+    node.disk.replicas.forEach((group, own) -> parts.add(own.status(group, node.self())));
     return node.disk.identity.status(
-        "herald",
-        Optional.empty(),
-        copy == null
-            ? List.of()
-            : IntStream.range(0, node.disk.identity.cluster().orElseThrow().parts())
-                .mapToObj(number -> part(node, copy, number))
-                .toList());
-  }
-
-  private static GroupStatus part(Node node, Copy copy, int number) {
-    Map<String, Long> confirmed = new HashMap<>();
-    node.matching.forEach((member, entries) -> confirmed.put(member.disk(), entries - 1L));
-    return new GroupStatus(
-        number,
-        node.self(),
-        copy.committed - 1,
-        node.leads,
-        List.copyOf(all(copy)),
-        copy.since(),
-        confirmed);
+        "herald", node.zone, Optional.empty(), parts, node.disk.quarantined);
   }
 
   private Map<Endpoint, NodeStatus> statuses(Node node) {
-    Map<Endpoint, NodeStatus> answers = new HashMap<>();
+    Map<Endpoint, NodeStatus> answers = new LinkedHashMap<>();
     others(node)
         .forEach(
             other ->
                 answers.put(
                     other.address,
-                    faults.contains(Fault.ANSWERS_TOO_EARLY) && random.nextInt(10) == 0
-                        ? other.disk.identity.status("herald", Optional.empty(), List.of())
+                    faults.contains(Fault.ANSWERS_TOO_EARLY) && random.nextInt(3) == 0
+                        ? other.disk.identity.status(
+                            "herald", other.zone, Optional.empty(), List.of(), Set.of())
                         : status(other)));
     return answers;
   }
 
-  /** See {@code Replicas.discover} and {@code Membership.look}. */
-  private void look(Node node) {
-    Map<Endpoint, NodeStatus> answers = statuses(node);
+  private Map<Endpoint, NodeStatus> peers(Node node) {
+    Map<Endpoint, NodeStatus> answers = statuses(node); // keeps its order, unlike the result below
+    answers
+        .keySet()
+        .retainAll(
+            Admission.peers("herald", node.disk.identity.cluster().orElseThrow(), answers)
+                .keySet());
+    return answers;
+  }
+
+  private static Optional<GroupStatus> leader(
+      Node node, int group, Map<Endpoint, NodeStatus> peers) {
+    return node.replica(group)
+        .map(own -> own.status(group, node.self()))
+        .filter(GroupStatus::leads)
+        .or(() -> Admission.leader(StatusExchange.parts(peers, group)));
+  }
+
+  /** See {@code Replicas.discover} and {@link Members#update}. */
+  private void discover(Node node) {
     Disk disk = node.disk;
-    if (disk.identity.cluster().isEmpty()) {
-      List<Endpoint> known = seeds;
-      if (faults.contains(Fault.BEGINS_WITHOUT_ALL) && !answers.isEmpty()) {
-        known = new ArrayList<>(answers.keySet());
-        known.add(node.address);
-      }
-      Optional<Cluster> cluster = Admission.enter(status(node), false, known, answers).cluster();
-      if (cluster.isEmpty()) {
-        return;
-      }
-      disk.identity = disk.identity.in(cluster.get());
-      if (nodes.stream().noneMatch(each -> seeds.contains(each.address) && hasSomething(each))) {
-        acknowledged.clear(); // all disks are lost, and nobody can know that there was something
-      }
-      if (random.nextInt(10) == 0) {
-        stop(node); // before it has done more than that
-        return;
-      }
+    List<Endpoint> seeds = seeds();
+    if (disk.identity.cluster().isEmpty() && !enter(node, seeds)) {
+      return;
     }
     Cluster cluster = disk.identity.cluster().orElseThrow();
-    if (Admission.isGone(status(node), seeds, answers)) {
+    for (int group = 0; group < cluster.parts() && disk.identity.begins(); group++) {
+      if (cluster.founders(group).contains(node.self())) {
+        disk.replicas.putIfAbsent(group, found(node, cluster, group));
+      }
+    }
+    disk.identity = disk.identity.begun();
+    if (Admission.isGone(status(node), seeds, statuses(node))) {
       stop(node);
       return;
     }
-    if (disk.identity.begins() && disk.copy == null) {
-      disk.copy = new Copy(cluster.founders());
+    Map<Endpoint, NodeStatus> peers = peers(node);
+    Placement placement = placement(node, peers, seeds);
+    Set<Integer> wanted = placement.wanted(node.address);
+    for (int group = 0; group < cluster.parts(); group++) {
+      update(node, group, StatusExchange.parts(peers, group), wanted.contains(group));
+      removeSurplus(node, group, placement, leader(node, group, peers));
     }
-    disk.identity = disk.identity.begun();
-    List<GroupStatus> parts =
-        Admission.peers("herald", cluster, answers).values().stream()
-            .flatMap(answer -> answer.parts().stream())
-            .filter(part -> part.number() == 0)
-            .toList();
-    Optional<GroupStatus> own = Optional.ofNullable(disk.copy).map(copy -> part(node, copy, 0));
-    Step step = Admission.next(node.self(), own, parts, true);
+  }
+
+  private List<Endpoint> seeds() {
+    return nodes.stream().map(each -> each.address).toList();
+  }
+
+  private boolean enter(Node node, List<Endpoint> seeds) {
+    Map<Endpoint, NodeStatus> answers = statuses(node);
+    List<Endpoint> known = new ArrayList<>(seeds);
+    if (faults.contains(Fault.BEGINS_WITHOUT_ALL) && !answers.isEmpty()) {
+      known.removeIf(seed -> !seed.equals(node.address) && !answers.containsKey(seed));
+    }
+    Optional<Cluster> cluster =
+        Admission.enter(status(node), !node.disk.store.isEmpty(), known, answers).cluster();
+    if (cluster.isEmpty()) {
+      return false;
+    }
+    if (nodes.stream()
+        .allMatch(each -> each.disk.store.isEmpty() && status(each).cluster().isEmpty())) {
+      acknowledged.clear(); // all disks are lost, and no node can know that there was something
+      removing.clear();
+      replacing.clear();
+    }
+    node.disk.identity = node.disk.identity.in(cluster.get());
+    if (random.nextInt(10) == 0) {
+      stop(node); // before it has done more than that
+    }
+    return node.isUp;
+  }
+
+  private static SimulatedReplica found(Node node, Cluster cluster, int group) {
+    var own = new SimulatedReplica(cluster.founders(group));
+    if (!node.disk.store.isEmpty()) {
+      own.addStore(node.disk.store);
+    }
+    own.start(node.self());
+    return own;
+  }
+
+  private Placement placement(Node node, Map<Endpoint, NodeStatus> peers, List<Endpoint> seeds) {
+    List<Set<Endpoint>> members = new ArrayList<>();
+    for (int number = 0; number < groups(node); number++) {
+      int group = number;
+      members.add(
+          node
+              .replica(group)
+              .map(own -> own.status(group, node.self()))
+              .filter(own -> own.hasMember(node.self()))
+              .or(() -> leader(node, group, peers))
+              .stream()
+              .flatMap(status -> status.members().stream().map(Member::node))
+              .collect(Collectors.toSet()));
+    }
+    Map<Endpoint, String> reachable = new HashMap<>(Map.of(node.address, node.zone));
+    peers.forEach((address, status) -> reachable.put(address, status.zone()));
+    return new Placement(
+        members,
+        node.replica(0).map(SimulatedReplica::leaving).orElse(Set.of()),
+        members.get(0).contains(node.address) ? Set.of() : Set.copyOf(seeds),
+        reachable);
+  }
+
+  /** See {@link Membership#update}. */
+  private void update(Node node, int group, List<GroupStatus> others, boolean isWanted) {
+    Disk disk = node.disk;
+    Optional<GroupStatus> own = node.replica(group).map(any -> any.status(group, node.self()));
+    Step step =
+        Admission.next(node.self(), own, others, isWanted || disk.quarantined.contains(group));
     if (faults.contains(Fault.LEAVES_TOO_EARLY)
-        && own.isPresent()
-        && parts.stream().anyMatch(part -> !part.members().contains(node.self()))) {
-      step = Step.LEAVE;
-    }
-    if (step == Step.LEAVE) {
-      disk.copy = null;
-      node.stepDown();
+        && own.filter(any -> any.hasMember(node.self())).isPresent()
+        && others.stream().anyMatch(other -> !other.members().contains(node.self()))) {
+      disk.replicas.put(group, new SimulatedReplica(own.get().members()));
+      disk.replicas.get(group).start(node.self());
+    } else if (step == Step.LEAVE) {
+      disk.replicas.remove(group);
+    } else if (step == Step.RESIGN) {
+      GroupStatus leader = Admission.leader(others).orElseThrow();
+      change(node, leader, without(node.address, leader.members()));
     } else if (step == Step.COPY) {
-      if (disk.copy == null) {
-        disk.copy = new Copy(List.of());
-      }
-      Member leader = Admission.leader(parts).orElseThrow().self();
-      others(node)
-          .filter(other -> other.self().equals(leader) && other.leads && other.joining.isEmpty())
-          .forEach(other -> other.joining = Optional.of(node.self()));
+      disk.quarantined.remove(group);
+      wronglyQuarantined.remove(List.of(node.self(), group));
+      disk.replicas.putIfAbsent(group, new SimulatedReplica(List.of()));
+      GroupStatus leader = Admission.leader(others).orElseThrow();
+      change(node, leader, Admission.with(node.self(), leader.members()));
     }
+  }
+
+  /** See {@link Members#removeSurplus}. */
+  private void removeSurplus(
+      Node node, int group, Placement placement, Optional<GroupStatus> leader) {
+    Optional<Endpoint> surplus = placement.surplus(group);
+    if (surplus.isEmpty() || leader.isEmpty() || !has(node.address).test(leader.get())) {
+      return;
+    }
+    List<Member> staying = without(surplus.get(), leader.get().members());
+    if (!staying.stream()
+        .allMatch(
+            member ->
+                placement.leaving().contains(member.node())
+                    || find(node, member, group).isPresent())) {
+      return;
+    }
+    boolean isOwn = surplus.get().equals(node.address);
+    if (isOwn && group > 0 && node.leads(group)) {
+      node.disk.replicas.get(group).stepDown();
+    } else if (isOwn
+        ? group > 0
+        : node.leads(group)
+            && placement.leaving().contains(surplus.get())
+            && nodes.stream().noneMatch(any -> any.address.equals(surplus.get()))) {
+      change(node, leader.get(), staying);
+    }
+  }
+
+  private void change(Node from, GroupStatus leader, List<Member> members) {
+    find(from, leader.self(), leader.number()).ifPresent(own -> own.propose(members));
   }
 
   // Raft
 
-  private Optional<Node> find(Node from, Member member) {
-    return others(from)
-        .filter(node -> node.address.equals(member.node()))
-        .filter(
-            node -> node.self().equals(member) || faults.contains(Fault.ANSWERS_FOR_ANOTHER_DISK))
-        .filter(node -> node.disk.copy != null && !node.disk.copy.isHalf)
+  /** The replica of a member, if it can be reached. */
+  private Optional<SimulatedReplica> find(Node from, Member member, int group) {
+    return host(from, member).flatMap(node -> node.replica(group));
+  }
+
+  private Optional<Node> host(Node from, Member member) {
+    return Stream.concat(Stream.of(from), others(from))
+        .filter(node -> node.self().equals(member))
         .filter(node -> node.disk.identity.cluster().equals(from.disk.identity.cluster()))
         .findAny();
   }
 
-  private static Set<Member> all(Copy copy) {
-    Set<Member> all = new HashSet<>(copy.members());
-    all.addAll(copy.before());
-    return all;
-  }
-
-  private void elect(Node node) {
-    Copy own = node.disk.copy;
-    if (own == null || own.isHalf || node.leads || !all(own).contains(node.self())) {
+  private void elect(Node node, int group) {
+    SimulatedReplica own = node.disk.replicas.get(group);
+    if (own == null || own.leads || !own.all().contains(node.self())) {
+      return;
+    } else if (faults.contains(Fault.LEAVING_MEMBERS_DO_NOT_STAND)
+        && !own.members().contains(node.self())) {
+      return;
+    } else if (!own.isRunning && own.members().contains(node.self())) {
+      return; // it has not heard that it is a member, and starts when it is asked to vote
+    }
+    Map<Member, SimulatedReplica> voters = new LinkedHashMap<>();
+    for (Member member : own.all()) {
+      find(node, member, group)
+          .filter(voter -> voter != own && random.nextInt(8) > 0 && mayVote(voter, node.self()))
+          .ifPresent(voter -> voters.put(member, voter));
+    }
+    voters.forEach((member, voter) -> voter.isRunning |= voter.members().contains(member));
+    Set<Member> votes = new HashSet<>(Set.of(node.self()));
+    voters.entrySet().stream()
+        .filter(voter -> !own.isBehind(voter.getValue()))
+        .forEach(voter -> votes.add(voter.getKey()));
+    if (!own.agree(votes)) { // the pre-vote
       return;
     }
-    own.term++;
+    own.enterTerm(own.term + 1);
     own.vote = Optional.of(node.self());
-    Set<Member> votes = new HashSet<>(Set.of(node.self()));
-    for (Member member : all(own)) {
-      Optional<Node> voter = find(node, member).filter(reached -> random.nextInt(4) > 0);
-      if (voter.isPresent() && voter.get().disk.copy.term < own.term) {
-        voter.get().stepDown();
-      }
-      if (voter.isPresent() && grants(voter.get().disk.copy, own, node.self())) {
-        votes.add(member);
-      }
-    }
-    if (own.agree(votes)) {
-      node.leads = true;
-      String term = node.disk.identity.cluster().orElseThrow().id() + " " + own.term;
-      if (!node.self().equals(leaders.computeIfAbsent(term, first -> node.self()))) {
-        throw new AssertionError("two nodes have led in term " + term + ": " + this);
-      }
-      own.add(own.before(), own.members());
-      checkHasAll(node, own);
+    voters.forEach(
+        (member, voter) -> {
+          if (random.nextInt(8) == 0 || !voter.grants(own, node.self())) {
+            votes.remove(member);
+          }
+        });
+    if (own.vote.isPresent() && own.agree(votes)) { // unless it has heard of a later term
+      onElected(node, group, own);
     }
   }
 
-  private static boolean grants(Copy voter, Copy candidate, Member name) {
-    if (candidate.term < voter.term || !all(voter).contains(name)) {
-      return false;
-    } else if (candidate.term > voter.term) {
-      voter.term = candidate.term;
-      voter.vote = Optional.empty();
-    }
-    boolean isBehind =
-        candidate.lastTerm() < voter.lastTerm()
-            || (candidate.lastTerm() == voter.lastTerm()
-                && candidate.log.size() < voter.log.size());
-    if (isBehind || !voter.vote.orElse(name).equals(name)) {
-      return false;
-    }
-    voter.vote = Optional.of(name);
-    return true;
+  /** See {@link Votes}. */
+  private boolean mayVote(SimulatedReplica voter, Member candidate) {
+    boolean hasData = !voter.log.isEmpty();
+    return (voter.isRunning || (hasData && !faults.contains(Fault.JOINING_REPLICAS_DO_NOT_VOTE)))
+        && (voter.all().contains(candidate)
+            || (hasData && !faults.contains(Fault.UNKNOWN_CANDIDATES_GET_NO_VOTE)));
   }
 
-  private void checkHasAll(Node node, Copy copy) {
-    Set<Integer> there = new HashSet<>();
-    copy.log.forEach(entry -> there.add(entry.message()));
-    if (!there.containsAll(acknowledged)) {
-      Set<Integer> lost = new HashSet<>(acknowledged);
-      lost.removeAll(there);
+  private void onElected(Node node, int group, SimulatedReplica own) {
+    String term = node.disk.identity.cluster().orElseThrow().id() + "/" + group + " " + own.term;
+    if (!node.self().equals(leaders.computeIfAbsent(term, first -> node.self()))) {
+      throw new AssertionError("two nodes have led in term " + term + ": " + this);
+    }
+    own.becomeLeader();
+    Set<Integer> lost = new TreeSet<>(acknowledged);
+    lost.removeIf(message -> Placement.groupOf(message, groups(node)) != group);
+    lost.removeAll(own.messages());
+    if (!lost.isEmpty()) {
       throw new AssertionError(node.address + " leads without messages " + lost + ": " + this);
     }
   }
 
-  /** Stores a message, or sends some entries to a member. */
-  private void lead(Node node) {
-    if (!node.leads) {
-      return;
+  /** Stores a message, sends entries to a follower, and commits. */
+  private void lead(Node node, int group, boolean mayFail) {
+    SimulatedReplica own = node.disk.replicas.get(group);
+    if (random.nextInt(4) == 0 && Placement.hasMessages(group, groups(node))) {
+      do {
+        messages++;
+      } while (Placement.groupOf(messages, groups(node)) != group);
+      own.addMessage(messages);
     }
-    Copy own = node.disk.copy;
-    if (random.nextInt(4) == 0) {
-      own.add(messages++);
-    }
-    List<Member> followers = new ArrayList<>(all(own));
-    node.joining.ifPresent(followers::add);
-    followers.remove(node.self());
+    List<Member> followers = own.followers(node.self());
     if (!followers.isEmpty()) {
       Member follower = followers.get(random.nextInt(followers.size()));
-      find(node, follower).ifPresent(other -> send(node, own, follower, other));
-    }
-    node.joining
-        .filter(member -> node.matching.getOrDefault(member, -1) >= own.committed && isStable(own))
-        .ifPresent(
-            member -> {
-              node.joining = Optional.empty();
-              configure(node, Admission.with(member, own.members()));
-            });
-    commit(node, own);
-  }
-
-  private static boolean isStable(Copy copy) {
-    return copy.before().isEmpty() && copy.committed > copy.since();
-  }
-
-  private void configure(Node leader, List<Member> members) {
-    Copy copy = leader.disk.copy;
-    copy.add(copy.members(), members);
-  }
-
-  private void send(Node leader, Copy own, Member follower, Node other) {
-    Copy copy = other.disk.copy;
-    if (copy.term > own.term) {
-      leader.stepDown();
-      return;
-    } else if (copy.term < own.term) {
-      copy.term = own.term;
-      copy.vote = Optional.empty();
-    }
-    other.stepDown();
-    int same = 0;
-    while (same < Math.min(copy.log.size(), own.log.size())
-        && copy.log.get(same).equals(own.log.get(same))) {
-      same++;
-    }
-    copy.log.subList(same, copy.log.size()).clear();
-    if (same < own.stored) { // the leader's log begins behind that: its store is copied
-      copy.log.addAll(own.log.subList(same, same + random.nextInt(own.stored - same + 1)));
-      copy.isHalf = copy.log.size() < own.stored;
-      copy.stored = copy.log.size();
-      copy.committed = Math.min(copy.committed, copy.stored);
-      if (copy.isHalf && random.nextInt(3) == 0) {
-        stop(other);
-        return;
-      }
-      copy.log.addAll(own.log.subList(copy.log.size(), own.stored));
-      copy.stored = own.stored;
-      copy.isHalf = false;
-    } else {
-      copy.log.addAll(own.log.subList(same, same + random.nextInt(own.log.size() - same + 1)));
-    }
-    copy.committed = Math.max(copy.committed, Math.min(own.committed, copy.log.size()));
-    leader.matching.put(follower, copy.log.size());
-  }
-
-  private void commit(Node node, Copy own) {
-    for (int end = own.log.size(); end > own.committed; end--) {
-      int entries = end;
-      Set<Member> having = new HashSet<>(Set.of(node.self()));
-      node.matching.forEach(
-          (member, matching) -> {
-            if (matching >= entries) {
-              having.add(member);
-            }
-          });
-      if (own.log.get(end - 1).term() == own.term && own.agree(having)) {
-        own.log.subList(own.committed, end).stream()
-            .filter(entry -> !entry.isConfiguration())
-            .forEach(entry -> acknowledged.add(entry.message()));
-        own.committed = end;
-        own.stored = Math.max(own.stored, end - KEPT_ENTRIES);
+      Optional<SimulatedReplica> reached = find(node, follower, group);
+      if (reached.isEmpty()) {
+        own.onSilence(follower);
+      } else if (mayFail && own.mustCatchUp(follower, reached.get()) && random.nextInt(6) == 0) {
+        reached.get().looksDamaged |= faults.contains(Fault.AN_INTERRUPTED_CATCH_UP_IS_DAMAGE);
+        stop(host(node, follower).orElseThrow());
+      } else {
+        own.send(follower, reached.get(), random);
       }
     }
-    if (!own.before().isEmpty() && own.committed > own.since()) {
-      own.add(List.of(), own.members());
-    } else if (own.committed > own.since() && !own.members().contains(node.self())) {
-      node.stepDown();
+    Set<Member> reachable = new HashSet<>(own.all());
+    reachable.removeIf(member -> find(node, member, group).isEmpty());
+    if (own.leads && !own.agree(reachable) && random.nextInt(4) == 0) {
+      own.stepDown();
+    }
+    for (Entry entry : own.commit(node.self(), KEPT_ENTRIES)) {
+      acknowledged.addAll(entry.messages());
+      count("commit");
     }
   }
 
   // The end
 
-  private boolean isSettled() {
-    return nodes.stream()
-        .anyMatch(
-            node ->
-                node.leads
-                    && isStable(node.disk.copy)
-                    && node.disk.copy.members().size() >= 3
-                    && node.disk.copy.members().stream()
-                        .allMatch(
-                            member ->
-                                member.equals(node.self())
-                                    || node.matching.getOrDefault(member, 0)
-                                        >= node.disk.copy.committed));
+  /** Whether each group has stored a message since the faults, on all replicas it should have. */
+  private boolean hasRecovered(int firstMessage) {
+    int groups = nodes.stream().mapToInt(ClusterSimulation::groups).max().orElseThrow();
+    return removing.isEmpty()
+        && replacing.isEmpty()
+        && IntStream.range(0, groups)
+            .allMatch(
+                group ->
+                    nodes.stream()
+                        .filter(node -> node.leads(group))
+                        .anyMatch(node -> hasRecovered(node, group, firstMessage)));
   }
 
-  /** Whether most members that anybody counts on still have what they had. */
-  private boolean canSettle() {
-    Set<Member> there = new HashSet<>();
-    for (Node node : nodes) {
-      if (node.disk.copy != null && !node.disk.copy.isHalf) {
-        there.add(node.self());
+  private boolean hasRecovered(Node leader, int group, int firstMessage) {
+    SimulatedReplica own = leader.disk.replicas.get(group);
+    return own.isStable()
+        && own.members().size() == (group == 0 ? nodes.size() : Placement.COPIES)
+        && own.members().stream()
+            .allMatch(
+                member ->
+                    find(leader, member, group)
+                        .filter(other -> other.committed > own.since())
+                        .isPresent())
+        && (!Placement.hasMessages(group, groups(leader))
+            || own.messages().stream()
+                .anyMatch(message -> message > firstMessage && acknowledged.contains(message)));
+  }
+
+  /**
+   * Whether a majority of each group's members have intact data. The members are those of the most
+   * recent log; during a membership change, Raft needs a majority of the old and of the new ones.
+   */
+  private boolean hasIntactMajorities() {
+    for (int number = 0; number <= NODES_MAX; number++) {
+      int group = number;
+      Map<Member, SimulatedReplica> intact = new LinkedHashMap<>();
+      boolean exists = false;
+      for (Node node : nodes) {
+        Optional<Cluster> cluster = status(node).cluster().filter(any -> group < any.parts());
+        exists |= cluster.isPresent();
+        node.replica(group)
+            .or(() -> Optional.ofNullable(wronglyQuarantined.get(List.of(node.self(), group))))
+            .or(
+                () ->
+                    cluster
+                        .or(() -> foundedWith(node))
+                        .filter(any -> group < any.parts())
+                        .filter(any -> isAboutToFound(node, any, group))
+                        .map(any -> found(node, any, group)))
+            .filter(own -> !own.isDamaged && !own.members().isEmpty())
+            .ifPresent(own -> intact.put(node.self(), own));
+      }
+      Optional<SimulatedReplica> latest = intact.values().stream().max(SimulatedReplica.RECENCY);
+      if (exists && latest.filter(own -> own.agree(intact.keySet())).isEmpty()) {
+        return false;
       }
     }
-    return nodes.stream().allMatch(node -> node.disk.copy == null || node.disk.copy.agree(there));
+    return true;
+  }
+
+  /** The cluster that has a node among its founders, although the node does not know it yet. */
+  private Optional<Cluster> foundedWith(Node node) {
+    return nodes.stream()
+        .flatMap(any -> status(any).cluster().stream())
+        .filter(any -> any.founders().contains(node.self()))
+        .findFirst();
+  }
+
+  private static boolean isAboutToFound(Node node, Cluster cluster, int group) {
+    Identity own = node.disk.identity;
+    return (own.begins() || own.cluster().isEmpty())
+        && cluster.founders(group).contains(own.self());
   }
 
   @Override
   public String toString() {
-    StringBuilder all = new StringBuilder();
+    var all = new StringBuilder("removing " + removing + ", replacing " + replacing);
     for (Node node : nodes) {
-      Copy copy = node.disk.copy;
-      all.append("\n  ")
-          .append(node.self())
-          .append(node.isUp ? node.leads ? " leads" : " up" : " down")
-          .append(node.isWaiting ? ", waits" : "")
-          .append(node.disk.identity.cluster().map(cluster -> " in " + cluster.id()).orElse(""))
-          .append(
-              copy == null
-                  ? " without a copy"
-                  : " with %d entries, %d committed, term %d, members %s%s"
-                      .formatted(
-                          copy.log.size(),
-                          copy.committed,
-                          copy.term,
-                          copy.members(),
-                          copy.isHalf ? ", incomplete" : ""));
+      all.append("\n  " + node.self() + (node.isUp ? " up" : " down") + " in " + node.zone)
+          .append(node.disk.identity.cluster().map(cluster -> ", " + cluster.id()).orElse(""))
+          .append(", quarantined " + node.disk.quarantined);
+      node.disk.replicas.forEach((group, own) -> all.append("\n    " + group + ": " + own));
     }
     return all.toString();
   }

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /** A node of the replicated store without a broker. */
 final class Machine implements AutoCloseable {
@@ -59,12 +60,38 @@ final class Machine implements AutoCloseable {
       long logBytes,
       Duration failureAfter)
       throws IOException {
+    this(directory, self, members, changeBytesMax, logBytes, failureAfter, disk -> {});
+  }
+
+  /** One whose store cannot be written until {@link FaultyStorage#answer}. */
+  static Machine stalled(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
+      throws IOException {
+    return new Machine(
+        directory,
+        self,
+        members,
+        changeBytesMax,
+        LOG_BYTES,
+        Duration.ofSeconds(3),
+        FaultyStorage::stall);
+  }
+
+  private Machine(
+      Path directory,
+      Endpoint self,
+      List<Endpoint> members,
+      int changeBytesMax,
+      long logBytes,
+      Duration failureAfter,
+      Consumer<FaultyStorage> beforeStart)
+      throws IOException {
     this(
         directory,
         new Replicas(
             new ReplicaSettings(
                 "test",
                 self,
+                "",
                 self,
                 members,
                 directory.resolve("raft"),
@@ -72,7 +99,9 @@ final class Machine implements AutoCloseable {
                 changeBytesMax,
                 logBytes,
                 Optional.empty())));
-    replicas.start(store());
+    EmbeddedStore opened = store();
+    beforeStart.accept(disk);
+    replicas.start(opened);
   }
 
   /** One that does not know the others. */

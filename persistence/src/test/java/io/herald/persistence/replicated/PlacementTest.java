@@ -4,15 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Endpoint;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IntSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("fast")
 class PlacementTest {
@@ -21,6 +25,7 @@ class PlacementTest {
   private static final int NODES_MAX = 9;
 
   private List<Set<Endpoint>> members;
+  private final Map<Endpoint, String> zones = new HashMap<>();
   private int copied;
 
   private static Endpoint node(int number) {
@@ -28,19 +33,33 @@ class PlacementTest {
   }
 
   private void begin(int nodes) {
-    List<Endpoint> seeds = IntStream.range(0, nodes).mapToObj(PlacementTest::node).toList();
-    members = new ArrayList<>();
-    for (int group = 0; group < Placement.groups(nodes); group++) {
-      members.add(new HashSet<>(Placement.founders(group, seeds)));
+    begin("-".repeat(nodes));
+    assertFair(new Placement(members, Set.of(), Set.of(), zones));
+  }
+
+  /** Founds a cluster with a node for each letter, which is its zone; a hyphen means none. */
+  private void begin(String letters) {
+    zones.clear();
+    Map<Member, String> founders = new HashMap<>();
+    for (int i = 0; i < letters.length(); i++) {
+      zones.put(node(i), letters.substring(i, i + 1).replace("-", ""));
+      founders.put(new Member("disk" + i, node(i)), zones.get(node(i)));
     }
-    assertFair(new Placement(members, Set.of(), Set.of()));
+    List<Endpoint> ring =
+        Placement.ring(List.copyOf(founders.keySet()), founders).stream()
+            .map(Member::node)
+            .toList();
+    members = new ArrayList<>();
+    for (int group = 0; group < Placement.groups(ring.size()); group++) {
+      members.add(new HashSet<>(Placement.founders(group, ring)));
+    }
   }
 
   /** Has all nodes do what they should, in any order, until nothing is left to do. */
   private Placement settle(Random random, Set<Endpoint> leaving) {
     copied = 0;
     while (true) {
-      Placement now = new Placement(members, leaving, Set.of());
+      Placement now = new Placement(members, leaving, Set.of(), zones);
       List<Runnable> steps = new ArrayList<>();
       for (Endpoint node : members.get(0)) {
         for (int group : now.missing(node)) {
@@ -96,6 +115,7 @@ class PlacementTest {
         long had = members.stream().skip(1).filter(group -> group.contains(node)).count();
         if (isNew) {
           members.get(0).add(node);
+          zones.put(node, "");
         }
         assertFair(settle(random, isNew ? Set.of() : Set.of(node)));
         assertThat(copied).isLessThanOrEqualTo(isNew ? all / (nodes + 1) : (int) had + 2);
@@ -103,11 +123,63 @@ class PlacementTest {
     }
   }
 
+  /** With a subnet for each zone, the nodes of a zone have neighbouring addresses. */
+  @ParameterizedTest
+  @ValueSource(strings = {"aabbcc", "aaabbbccc", "aabbccdd"})
+  void aNewClusterHasNoTwoReplicasOfAGroupInOneZone(String letters) {
+    begin(letters);
+    assertSpread();
+    assertFair(settle(new Random(0), Set.of()));
+  }
+
+  @Test
+  void replicasAreInAsManyZonesAsPossibleWhateverComesAndGoes() {
+    long seed = new Random().nextLong();
+    System.out.println("seed of the zones: " + seed);
+    Random random = new Random(seed);
+    for (int cluster = 0; cluster < CLUSTERS; cluster++) {
+      int count = random.nextInt(1, 5);
+      begin(random.nextInt(3, NODES_MAX + 1));
+      zones.replaceAll((node, none) -> "zone" + random.nextInt(count)); // set after the founding
+      settle(random, Set.of());
+      for (int change = 0; change < CHANGES; change++) {
+        assertSpread();
+        List<Endpoint> nodes = List.copyOf(members.get(0));
+        if (nodes.size() == 3 || random.nextBoolean()) {
+          members.get(0).add(node(100 + change));
+          zones.put(node(100 + change), "zone" + random.nextInt(count));
+          settle(random, Set.of());
+        } else {
+          settle(random, Set.of(nodes.get(random.nextInt(nodes.size()))));
+        }
+      }
+    }
+  }
+
+  private void assertSpread() {
+    long available = members.get(0).stream().map(zones::get).distinct().count();
+    for (Set<Endpoint> group : members.subList(1, members.size())) {
+      assertThat(group).hasSize(3);
+      assertThat(group.stream().map(zones::get).distinct()).hasSize((int) Math.min(3, available));
+    }
+  }
+
+  @Test
+  void aRemovalDoesNotWaitForANodeThatIsUnreachable() {
+    begin(6);
+    zones.remove(node(1));
+    members.forEach(group -> group.remove(node(1)));
+    members.get(0).add(node(1)); // it has the fewest replicas
+    Placement now = new Placement(members, Set.of(node(4)), Set.of(), zones);
+    assertThat(now.missing(node(1))).isEmpty();
+    assertThat(members.get(0)).anyMatch(node -> !now.missing(node).isEmpty());
+  }
+
   @Test
   void aNodeOfThreeTakesAllPlacesOfTheOneThatIsGone() {
     begin(3);
     members.forEach(group -> group.remove(node(1)));
-    Placement now = new Placement(members, Set.of(), Set.of(node(0), node(2), node(7)));
+    Placement now = new Placement(members, Set.of(), Set.of(node(0), node(2), node(7)), zones);
     assertThat(now.missing(node(7))).containsExactly(1, 2);
     assertThat(now.missing(node(0))).isEmpty();
     assertThat(now.groupToRebalance(node(7))).isEqualTo(Optional.empty());
@@ -118,7 +190,7 @@ class PlacementTest {
     begin(5);
     members.get(0).add(node(9));
     members.get(3).clear();
-    Placement now = new Placement(members, Set.of(node(1)), Set.of());
+    Placement now = new Placement(members, Set.of(node(1)), Set.of(), zones);
     assertThat(now.missing(node(9))).isEmpty();
     assertThat(now.groupToRebalance(node(9))).isEmpty();
     assertThat(now.surplus(1)).isEmpty();

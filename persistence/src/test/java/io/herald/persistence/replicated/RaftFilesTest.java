@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -89,9 +90,27 @@ class RaftFilesTest {
     assertThat(oldest).doesNotExist();
   }
 
+  @Test
+  void aLogThatEndsBeforeTheDurableEntryIsDamagedUnlessACatchUpHasReplacedIt() throws Exception {
+    Path closed = segment("log_0-4", 5);
+    Path open = segment("log_inprogress_5", 2);
+    assertThatThrownBy(() -> read(20)).hasMessageContaining("entry 7 cannot be read");
+    assertThatThrownBy(() -> read(20, 30)).hasMessageContaining("entry 7 cannot be read");
+    assertThat(open).exists();
+
+    var unused = read(20, 20);
+    assertThat(closed).doesNotExist();
+    assertThat(open).doesNotExist();
+  }
+
   private List<Long> read(long durable) throws IOException {
+    return read(durable, -1);
+  }
+
+  private List<Long> read(long durable, long catchUpIndex) throws IOException {
     List<Long> entries = new ArrayList<>();
-    RaftFiles.read(group, durable, (index, entry) -> entries.add(index));
+    var applied = new AppliedState(1, durable, new LeaseRows(), Map.of(), catchUpIndex);
+    RaftFiles.read(group, applied, (index, entry) -> entries.add(index));
     return entries;
   }
 

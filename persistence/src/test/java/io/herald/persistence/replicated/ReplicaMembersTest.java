@@ -249,7 +249,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   /** The others count on what it had confirmed since. */
   @Test
-  void aDiskThatWasRestoredFromABackupIsAnotherOne() throws Exception {
+  void aDiskThatWasRestoredFromABackupRejoinsItsGroups() throws Exception {
     store(0, 1, "one");
     stop(1);
     copy("node1", "backup");
@@ -258,10 +258,15 @@ class ReplicaMembersTest extends ThreeMachines {
     stop(1);
     delete("node1");
     Files.move(directory.resolve("backup"), directory.resolve("node1"));
-    String before = identity(1);
+    List<Path> replicas = groups(1);
 
-    start(1);
-    assertThat(identity(1)).isNotEqualTo(before);
+    var lost = new LostEntries(List.of(disk(1)), (receiver, request) -> true);
+    try (lost) {
+      start(1);
+      for (Path group : replicas) {
+        assertThat(RaftFiles.hasNoEntries(group)).isTrue();
+      }
+    }
     awaitAll();
     awaitEvents(machines[1], "one", "two");
   }
@@ -297,11 +302,8 @@ class ReplicaMembersTest extends ThreeMachines {
   void aMachineThatCopiesSlowlyFindsTheRestInRaftsLog() throws Exception {
     stop(1);
     fill(1, 400);
-    start(1);
-    machines[1].disk().stall();
-    Path copying =
-        Await.until("it copies", this::copying, all -> !all.isEmpty()).get(0).getParent();
-    Path log = directory.resolve("node0/raft").resolve(copying.getFileName()).resolve("current");
+    startAndStall(1);
+    Path log = groups(0).get(machines[0].replicas().partOf(ID)).resolve("current");
     List<Path> before = segments(log);
     fill(401, 600);
     List<Path> after = segments(log);
@@ -318,9 +320,7 @@ class ReplicaMembersTest extends ThreeMachines {
     machines[2] =
         new Machine(directory.resolve("node2"), members.get(2), members, changeBytesMax, 1 << 30);
     fill(1, 400);
-    start(1);
-    machines[1].disk().stall();
-    Await.until("it copies", this::copying, all -> !all.isEmpty());
+    startAndStall(1);
     lead(2);
     machines[1].disk().answer();
     Await.until("all is there", LIMIT, () -> machines[1].read(ID).size(), all -> all == 400);
@@ -363,16 +363,6 @@ class ReplicaMembersTest extends ThreeMachines {
     }
   }
 
-  /** The groups of which the second machine copies the store. */
-  private List<Path> copying() throws IOException {
-    try (Stream<Path> groups = Files.list(directory.resolve("node1/raft"))) {
-      return groups
-          .map(group -> group.resolve("sm"))
-          .filter(machine -> Files.exists(machine.resolve("copying")))
-          .toList();
-    }
-  }
-
   private static List<Path> segments(Path log) throws IOException {
     try (Stream<Path> files = Files.list(log)) {
       return files
@@ -398,7 +388,11 @@ class ReplicaMembersTest extends ThreeMachines {
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     machines[1].store().lacks(ID, 2);
-    machines[1].replicas().free(members.get(0)).toCompletableFuture().join(); // behind the repair
+    // Runs after the repair, on the same thread.
+    assertThat(machines[1].replicas().free(members.get(0)))
+        .failsWithin(LIMIT)
+        .withThrowableThat()
+        .withMessageContaining("has no leader");
     assertThat(machines[1].store().damaged()).containsKey(ID);
   }
 }

@@ -421,7 +421,7 @@ class ReplicasTest extends ThreeMachines {
         bytes -> bytes < 25_000_000);
   }
 
-  /** It has deleted what it had by then, and the next leader's log goes on where it was. */
+  /** The leader's replica turns out to be damaged; the next leader sends its Raft log instead. */
   @Test
   @Tag("long")
   void aMachineLacksNothingAfterItHasCopiedHalfOfTheStore() throws Exception {
@@ -453,7 +453,12 @@ class ReplicasTest extends ThreeMachines {
         () -> machines[2].store().highestSequenceNrs().getOrDefault(rest, 0L),
         highest -> highest == 400);
     awaitAllOrNothing(machines[2], "one");
-    Await.until("the others count on it after a restart", () -> !isHalfCopied(2));
+    Await.until(
+        "its files say that the catch-up is complete",
+        () -> {
+          machines[2].replicas().makeDurable();
+          return !isCatchingUp(2);
+        });
 
     awaitAllOrNothing(machines[0], "one");
     stop(0);
@@ -617,7 +622,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aDamagedLogOfRaftIsALostDisk() throws Exception {
+  void aReplicaWithADamagedRaftLogRejoinsItsGroup() throws Exception {
     for (int i = 1; i <= 20; i++) {
       store(0, i, "event " + i);
     }

@@ -10,14 +10,17 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -63,6 +66,13 @@ abstract class ThreeMachines {
         new Machine(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
   }
 
+  /** Starts a machine whose disk stalls, and returns when its catch-up has begun. */
+  void startAndStall(int i) throws IOException {
+    machines[i] =
+        Machine.stalled(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
+    Await.until(() -> "it catches up", LIMIT, () -> isCatchingUp(i));
+  }
+
   void stop(int i) throws Exception {
     machines[i].close();
     machines[i] = null;
@@ -104,12 +114,16 @@ abstract class ThreeMachines {
   }
 
   void lead(int leader) {
+    lead(leader, ID);
+  }
+
+  void lead(int leader, String id) {
     Await.until(
         () -> "machine " + leader + " leads",
         UNTIL_FIT,
         () -> {
           Optional<String> home =
-              machines[leader].replicas().home(machines[leader].replicas().partOf(ID));
+              machines[leader].replicas().home(machines[leader].replicas().partOf(id));
           for (int i = 0; i < machines.length; i++) {
             if (i != leader
                 && machines[i] != null
@@ -146,16 +160,41 @@ abstract class ThreeMachines {
     return all;
   }
 
-  boolean isHalfCopied(int machine) throws IOException {
-    machines[machine].replicas().makeDurable();
-    try (Stream<Path> groups = Files.list(directory.resolve("node" + machine).resolve("raft"))) {
-      for (Path group : groups.filter(Files::isDirectory).toList()) {
-        if (ReplicaMachine.isHalfCopied(group)) {
-          return true;
-        }
+  /** Whether a machine's files say that a catch-up has begun and is not complete. */
+  boolean isCatchingUp(int machine) throws IOException {
+    for (Path group : groups(machine)) {
+      if (AppliedState.read(group).isCatchingUp()) {
+        return true;
       }
     }
     return false;
+  }
+
+  /** The directories of all Raft groups on a machine, in their order. */
+  List<Path> groups(int machine) throws IOException {
+    Path raft = directory.resolve("node" + machine).resolve("raft");
+    return Identity.read(raft).cluster().map(all -> all.directories(raft)).orElse(List.of());
+  }
+
+  /** A machine's id in Raft. */
+  String disk(int machine) throws IOException {
+    return Identity.read(directory.resolve("node" + machine).resolve("raft")).self().disk();
+  }
+
+  /** Adds a machine with an empty disk; it knows all others as seeds. */
+  void addMachine() throws IOException {
+    members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
+    machines = Arrays.copyOf(machines, members.size());
+    start(members.size() - 1);
+  }
+
+  /** A persistence id in a Raft group. */
+  String idIn(int group) {
+    return IntStream.range(0, 10)
+        .mapToObj("segment|orders|1|%d|1"::formatted)
+        .filter(id -> TopicOrPartition.of(id).group(Placement.COPIES) == group)
+        .findFirst()
+        .orElseThrow();
   }
 
   /** Goes on with one machine, which must have all. */
@@ -194,9 +233,12 @@ abstract class ThreeMachines {
 
   void copy(String from, String to) throws IOException {
     Path source = directory.resolve(from);
-    try (Stream<Path> files = Files.walk(source)) {
-      for (Path file : files.toList()) {
-        Files.copy(file, directory.resolve(to).resolve(source.relativize(file).toString()));
+    for (Path file : LiveFiles.below(source).toList()) {
+      Path target = directory.resolve(to).resolve(source.relativize(file).toString());
+      try {
+        Files.copy(file, Files.createDirectories(target.getParent()).resolve(target.getFileName()));
+      } catch (NoSuchFileException temporary) {
+        continue; // the machine is running
       }
     }
   }

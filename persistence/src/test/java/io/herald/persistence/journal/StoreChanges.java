@@ -1,0 +1,101 @@
+package io.herald.persistence.journal;
+
+import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.config.Durability;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+
+/** Random changes as a Raft log has them, and small replicas to apply them to. */
+public final class StoreChanges {
+  private final Random random;
+  private final Map<String, Long> highest = new HashMap<>();
+
+  public StoreChanges(Random random) {
+    this.random = random;
+  }
+
+  /** Writes, snapshots with deletions, and purges of a few persistence ids, which are reused. */
+  public List<ByteBuffer> next() {
+    String id = "log" + random.nextInt(4);
+    long last = highest.getOrDefault(id, 0L);
+    int dice = random.nextInt(20);
+    if (dice == 0) {
+      highest.remove(id);
+      return List.of(StoreChange.purge(id));
+    } else if (dice < 4 && last > 0) {
+      long covered = Math.max(1, last - random.nextInt(4));
+      return List.of(
+          StoreChange.saveSnapshot(id, record(last), random.nextInt(1000)),
+          StoreChange.deleteEvents(id, covered),
+          StoreChange.deleteSnapshots(
+              id, SnapshotSelectionCriteria.create(covered - 1, Long.MAX_VALUE)));
+    }
+    return List.of(write(id));
+  }
+
+  /** A write to one of the logs. */
+  public ByteBuffer nextWrite() {
+    return write("log" + random.nextInt(4));
+  }
+
+  private ByteBuffer write(String id) {
+    List<LogRecord> write = new ArrayList<>();
+    for (int count = random.nextInt(1, 4); count > 0; count--) {
+      write.add(record(highest.merge(id, 1L, Long::sum)));
+    }
+    return StoreChange.write(new LogRecord.Batch(id, List.of(write)));
+  }
+
+  private LogRecord record(long sequenceNr) {
+    var payload = new byte[random.nextInt(8, 200)];
+    random.nextBytes(payload);
+    return RawStore.record(sequenceNr, 0, payload);
+  }
+
+  /** A store with small files that does not force them to the disk. */
+  public static final class Replica implements AutoCloseable {
+    private final RawStore raw;
+
+    public Replica(Path directory) {
+      raw =
+          RawStore.copy(
+              RawStore.settings(directory, Durability.PROCESS), FaultyStorage.withoutForce());
+    }
+
+    public EmbeddedStore store() {
+      return raw.store();
+    }
+
+    /** Applies changes, including those that the store refuses because it has them. */
+    public void apply(List<ByteBuffer> changes) {
+      for (ByteBuffer change : changes) {
+        var unused = store().apply(change.duplicate()).handle((done, refused) -> done).join();
+      }
+    }
+
+    /** The position and the events of each log, for comparisons. */
+    public Map<String, String> content() throws IOException {
+      Map<String, String> all = new TreeMap<>();
+      for (String id : store().ids()) {
+        var text = new StringBuilder(StoreCopy.position(store(), id).toString());
+        raw.read(id, 1)
+            .forEach((nr, bytes) -> text.append(" " + nr + ":" + Arrays.hashCode(bytes)));
+        all.put(id, text.toString());
+      }
+      return all;
+    }
+
+    @Override
+    public void close() {
+      raw.close();
+    }
+  }
+}

@@ -1,0 +1,281 @@
+package io.herald.persistence.replicated;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.config.Endpoint;
+import io.herald.testkit.Await;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A group serves again as long as a majority of its members have intact data. */
+@Tag("long")
+class ReplicaRecoveryTest extends ThreeMachines {
+  private static final String MISSED = "segment|orders|1|0|2";
+  private static final int MISSED_EVENTS = 400;
+
+  /** Stores more than the Raft logs of the running machines keep. */
+  private void outrunRaftLogs(int writer, String id) {
+    for (int i = 1; i <= MISSED_EVENTS; i++) {
+      store(writer, id, i, "x".repeat(1000));
+      for (Machine machine : machines) {
+        if (machine != null && i % 20 == 0) {
+          machine.replicas().makeDurable();
+        }
+      }
+    }
+  }
+
+  private void awaitCount(int machine, String id, long count) {
+    Await.until(
+        "machine " + machine + " has all of " + id,
+        LIMIT,
+        () -> machines[machine].store().highestSequenceNrs().getOrDefault(id, 0L),
+        highest -> highest == count);
+  }
+
+  /** Stops a machine whose disk has stalled, and restores its files as they were before that. */
+  private void crash(int machine) throws Exception {
+    copy("node" + machine, "crashed");
+    stop(machine);
+    delete("node" + machine);
+    Files.move(directory.resolve("crashed"), directory.resolve("node" + machine));
+  }
+
+  @Test
+  void aCatchUpKeepsWhatIsThereAndSurvivesARestartAndTheLossOfTheLeader() throws Exception {
+    store(0, 1, "one");
+    awaitEvents(machines[2], "one");
+    stop(2);
+    Path kept = log(2);
+    lead(0);
+    outrunRaftLogs(0, MISSED);
+    awaitCount(1, MISSED, MISSED_EVENTS);
+
+    startAndStall(2);
+    stop(0);
+    crash(2);
+    FileTime written = Files.getLastModifiedTime(kept);
+    stop(1);
+    start(1);
+    start(2);
+
+    store(2, MISSED, MISSED_EVENTS + 1, "last");
+    assertThat(machines[2].read(MISSED)).hasSize(MISSED_EVENTS + 1);
+    assertThat(machines[2].read(ID)).containsExactly("one");
+    assertThat(Files.getLastModifiedTime(kept)).isEqualTo(written);
+  }
+
+  @Test
+  void aJoiningReplicaThatIsLostDoesNotBlockTheNextOneWhileTheGroupIsBusy() throws Exception {
+    store(0, 1, "one");
+    stop(2);
+    delete("node2");
+    lead(0);
+    startAndStall(2);
+    stop(2);
+    delete("node2");
+
+    start(2);
+    var written = new AtomicInteger(1);
+    Await.until(
+        () -> "the next disk is a member",
+        LIMIT,
+        () -> {
+          store(0, written.incrementAndGet(), "more");
+          return machines[2].replicas().whenComplete().toCompletableFuture().isDone();
+        });
+  }
+
+  /** The leader cannot apply the deletion again before the other replica has caught up. */
+  @Test
+  void aLeaderThatCrashedAfterADeletionLetsItsOnlyFollowerCatchUp() throws Exception {
+    store(0, 1, "one");
+    stop(2);
+    lead(0);
+    outrunRaftLogs(0, MISSED);
+    awaitCount(1, MISSED, MISSED_EVENTS);
+    Path group = groups(1).get(machines[1].replicas().partOf(ID));
+    AppliedState before =
+        Await.until(
+            "the log is durable",
+            () -> AppliedState.read(group),
+            applied -> applied.lengths().containsKey(ID));
+    machines[0].store().purge(ID).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+    Await.until("it is deleted", () -> !machines[1].store().ids().contains(ID));
+    stop(0);
+    stop(1);
+    before.write(group);
+
+    start(1);
+    start(2);
+    store(2, MISSED, MISSED_EVENTS + 1, "last");
+    assertThat(machines[2].store().ids()).containsExactly(MISSED);
+  }
+
+  @Test
+  void damageInDifferentGroupsOfTwoMachinesStopsNoGroup() throws Exception {
+    for (int group = 0; group < 3; group++) {
+      store(0, idIn(group), 1, "one");
+      for (int machine = 0; machine < 3; machine++) {
+        awaitCount(machine, idIn(group), 1);
+      }
+    }
+    stopAll();
+    for (int machine = 0; machine < 2; machine++) {
+      Files.write(groups(machine).get(machine).resolve("sm/applied"), new byte[100]);
+    }
+    startAll();
+
+    stop(2);
+    for (int group = 0; group < 3; group++) {
+      store(0, idIn(group), 2, "two");
+      assertThat(machines[0].read(idIn(group))).containsExactly("one", "two");
+    }
+  }
+
+  @Test
+  void aFirstLeaderThatNeverSentItsFirstEntryFollowsTheNextOne() throws Exception {
+    stopAll();
+    for (int i = 0; i < 3; i++) {
+      delete("node" + i);
+    }
+    List<String> disks = new CopyOnWriteArrayList<>();
+    var first = new AtomicReference<String>();
+    try (var lost =
+        new LostEntries(
+            disks,
+            (receiver, request) -> {
+              String leader = request.getServerRequest().getRequestorId().toStringUtf8();
+              first.compareAndSet(null, leader);
+              return List.of(leader, receiver).contains(first.get());
+            })) {
+      for (int i = 0; i < 3; i++) {
+        start(i);
+        disks.add(disk(i));
+      }
+      Await.until(() -> "a leader has sent an entry", LIMIT, lost::hasLostAny);
+      stop(disks.indexOf(first.get()));
+    }
+    int deposed = disks.indexOf(first.get());
+    IntStream.range(0, 3).forEach(group -> store((deposed + 1) % 3, idIn(group), 1, "one"));
+
+    start(deposed);
+    IntStream.range(0, 3).forEach(group -> awaitCount(deposed, idIn(group), 1));
+  }
+
+  @Test
+  void aSecondNodeVotesAlthoughItNeverHeardThatItIsAMember() throws Exception {
+    store(0, 1, "one");
+    stopAll();
+    delete("node1");
+    delete("node2");
+    delete("node0/raft");
+    start(1);
+    try (var lost =
+        new LostEntries(List.of(disk(1)), (receiver, request) -> !request.getInitializing())) {
+      start(0);
+      Await.until(() -> "the configuration has changed", LIMIT, lost::hasLostAny);
+      stopAll();
+    }
+
+    start(0);
+    start(1);
+    IntStream.range(0, 3).forEach(group -> store(0, idIn(group) + "0", 1, "two"));
+    awaitEvents(machines[1], "one");
+  }
+
+  @Test
+  void aMemberVotesForANodeThatJoinedWhileItWasOffline() throws Exception {
+    String id = idIn(0); // all nodes are members of this group
+    store(0, id, 1, "one");
+    stop(2);
+    addMachine();
+    assertThat(machines[3].replicas().whenComplete()).succeedsWithin(LIMIT);
+    lead(0, id);
+    store(0, id, 2, "two");
+    var isLonger = new AtomicBoolean();
+    String newest = disk(3);
+    try (var lost =
+        new LostEntries(
+            List.of(disk(1), newest),
+            (receiver, request) -> {
+              if (receiver.equals(newest) && request.toString().contains("three")) {
+                isLonger.set(true);
+              }
+              return !receiver.equals(newest) && request.getEntriesCount() > 0;
+            })) {
+      var unused = machines[0].writeLate(id, 3, "three");
+      Await.until("only the new node has the entry", () -> isLonger.get() && lost.hasLostAny());
+      stop(0);
+    }
+
+    start(2);
+    store(2, id + "0", 1, "last");
+    assertThat(machines[2].read(id)).startsWith("one", "two");
+  }
+
+  /** Three groups on five nodes: a group without a leader concerns only its own topics. */
+  @Test
+  void aRemovalIsNotCompleteWhileAGroupHasNoLeader() throws Exception {
+    for (int group = 0; group < 3; group++) {
+      store(0, idIn(group), 1, "one");
+    }
+    addMachine();
+    addMachine();
+    Await.until(
+        "both have a replica of a further group",
+        UNTIL_FIT,
+        () -> List.of(copies(), machines[3].store().ids().size(), machines[4].store().ids().size()),
+        counts -> counts.equals(List.of(5 + 2 * 3, 2, 2)));
+    List<Integer> holders = IntStream.range(0, 5).filter(i -> has(i, idIn(1))).boxed().toList();
+    int asked = IntStream.range(0, 5).filter(i -> !holders.contains(i)).findFirst().orElseThrow();
+    int leaving = holders.stream().filter(i -> !has(i, idIn(2))).findFirst().orElseThrow();
+    for (int holder : holders.stream().filter(i -> i != leaving).toList()) {
+      stop(holder);
+    }
+    Replicas replicas = machines[asked].replicas();
+    Await.until(() -> "the group has no leader", LIMIT, () -> replicas.home(1).isEmpty());
+    Await.until("the node is healthy", LIMIT, replicas::trouble, trouble -> trouble.isEmpty());
+    store(asked, idIn(0), 2, "two");
+
+    assertThat(replicas.remove(members.get(leaving))).succeedsWithin(LIMIT).isNotEqualTo(0);
+  }
+
+  @Test
+  void twoRemovedNodesThatAreSwitchedOffTogetherNoLongerCountForAQuorum() throws Exception {
+    addMachine();
+    addMachine();
+    awaitAll();
+    for (int leaving = 3; leaving < 5; leaving++) {
+      Endpoint node = members.get(leaving);
+      Await.until(
+          "no group needs " + node,
+          UNTIL_FIT,
+          () ->
+              machines[0]
+                  .replicas()
+                  .remove(node)
+                  .toCompletableFuture()
+                  .exceptionally(notYet -> -1)
+                  .join(),
+          groups -> groups == 0);
+    }
+    stop(3);
+    stop(4);
+    Await.until("three are left", LIMIT, machines[0].replicas()::nodes, all -> all.size() == 3);
+  }
+
+  private boolean has(int machine, String id) {
+    return machines[machine].store().highestSequenceNrs().containsKey(id);
+  }
+}
