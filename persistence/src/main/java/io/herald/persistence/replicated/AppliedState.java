@@ -39,6 +39,10 @@ record AppliedState(
   /** Earlier versions deleted their data before a catch-up, and left this file until its end. */
   private static final String LEGACY_CATCH_UP = "copying";
 
+  static AppliedState initial() {
+    return new AppliedState(0, -1, new LeaseRows(), Map.of(), -1);
+  }
+
   /**
    * Reads the state in a group's directory; the initial one if none has been written.
    *
@@ -49,7 +53,7 @@ record AppliedState(
     if (Files.exists(file.resolveSibling(LEGACY_CATCH_UP))) {
       throw new DamagedException("an earlier version was stopped while it replaced " + group);
     } else if (Files.notExists(file)) {
-      return new AppliedState(0, -1, new LeaseRows(), Map.of(), -1);
+      return initial();
     }
     byte[] content = Files.readAllBytes(file);
     if (content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content)) {

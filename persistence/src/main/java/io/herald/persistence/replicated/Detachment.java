@@ -83,7 +83,7 @@ public final class Detachment {
   private void run() throws IOException {
     List<Path> groups = groups();
     for (Path group : groups) { // finds gaps before anything is changed
-      read(group, AppliedState.read(group), entry -> {});
+      read(group, applied(group), entry -> {});
     }
     Files.write(directory.resolve(BEGUN), new byte[0]);
     PrivateDirectory.sync(directory);
@@ -110,21 +110,18 @@ public final class Detachment {
     List<Path> groups = new ArrayList<>();
     for (Path live : own.cluster().map(all -> all.directories(directory)).orElse(List.of())) {
       Path group = Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
-      AppliedState applied;
-      try {
-        applied = AppliedState.read(group);
-      } catch (RaftFiles.DamagedException damaged) {
-        throw new IllegalStateException(damaged.getMessage() + ". Use another node", damaged);
-      }
-      if (!isMember(own.self(), group, applied)) {
+      if (Files.notExists(group)) {
         throw new IllegalStateException(
             ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
                     + " or remove other nodes from the cluster first")
                 .formatted(groups.size()));
-      } else if (applied.isCatchingUp() && !acceptsDamage) {
+      } else if (!acceptsDamage
+          && (!group.equals(live)
+              || !isMember(own.self(), group)
+              || applied(group).isCatchingUp())) {
         throw new IllegalStateException(
-            ("this node was still catching up in Raft group %d. If no other node has a better"
-                    + " replica, add --accept-damage")
+            ("this node's replica of Raft group %d is incomplete. If no other node has a better"
+                    + " one, add --accept-damage")
                 .formatted(groups.size()));
       }
       groups.add(group);
@@ -133,7 +130,7 @@ public final class Detachment {
   }
 
   /** Whether this disk is a member in the group's last configuration. */
-  private boolean isMember(Member self, Path group, AppliedState applied) throws IOException {
+  private boolean isMember(Member self, Path group) throws IOException {
     Path first = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
     List<LogEntryProto> last = new ArrayList<>();
     if (Files.exists(first)) {
@@ -141,7 +138,7 @@ public final class Detachment {
     }
     read(
         group,
-        applied,
+        applied(group),
         entry -> {
           if (entry.hasConfigurationEntry()) {
             last.add(entry);
@@ -155,7 +152,7 @@ public final class Detachment {
   private void applyAll(List<Path> groups) throws IOException {
     changes = 0;
     for (Path group : groups) {
-      AppliedState applied = AppliedState.read(group);
+      AppliedState applied = applied(group);
       applied.lengths().forEach(store::expect);
       read(
           group,
@@ -175,11 +172,24 @@ public final class Detachment {
     try {
       RaftFiles.read(group, applied, (index, bytes) -> entries.accept(RaftFiles.parse(bytes)));
     } catch (RaftFiles.DamagedException damaged) {
-      if (!acceptsDamage) {
-        throw new IllegalStateException(
-            damaged.getMessage() + ". If no other node has a better copy, add --accept-damage",
-            damaged);
-      }
+      checkIsAccepted(damaged);
+    }
+  }
+
+  private AppliedState applied(Path group) throws IOException {
+    try {
+      return AppliedState.read(group);
+    } catch (RaftFiles.DamagedException damaged) {
+      checkIsAccepted(damaged);
+      return AppliedState.initial();
+    }
+  }
+
+  private void checkIsAccepted(RaftFiles.DamagedException damaged) {
+    if (!acceptsDamage) {
+      throw new IllegalStateException(
+          damaged.getMessage() + ". If no other node has a better replica, add --accept-damage",
+          damaged);
     }
   }
 

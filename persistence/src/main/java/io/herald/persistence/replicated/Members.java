@@ -53,7 +53,7 @@ record Members(
   List<String> allIds(List<String> here) throws IOException {
     List<String> all = new ArrayList<>(here);
     for (Membership group : groups) {
-      if (group.isElsewhere()) {
+      if (!group.isMember()) { // what is here may be incomplete or obsolete
         all.removeIf(left -> partOf.applyAsInt(left) == group.number());
         all.addAll(idsElsewhere(group));
       }
@@ -305,6 +305,14 @@ record Members(
                   + " node first. If it is gone for good, herald cluster replace lets a new one take"
                   + " its place")
               .formatted(node, staying));
+    } else if (!leaving.contains(node) && !Placement.keepsQuorum(staying, nodes().size())) {
+      throw new IllegalStateException(
+          ("a removed node counts for the quorum until it is switched off, and only %d of %d would"
+                  + " be left. Switch off %s first, and repeat this command")
+              .formatted(
+                  staying,
+                  nodes().size(),
+                  Admission.names(nodes().stream().filter(leaving::contains).toList(), " and ")));
     }
   }
 }

@@ -348,8 +348,8 @@ final class Membership {
   void leave() throws IOException {
     if (isJoined()) {
       stopGroup();
-      RaftFiles.deleteAll(files);
     }
+    RaftFiles.deleteAll(files);
     step = Admission.Step.PASS;
     for (String id : ReplicaMachine.allIds(store, isMine)) {
       store.purgeHere(id).join();

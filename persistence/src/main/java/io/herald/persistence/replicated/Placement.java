@@ -72,6 +72,11 @@ record Placement(
             .toList();
   }
 
+  /** Whether the first group keeps its quorum if all leaving nodes are switched off at once. */
+  static boolean keepsQuorum(long staying, int nodes) {
+    return 2 * staying > nodes;
+  }
+
   boolean isKnown() {
     return members.stream().noneMatch(Set::isEmpty);
   }

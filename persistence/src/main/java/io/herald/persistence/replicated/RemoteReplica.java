@@ -24,8 +24,7 @@ import java.util.stream.LongStream;
  *
  * @param isWorthWaiting is checked while a response is late; if false, the request fails
  */
-record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthWaiting)
-    implements CatchUp.Source {
+record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthWaiting) {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
   RemoteReplica(ReplicaGroup group, Member member) {
@@ -78,7 +77,7 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
             case FITNESS -> machine.fitness();
             case SNAPSHOT -> machine.snapshot();
             case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
-            case PAGE -> encode(machine.page(asked.positions()));
+            case PAGE -> encode(machine.page(asked.positions(), numbers.get(0)));
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
             case LACKS -> machine.lacks(id, numbers.get(0));
@@ -148,9 +147,13 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     return ask(Boolean.class, Kind.HAS_LOG, id, highest, index);
   }
 
-  @Override
-  public Page read(List<Position> positions) throws IOException {
-    List<ByteBuffer> parts = Proposal.split(ask(new Query(Kind.PAGE, "", List.of(), positions)));
+  /** The same as {@link ReplicaMachine#page} there. */
+  Page page(List<Position> positions, long index) throws IOException {
+    List<ByteBuffer> parts =
+        Proposal.split(ask(new Query(Kind.PAGE, "", List.of(index), positions)));
+    if (parts.isEmpty()) {
+      throw new BehindException();
+    }
     return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
   }
 
@@ -165,8 +168,8 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     return all.flip();
   }
 
-  @Override
-  public void verify(String id) throws IOException {
+  /** Fails unless the other replica can read all of a log. */
+  void verify(String id) throws IOException {
     LogSum read = piece(id, 1, Long.MAX_VALUE, 0).sum();
     while (read.to() < read.highest()) {
       read = piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();

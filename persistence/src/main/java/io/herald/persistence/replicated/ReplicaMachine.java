@@ -406,8 +406,14 @@ final class ReplicaMachine extends BaseStateMachine {
     return backups;
   }
 
-  /** Reads what another replica lacks. */
-  Page page(List<Position> positions) throws IOException {
+  /**
+   * Reads what another replica lacks.
+   *
+   * @param index the entry that the other replica relies on this one to have applied
+   * @throws BehindException if it has not: it may have restarted and lost the end of its logs
+   */
+  Page page(List<Position> positions, long index) throws IOException {
+    var unused = appliedTo(index);
     pageServedNanos = System.nanoTime();
     Page page = StoreCopy.read(store, positions);
     checkIsOpen(); // a node that has left the group deletes its logs
@@ -503,7 +509,7 @@ final class ReplicaMachine extends BaseStateMachine {
           kept >> 10,
           snapshot.bytes() >> 10);
     }
-    var catchUp = new CatchUp(store, untilClosed(remote));
+    var catchUp = new CatchUp(store, source(remote, snapshot.index()));
     long total = Math.max(1, snapshot.bytes());
     copiedPercent = () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.bytes()) / total);
     catchUp.fetch(snapshot.ids());
@@ -535,11 +541,11 @@ final class ReplicaMachine extends BaseStateMachine {
     }
   }
 
-  private CatchUp.Source untilClosed(RemoteReplica remote) {
+  private CatchUp.Source source(RemoteReplica remote, long index) {
     return new CatchUp.Source() {
       @Override
       public Page read(List<Position> positions) throws IOException {
-        Page page = remote.read(positions);
+        Page page = remote.page(positions, index);
         checkIsOpen();
         return page;
       }
@@ -685,7 +691,7 @@ final class ReplicaMachine extends BaseStateMachine {
         if (!remote.hasLog(id, highest, index)) {
           damaged++;
         } else {
-          new CatchUp(store, remote).replace(id, highest);
+          new CatchUp(store, source(remote, index)).replace(id, highest);
           LOG.info("Repaired {} with a copy from {}", id, other.node());
           return true;
         }

@@ -574,7 +574,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
    * @return completes with false if that node is no member
    */
   public CompletionStage<Boolean> free(Endpoint gone) {
-    return CompletableFuture.supplyAsync(() -> members.free(gone), syncing);
+    return connections.async(() -> members.free(gone));
   }
 
   /**

@@ -352,7 +352,10 @@ final class ClusterSimulation {
 
   /** {@code herald cluster remove}, which is repeated until the node can be switched off. */
   private void remove(Node node) {
-    if (nodes.size() - removing.size() > Placement.COPIES && isListed(node.address)) {
+    int staying = nodes.size() - removing.size() - 1;
+    if (staying >= Placement.COPIES
+        && Placement.keepsQuorum(staying, nodes.size())
+        && isListed(node.address)) {
       removing.add(node.address);
     }
   }

@@ -389,10 +389,13 @@ class ReplicaMembersTest extends ThreeMachines {
     start(1);
     machines[1].store().lacks(ID, 2);
     // Runs after the repair, on the same thread.
+    assertThat(machines[1].replicas().remove(members.get(0))).failsWithin(LIMIT);
     assertThat(machines[1].replicas().free(members.get(0)))
         .failsWithin(LIMIT)
         .withThrowableThat()
         .withMessageContaining("has no leader");
+    assertThatThrownBy(() -> machines[1].replicas().allIds(List.of(ID)))
+        .hasMessageContaining("no node answers");
     assertThat(machines[1].store().damaged()).containsKey(ID);
   }
 }

@@ -1,8 +1,11 @@
 package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.replicated.Comparison.BehindException;
 import io.herald.testkit.Await;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +83,6 @@ class ReplicaRecoveryTest extends ThreeMachines {
     store(0, 1, "one");
     stop(2);
     delete("node2");
-    lead(0);
     startAndStall(2);
     stop(2);
     delete("node2");
@@ -94,6 +96,37 @@ class ReplicaRecoveryTest extends ThreeMachines {
           store(0, written.incrementAndGet(), "more");
           return machines[2].replicas().whenComplete().toCompletableFuture().isDone();
         });
+  }
+
+  /** After a power cut, a replica lacks the ends of its logs until it has applied its Raft log. */
+  @Test
+  void aReplicaServesNoPageBeforeItHasAppliedWhatItsSnapshotPromised() throws Exception {
+    store(0, 1, "one");
+    ReplicaMachine source =
+        ((DiskWatch) machines[0].replicas().otherDisks())
+            .machines()
+            .get(machines[0].replicas().partOf(ID));
+    long index = source.snapshot().index();
+    List<Position> all = List.of(Position.empty(ID));
+    assertThat(source.page(all, index).changes()).hasSize(1);
+    assertThatThrownBy(() -> source.page(all, index + 1000)).isInstanceOf(BehindException.class);
+  }
+
+  @Test
+  void aQuarantinedReplicaIsDetachedOnlyIfTheOperatorAcceptsDamage() throws Exception {
+    store(0, 1, "one");
+    stopAll();
+    Files.write(
+        groups(0).get(TopicOrPartition.of(ID).group(3)).resolve("sm/applied"), new byte[100]);
+    start(0);
+    stop(0);
+    Path data = directory.resolve("node0");
+    try (Machine alone = Machine.alone(data)) {
+      assertThatThrownBy(() -> Detachment.run(alone.store(), data.resolve("raft"), false))
+          .hasMessageContaining("--accept-damage");
+      assertThat(Detachment.run(alone.store(), data.resolve("raft"), true)).isNotNegative();
+      assertThat(alone.read(ID)).containsExactly("one");
+    }
   }
 
   /** The leader cannot apply the deletion again before the other replica has caught up. */
@@ -252,11 +285,12 @@ class ReplicaRecoveryTest extends ThreeMachines {
   }
 
   @Test
-  void twoRemovedNodesThatAreSwitchedOffTogetherNoLongerCountForAQuorum() throws Exception {
+  void removedNodesCanBeSwitchedOffTogetherWithoutLosingTheQuorum() throws Exception {
+    addMachine();
     addMachine();
     addMachine();
     awaitAll();
-    for (int leaving = 3; leaving < 5; leaving++) {
+    for (int leaving = 4; leaving < 6; leaving++) {
       Endpoint node = members.get(leaving);
       Await.until(
           "no group needs " + node,
@@ -270,9 +304,13 @@ class ReplicaRecoveryTest extends ThreeMachines {
                   .join(),
           groups -> groups == 0);
     }
-    stop(3);
+    assertThat(machines[0].replicas().remove(members.get(3)))
+        .failsWithin(LIMIT)
+        .withThrowableThat()
+        .withMessageContaining("only 3 of 6 would be left");
     stop(4);
-    Await.until("three are left", LIMIT, machines[0].replicas()::nodes, all -> all.size() == 3);
+    stop(5);
+    Await.until("four are left", LIMIT, machines[0].replicas()::nodes, all -> all.size() == 4);
   }
 
   private boolean has(int machine, String id) {
