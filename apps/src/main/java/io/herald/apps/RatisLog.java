@@ -13,11 +13,14 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Limits the warnings and errors of Ratis, which repeats them for every request while a node is
- * down: each of its classes gets a few lines a minute. A warning is one line, with the root cause
- * instead of a stack trace. Lower levels pass unchanged if the operator enables them.
+ * down: each of its classes gets a few lines a minute. Each becomes a warning of one line, with the
+ * root cause instead of a stack trace. Lower levels pass unchanged if the operator enables them.
  */
 final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
   static final String LOGGER = "org.apache.ratis";
+
+  /** Its stack trace shows why a group has stopped on this node, so it is kept. */
+  private static final String STATE_MACHINE = LOGGER + ".server.impl.StateMachineUpdater";
 
   private static final int LINES_MAX = 3;
   private static final Duration INTERVAL = Duration.ofMinutes(1);
@@ -44,26 +47,43 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
       target.callAppenders(event);
       return;
     }
+    IThrowableProxy cause = rootCause(event);
+    String text = event.getFormattedMessage() + (cause == null ? "" : ": " + describe(cause));
+    if (isRoutine(text, cause)) {
+      target.debug("{}", text);
+      return;
+    }
     String ending =
         limits
             .computeIfAbsent(
                 event.getLoggerName() + event.getLevel(),
                 first -> new LogLimit(LINES_MAX, INTERVAL))
             .ending(System.nanoTime());
-    if (ending != null && event.getLevel().equals(Level.WARN)) {
-      target.warn("{}{}{}", event.getFormattedMessage(), rootCause(event), ending);
-    } else if (ending != null) {
+    if (ending == null) {
+      return;
+    }
+    if (event.getLoggerName().equals(STATE_MACHINE)) {
       target.callAppenders(event);
+    } else {
+      target.warn("{}{}", text, ending);
     }
   }
 
-  private static String rootCause(ILoggingEvent event) {
+  /** Late requests from a former leader, and requests to a group that is starting or stopping. */
+  private static boolean isRoutine(String text, IThrowableProxy cause) {
+    return text.contains("Failed to recognize")
+        || (cause != null && cause.getClassName().endsWith(".ServerNotReadyException"));
+  }
+
+  private static IThrowableProxy rootCause(ILoggingEvent event) {
     IThrowableProxy root = event.getThrowableProxy();
     while (root != null && root.getCause() != null) {
       root = root.getCause();
     }
-    return root == null
-        ? ""
-        : ": " + (root.getMessage() == null ? root.getClassName() : root.getMessage());
+    return root;
+  }
+
+  private static String describe(IThrowableProxy cause) {
+    return cause.getMessage() == null ? cause.getClassName() : cause.getMessage();
   }
 }

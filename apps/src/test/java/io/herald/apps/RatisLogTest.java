@@ -2,11 +2,13 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
+import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -18,12 +20,14 @@ class RatisLogTest {
     var seen = new ListAppender<ILoggingEvent>();
     seen.start();
     context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(seen);
+    context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.INFO);
     RatisLog.install(context);
 
     Logger noisy = context.getLogger("org.apache.ratis.Noisy");
     for (int n = 0; n < 1000; n++) {
       noisy.warn("failed {}", n, new IOException(new IOException("refused")));
     }
+    noisy.error("late request", new ServerNotReadyException("current state is CLOSING"));
     noisy.error("closed");
     context.getLogger("org.apache.ratis.Other").warn("lost leadership");
 
