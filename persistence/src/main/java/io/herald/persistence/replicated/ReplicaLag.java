@@ -53,6 +53,11 @@ final class ReplicaLag {
     }
   }
 
+  /** Records that the replica is fetching a snapshot, which is lag however recently it began. */
+  void onCopying() {
+    isCaughtUp = false;
+  }
+
   boolean isCaughtUp() {
     return isCaughtUp;
   }

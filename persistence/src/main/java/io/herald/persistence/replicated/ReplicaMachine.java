@@ -33,6 +33,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
@@ -105,6 +106,7 @@ final class ReplicaMachine extends BaseStateMachine {
   private int trims; // used by one thread
   private volatile long storeBytes;
   private volatile IntSupplier copiedPercent = () -> 0;
+  private volatile LongSupplier fetchedBytes = () -> 0;
   private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
   private long catchUpIndex; // see AppliedState; guarded by marking
   private volatile CompletableFuture<TermIndex> catchingUp =
@@ -512,6 +514,7 @@ final class ReplicaMachine extends BaseStateMachine {
     var catchUp = new CatchUp(store, source(remote, snapshot.index()));
     long total = Math.max(1, snapshot.bytes());
     copiedPercent = () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.bytes()) / total);
+    fetchedBytes = catchUp::bytes;
     catchUp.fetch(snapshot.ids());
     Map<String, Long> lengths = lengths().byId();
     store.syncAll();
@@ -622,6 +625,16 @@ final class ReplicaMachine extends BaseStateMachine {
   /** How much of the leader's store this replica has during a catch-up: 0 to 99. */
   int copiedPercent() {
     return copiedPercent.getAsInt();
+  }
+
+  /** What the latest catch-up has fetched so far. */
+  long fetchedBytes() {
+    return fetchedBytes.getAsLong();
+  }
+
+  /** Whether a snapshot is being fetched, so that this replica cannot take entries. */
+  boolean isCopying() {
+    return isCopying;
   }
 
   Fitness fitness() {

@@ -147,6 +147,7 @@ final class ReplicaMonitor {
     private long elections;
     private long applied;
     private int copiedPercent;
+    private long fetchedBytes;
     private long progressedAt = System.nanoTime();
     private boolean hasWarned;
     private boolean wasInSync;
@@ -167,6 +168,9 @@ final class ReplicaMonitor {
       own.ifPresent(part -> lag.onCommitted(part.committed(), part.leads(), now));
       others.forEach(part -> lag.onCommitted(part.committed(), part.leads(), now));
       lag.onApplied(raft.applied(), now);
+      if (group.machine().filter(ReplicaMachine::isCopying).isPresent()) {
+        lag.onCopying();
+      }
 
       String leader = group.leader().map(member -> member.node().toString()).orElse("");
       if (raft.isLed() && !leader.isEmpty() && raft.term() > electedTerm) {
@@ -195,12 +199,14 @@ final class ReplicaMonitor {
     /** Returns whether the replica has applied or copied anything since the last call. */
     private boolean trackProgress(long nowApplied) {
       int percent = group.machine().map(ReplicaMachine::copiedPercent).orElse(0);
-      boolean hasProgressed = nowApplied != applied || percent != copiedPercent;
+      long bytes = group.machine().map(ReplicaMachine::fetchedBytes).orElse(0L);
+      boolean hasProgressed = nowApplied != applied || bytes != fetchedBytes;
       if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP) {
         LOG.info("Raft group {}: the catch-up is {} % complete", group.number(), percent);
       }
       applied = nowApplied;
       copiedPercent = percent;
+      fetchedBytes = bytes;
       return hasProgressed;
     }
 

@@ -41,6 +41,13 @@ class ReplicaLagTest {
   }
 
   @Test
+  void aReplicaThatFetchesASnapshotIsLaggingAtOnce() {
+    assertThat(tick(0)).isTrue();
+    lag.onCopying();
+    assertThat(lag.isCaughtUp()).isFalse();
+  }
+
+  @Test
   void onlyALeaderCanConfirmThatARestartedReplicaHasCaughtUp() {
     lag.onCommitted(7, false, 0);
     lag.onApplied(7, 0);
