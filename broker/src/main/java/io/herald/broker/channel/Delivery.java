@@ -12,7 +12,6 @@ import io.herald.broker.connection.ConnectionMessage.ReadySet;
 import io.herald.broker.connection.ConnectionMessage.SettleFailed;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
-import io.herald.broker.delivery.LocalFirst;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.loop.NodeClock;
@@ -64,7 +63,6 @@ final class Delivery {
   private final int partition; // its index
   private final ChannelName name;
   private final ChannelLedger ledger;
-  private final LocalFirst localFirst;
   private final Counts stats;
   private final LatencyWindow finishDelays;
   private final LatencyWindow latency; // null unless it is measured
@@ -115,7 +113,6 @@ final class Delivery {
     this.partition = context.spec().partition().index();
     this.name = context.spec().name();
     this.ledger = ledger;
-    this.localFirst = new LocalFirst(ledger::ready);
     this.replayedTo = replayedTo;
     this.stats = stats.partition(partition);
     this.finishDelays = stats.finishDelays;
@@ -133,7 +130,6 @@ final class Delivery {
    */
   void add(Subscriber consumer, LongConsumer delivered) {
     outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
-    localFirst.add(consumer.id(), consumer.isLocal());
     ledger.filter(consumer.id(), filters.add(consumer));
     filtersMayHaveChanged();
   }
@@ -153,7 +149,6 @@ final class Delivery {
 
   private void applyFilters(boolean finishUnwanted) {
     isFinishingUnwanted = finishUnwanted;
-    localFirst.off(filters.isAny());
     ledger.filter(
         filters.isAny() ? new ThrottledFilters() : ChannelLedger.Filters.NONE, finishUnwanted);
   }
@@ -192,7 +187,6 @@ final class Delivery {
 
   void remove(long consumer) {
     Outbox gone = outboxes.remove(consumer);
-    localFirst.remove(consumer);
     if (gone != null) {
       filters.remove(gone.consumer);
       filtersMayHaveChanged();
@@ -610,7 +604,7 @@ final class Delivery {
         }
       }
       default -> {
-        localFirst.ready(consumer, (int) argument);
+        ledger.ready(consumer, (int) argument);
         outbox.stats.set(READY, argument);
         if (kind == Settlement.READY_ANSWERED) {
           asking.add(outbox);
