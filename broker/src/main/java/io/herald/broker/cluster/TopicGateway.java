@@ -10,7 +10,7 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
+import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -203,7 +203,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
-      unlocated.forEach(each -> each.consumer().connection().tell(Disconnect.INSTANCE));
+      for (Topic.Subscribe each : unlocated) {
+        each.consumer()
+            .connection()
+            .tell(new SubscribeFailed(each.partition(), "to deleted topic/channel", true));
+      }
       early.forEach(
           command -> {
             if (command instanceof Topic.Asked asked) {

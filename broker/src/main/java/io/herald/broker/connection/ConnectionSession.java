@@ -539,7 +539,9 @@ final class ConnectionSession {
 
   private void onSubscribeFailed(SubscribeFailed failed) {
     if (isSubscribing()) {
-      refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
+      if (!subscription.startAgain(failed)) {
+        refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
+      }
     } else if (failed.isFinal()) {
       closing = Closing.NOW; // like every consumer of a channel that is deleted
     } else {

@@ -41,6 +41,9 @@ import java.util.function.Consumer;
  * they had timed out.
  */
 public final class Subscription {
+  /** Limit for {@link #startAgain}. */
+  private static final int RESTARTS_MAX = 5;
+
   /** Turns from a refused subscription to the next attempt. */
   private static final int RETRY_TURNS = 10;
 
@@ -61,6 +64,7 @@ public final class Subscription {
   private int unsubscribed; // links without a channel
   private int retryInTurns; // 0 = nothing to retry
   private int quickRetries; // left since a partition has moved
+  private int restarts;
   private boolean isStopped;
 
   /** One partition's channel. */
@@ -186,6 +190,23 @@ public final class Subscription {
 
   private void subscribeAgain(int partition) {
     context.topics().tell(new Topics.Resubscribe(sub.topic(), sub.channel(), partition, consumer));
+  }
+
+  /**
+   * Repeats a SUB that has crossed the deletion of an ephemeral topic, which has just lost its
+   * previous consumer. The SUB then creates the topic again.
+   *
+   * @return false if the client must be refused instead
+   */
+  boolean startAgain(SubscribeFailed failed) {
+    if (!sub.topic().isEphemeral()
+        || failed.partition() == SubscribeFailed.WHOLE
+        || restarts == RESTARTS_MAX) {
+      return false;
+    }
+    restarts++;
+    context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
+    return true;
   }
 
   /** A partition has refused the subscription; it is tried again in a while. */

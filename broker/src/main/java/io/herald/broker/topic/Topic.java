@@ -618,7 +618,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       host.attached(attach.user(), state);
       createTopic(attach.spec());
     } else if (attach.create()) {
-      attach.user().tell(new Refused("the topic is being deleted"));
+      host.attached(attach.user(), state); // it is told when the topic is gone, and creates it again
     } else {
       attach.user().tell(Gone.INSTANCE);
     }

@@ -544,10 +544,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
               isFirst ? CHANNEL_SOON_AGAIN : CHANNEL_AGAIN_AFTER,
               getContext().getSelf(),
               new OpenChannelAgain(opened));
-    } else if (!isEnough || entry == null) {
+    } else if (!isEnough || (entry == null && opened.attemptsLeft() <= 0)) {
       String reason = entry == null ? "to deleted topic/channel" : opened.failure().getMessage();
       subscribe.consumer().connection().tell(new SubscribeFailed(reason));
-    } else if (entry.partitions() == 0) { // deleted and created again since
+    } else if (entry == null || entry.partitions() == 0) { // deleted since
       subscribe(subscribe, opened.attemptsLeft());
     } else {
       for (int index = 0; index < entry.partitions(); index++) {
