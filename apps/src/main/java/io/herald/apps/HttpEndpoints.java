@@ -27,6 +27,7 @@ import io.herald.http.server.Lazy;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
+import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -104,7 +105,7 @@ final class HttpEndpoints {
       throws Exception {
     HttpRuntime runtime = HttpRuntime.of(system);
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
-    HttpSite own = new NsqdRoutes(runtime, gate, broker, lookupds, loaded, node, status);
+    HttpSite own = new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
     HttpSite nsqlookupd = HttpSite.lazy(() -> lookups(runtime, gate, registry, status));
     Lazy<ConsoleSite> site =
         new Lazy<>(
@@ -120,7 +121,7 @@ final class HttpEndpoints {
                     own,
                     nsqlookupd,
                     () -> tls.map(ServerTls::client).orElseGet(withoutCertificate)));
-    nsqd = AllNodes.besides(own, site);
+    nsqd = AllNodes.besides(own, site, topic -> runsElsewhere(broker, topic));
     Optional<Endpoint> httpsAddress = settings.http().httpsAddress();
     if (HttpPort.NSQD_TLS.demands(settings).isOpen() && httpsAddress.isPresent()) {
       https = open(server, HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
@@ -139,6 +140,10 @@ final class HttpEndpoints {
     if (console != null) {
       ConsoleSite.checkPeriodically(runtime, site);
     }
+  }
+
+  private boolean runsElsewhere(Broker broker, TopicName topic) {
+    return settings.store().store().isShared() && !broker.stats().topics().containsKey(topic);
   }
 
   private HttpSite lookups(

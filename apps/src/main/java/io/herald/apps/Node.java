@@ -290,22 +290,19 @@ final class Node {
     }
   }
 
-  /**
-   * The channels that a new topic has on other nodes, Herald's and nsqd's. With a shared store,
-   * Herald's other nodes have the same topic.
-   */
+  /** The channels that lookup knows for a new topic: this cluster's, and separate nsqlookupds. */
   private CompletionStage<Set<ChannelName>> channelsElsewhere(TopicName topic) {
-    Set<ChannelName> known = new HashSet<>();
-    if (!settings.store().store().isShared()) {
-      known.addAll(cluster.lookup().channelsElsewhere(topic));
-      if (cluster.lookup().lookup(topic.value()).isPresent()) {
-        settingsElsewhere.copy(topic);
-      }
+    LookupRegistry lookup = cluster.lookup();
+    if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
+      settingsElsewhere.copy(topic);
     }
-    return lookupds
-        .channels(topic)
-        .thenApply(
-            listed -> Stream.concat(known.stream(), listed.stream()).collect(toUnmodifiableSet()));
+    return lookup
+        .refresh(topic.value())
+        .thenCombine(
+            lookupds.channels(topic),
+            (fresh, listed) ->
+                Stream.concat(lookup.channelsElsewhere(topic).stream(), listed.stream())
+                    .collect(toUnmodifiableSet()));
   }
 
   /** Opens the port where nsqds register; {@code flag} is its setting. */
@@ -468,6 +465,7 @@ final class Node {
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
     statsd.ifPresent(StatsdPush::close);
     try {
+      cluster.lookup().withdraw();
       lookupds.close();
       await("closing the TCP port", tcp.unbind());
       handOver(limit.dividedBy(HAND_OVER_DIVISOR));
@@ -566,6 +564,12 @@ final class Node {
     @Override
     public void topicDeleted(TopicName topic) {
       unregister(Registration.of(topic));
+    }
+
+    @Override
+    public void topicLeft(TopicName topic) {
+      lookup.unregisterMoved(topic);
+      lookupds.unregister(Registration.of(topic));
     }
 
     @Override

@@ -69,7 +69,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
   /** Whether a topic runs on this node of a cluster. */
   boolean runs(String topic) throws IOException, InterruptedException {
     String url =
-        "http://%s:%d/stats?format=json&topic=%s"
+        "http://%s:%d/stats?format=json&local=true&topic=%s"
             .formatted(tcp.getHostString(), http().getPort(), topic);
     return HTTP.send(HttpRequest.newBuilder(URI.create(url)).build(), BodyHandlers.ofString())
         .body()

@@ -12,11 +12,13 @@ import io.herald.http.answer.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpSite;
+import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -45,12 +47,21 @@ public final class AllNodes {
    *
    * @param own those that answer for this node
    * @param console knows the other nodes; created at the first request for them
+   * @param runsElsewhere whether only other nodes can have statistics of a topic that this one
+   *     serves; see {@link OwnerStats}
    */
-  public static HttpSite besides(HttpSite own, Supplier<ConsoleSite> console) {
+  public static HttpSite besides(
+      HttpSite own, Supplier<ConsoleSite> console, Predicate<TopicName> runsElsewhere) {
     return new HttpSite() {
       @Override
       public CompletionStage<HttpResponse> handle(HttpRequest request) {
-        return isForAll(request) ? console.get().askAll(request) : own.handle(request);
+        if (isForAll(request)) {
+          return console.get().askAll(request);
+        }
+        return topicOfStats(request).filter(runsElsewhere).isPresent()
+            ? own.handle(request)
+                .thenCompose(answer -> console.get().addOwnerStats(request, answer))
+            : own.handle(request);
       }
 
       @Override
@@ -62,6 +73,26 @@ public final class AllNodes {
 
   private static boolean isForAll(HttpRequest request) {
     return request.getUri().rawQueryString().orElse("").contains(FOR_ALL + "=true");
+  }
+
+  /** The topic of a request for {@code /stats} that is not limited to this node. */
+  private static Optional<TopicName> topicOfStats(HttpRequest request) {
+    if (!request.getUri().getPathString().equals(OwnerStats.PATH)) {
+      return Optional.empty();
+    }
+    try {
+      QueryParameters query = QueryParameters.parse(request.getUri().rawQueryString().orElse(""));
+      return query
+          .find("topic")
+          .filter(topic -> TopicName.isValid(topic) && !query.isTrue(OwnerStats.LOCAL))
+          .map(TopicName::new);
+    } catch (HttpError malformed) {
+      return Optional.empty(); // the endpoint refuses it
+    }
+  }
+
+  CompletionStage<HttpResponse> addOwnerStats(Visitor caller, HttpResponse own) {
+    return nodes.read(own).thenCompose(reply -> OwnerStats.add(nodes, caller, reply));
   }
 
   /** Asks the nodes; fails if none has an answer. */

@@ -247,6 +247,13 @@ public final class ConsoleSite implements HttpSite {
     return answer.exceptionally(failure -> Answer.problem(HttpError.of(failure)));
   }
 
+  /** Completes this node's answer to {@code /stats} for a topic that runs on other nodes. */
+  CompletionStage<HttpResponse> addOwnerStats(HttpRequest request, HttpResponse own) {
+    return own.status().isFailure()
+        ? completedFuture(own)
+        : allNodes.addOwnerStats(Visitor.of(request, gate), own);
+  }
+
   /** Refreshes the list of nodes of a standalone console. */
   private CompletionStage<?> fresh() {
     return completedFuture(place.directory())

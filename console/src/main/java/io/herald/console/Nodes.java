@@ -443,21 +443,29 @@ final class Nodes {
       Node node, Visitor visitor, String method, String target, byte[] body, Duration timeout) {
     return node.isSelf()
         ? ask(place.own(), visitor.ask(method, target, body))
-        : askOther(node, visitor, method, target, body, timeout);
+        : askOther(node, visitor, method, ownShare(target), body, timeout);
+  }
+
+  /** The console adds the nodes' statistics up, so each must report only its own partitions. */
+  private static String ownShare(String target) {
+    String stats = OwnerStats.PATH + "?";
+    return target.startsWith(stats) && target.contains("topic=")
+        ? stats + OwnerStats.LOCAL + "=true&" + target.substring(stats.length())
+        : target;
   }
 
   /** Hands a request to endpoints of this node. */
   CompletionStage<Reply> ask(HttpSite site, HttpRequest request) {
-    return site.handle(request)
-        .thenCompose(
-            answer ->
-                answer
-                    .entity()
-                    .toStrict(LONG_TIMEOUT.toMillis(), runtime.materializer())
-                    .thenApplyAsync(
-                        whole ->
-                            new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe()),
-                        runtime.executor()));
+    return site.handle(request).thenCompose(this::read);
+  }
+
+  CompletionStage<Reply> read(akka.http.javadsl.model.HttpResponse answer) {
+    return answer
+        .entity()
+        .toStrict(LONG_TIMEOUT.toMillis(), runtime.materializer())
+        .thenApplyAsync(
+            whole -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe()),
+            runtime.executor());
   }
 
   private CompletionStage<Reply> askOther(

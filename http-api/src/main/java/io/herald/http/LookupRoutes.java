@@ -30,7 +30,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
@@ -46,7 +48,7 @@ public final class LookupRoutes extends RouteTable {
     addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
     addNow("GET", "/topics", READ_NODE, any -> Map.of("topics", lookup.topics()));
     addNow("GET", "/channels", READ_TOPIC, this::channels);
-    addNow("GET", "/lookup", FIND_TOPIC, this::find);
+    add("GET", "/lookup", FIND_TOPIC, this::find);
     addNow("GET", "/nodes", KNOWN, this::nodes);
     addNow("GET", "/listlookup", KNOWN, LookupRoutes::lookupds);
     addNow("GET", "/debug", READ_NODE, any -> debug());
@@ -99,12 +101,17 @@ public final class LookupRoutes extends RouteTable {
     return Map.of("channels", lookup.channels(topic));
   }
 
-  private Object find(Exchange exchange) {
+  private CompletionStage<Object> find(Exchange exchange) {
     String topic = exchange.query().require("topic", MISSING_TOPIC);
-    LookupRegistry.TopicAnswer answer =
-        (isToPublish(exchange) ? lookup.whereToPublish(topic) : lookup.whereToConsume(topic))
-            .orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND"));
-    return exchange.query().flag("metainfo", false) ? WithPartitions.of(answer) : answer;
+    CompletionStage<Optional<LookupRegistry.TopicAnswer>> found =
+        isToPublish(exchange)
+            ? CompletableFuture.completedFuture(lookup.whereToPublish(topic))
+            : lookup.whereToConsume(topic, exchange.query().flag("standby", false));
+    return found
+        .thenApply(answer -> answer.orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND")))
+        .thenApply(
+            answer ->
+                exchange.query().flag("metainfo", false) ? WithPartitions.of(answer) : answer);
   }
 
   /**

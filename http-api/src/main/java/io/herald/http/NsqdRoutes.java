@@ -39,6 +39,8 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.http.server.Lazy;
 import io.herald.lookup.announce.Nsqlookupds;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -57,9 +59,13 @@ public final class NsqdRoutes implements HttpSite {
   static final int PARTITIONS_MAX = 1024;
   private static final int HISTORY_TOPICS_MAX = 200;
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
+  private static final String TOPIC_IS_SHARED =
+      "all nodes share this topic, so it cannot be removed from the tombstoned node alone; to"
+          + " delete it everywhere, delete it at the lookup port first";
 
   private final HttpRuntime runtime;
   private final Broker broker;
+  private final LookupRegistry lookup;
   private final BrokerSettings settings;
   private final Supplier<NodeInfo> node;
   private final Lazy<RouteTable> routes;
@@ -70,12 +76,14 @@ public final class NsqdRoutes implements HttpSite {
       HttpRuntime runtime,
       HttpGate gate,
       Broker broker,
+      LookupRegistry lookup,
       Nsqlookupds lookupds,
       LoadedSettings settings,
       Supplier<NodeInfo> node,
       NodeStatus status) {
     this.runtime = runtime;
     this.broker = broker;
+    this.lookup = lookup;
     this.settings = settings.settings().broker();
     this.node = node;
     this.fastPath =
@@ -103,7 +111,7 @@ public final class NsqdRoutes implements HttpSite {
             .addReading("POST", "/mpub", PUBLISH, publish::mpub)
             .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
             .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
-            .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(broker::deleteTopic))
+            .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))
             .add(
                 "POST",
                 "/topic/empty",
@@ -111,7 +119,7 @@ public final class NsqdRoutes implements HttpSite {
                 exchange -> broker.change(exchange.topic(INVALID_TOPIC), new EmptyTopic()))
             .add("POST", "/topic/pause", ADMIN_TOPIC, pauseTopic(true))
             .add("POST", "/topic/unpause", ADMIN_TOPIC, pauseTopic(false))
-            .add("POST", "/channel/delete", ADMIN_TOPIC, onChannel(DeleteChannel::new))
+            .add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel)
             .add("POST", "/channel/empty", ADMIN_TOPIC, onChannel(EmptyChannel::new))
             .add("POST", "/channel/pause", ADMIN_TOPIC, pauseChannel(true))
             .add("POST", "/channel/unpause", ADMIN_TOPIC, pauseChannel(false))
@@ -246,6 +254,43 @@ public final class NsqdRoutes implements HttpSite {
   private CompletionStage<Done> createTopic(Exchange exchange) {
     return broker.createTopic(
         exchange.topic(INVALID_TOPIC), partitions(exchange), isOrdered(exchange));
+  }
+
+  private CompletionStage<Done> deleteTopic(TopicName topic) {
+    return lookup
+        .refresh(topic.value())
+        .thenCompose(
+            fresh -> {
+              if (lookup.isRemovedFromThisNode(topic)) {
+                throw new HttpError(409, "TOPIC_IS_SHARED", TOPIC_IS_SHARED);
+              }
+              return deleted(broker.deleteTopic(topic), Registration.of(topic), "TOPIC_NOT_FOUND");
+            });
+  }
+
+  private CompletionStage<Done> deleteChannel(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    ChannelName channel = exchange.channel();
+    return deleted(
+        broker.change(topic, new DeleteChannel(channel)),
+        Registration.of(topic, channel),
+        "CHANNEL_NOT_FOUND");
+  }
+
+  /** Lets a deletion succeed that another node has just made for the whole cluster. */
+  private CompletionStage<Done> deleted(
+      CompletionStage<Done> deletion, Registration subject, String notFound) {
+    return deletion.exceptionallyCompose(
+        failure ->
+            !HttpError.of(failure).code().equals(notFound)
+                ? deletion
+                : lookup
+                    .refresh(subject.topic())
+                    .thenCompose(
+                        fresh ->
+                            lookup.isJustDeleted(subject)
+                                ? CompletableFuture.completedFuture(Done.getInstance())
+                                : deletion));
   }
 
   private CompletionStage<Done> expandTopic(Exchange exchange) {

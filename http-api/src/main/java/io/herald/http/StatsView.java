@@ -88,15 +88,18 @@ record StatsView(
         : Optional.ofNullable(of.channels().get(new ChannelName(channel))).stream().toList();
   }
 
-  /** Connections that have published; none if the requested topic is unknown. */
+  /**
+   * Connections that have published. If the requested topic does not run here, only those that have
+   * published to it.
+   */
   List<ClientStats> producers() {
-    if (!includeClients || topics().isEmpty()) {
+    if (!includeClients) {
       return List.of();
     }
+    boolean isFiltered = caller.isLimited() || topics().isEmpty();
     return stats.connections().stream()
         .filter(
-            client ->
-                !(caller.isLimited() ? published(client) : client.published().entrySet()).isEmpty())
+            client -> !(isFiltered ? published(client) : client.published().entrySet()).isEmpty())
         .toList();
   }
 

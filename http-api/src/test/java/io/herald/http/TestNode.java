@@ -20,6 +20,8 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.announce.Nsqlookupds;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.RegistryRules;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
@@ -63,7 +65,8 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
       gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), this::securePort);
-      routes = new NsqdRoutes(runtime, gate, broker, lookupds, loaded, info::get, status);
+      LookupRegistry lookup = LookupRegistry.startApart(system, RegistryRules.DEFAULT);
+      routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);
       if (settings.tls().isEnabled()) {
         tls = ServerTls.start(settings.tls());
         secure =

@@ -185,17 +185,27 @@ final class StatCommand extends Tool {
 
   /** The channel's statistics, from each broker that has it. */
   private List<JsonNode> ask() throws IOException {
+    Collection<String> addresses = addresses();
     List<JsonNode> found = new ArrayList<>();
-    for (String broker : addresses()) {
-      for (JsonNode each : stats(broker).path("topics")) {
-        each.path("channels").forEach(found::add);
-      }
+    for (String broker : addresses) {
+      found.addAll(channels(broker, true)); // so that no partition of a cluster counts twice
     }
-    found.removeIf(each -> !each.path("channel_name").asText().equals(channel));
+    if (found.isEmpty() && !addresses.isEmpty()) { // it may run on other nodes of that cluster
+      found.addAll(channels(addresses.iterator().next(), false));
+    }
     if (found.isEmpty()) {
       throw new IOException(
           "failed to find channel(%s) in stats metadata for topic(%s)".formatted(channel, topic));
     }
+    return found;
+  }
+
+  private List<JsonNode> channels(String broker, boolean isLocal) throws IOException {
+    List<JsonNode> found = new ArrayList<>();
+    stats(broker, isLocal)
+        .path("topics")
+        .forEach(each -> each.path("channels").forEach(found::add));
+    found.removeIf(each -> !each.path("channel_name").asText().equals(channel));
     return found;
   }
 
@@ -216,10 +226,10 @@ final class StatCommand extends Tool {
     return found;
   }
 
-  private JsonNode stats(String broker) throws IOException {
+  private JsonNode stats(String broker, boolean isLocal) throws IOException {
     String query =
-        "/stats?format=json&topic=%s&channel=%s&include_clients=false"
-            .formatted(URLEncoder.encode(topic, UTF_8), URLEncoder.encode(channel, UTF_8));
+        "/stats?format=json&topic=%s&channel=%s&include_clients=false&local=%s"
+            .formatted(URLEncoder.encode(topic, UTF_8), URLEncoder.encode(channel, UTF_8), isLocal);
     HttpURLConnection http =
         (HttpURLConnection) URI.create("http://" + broker + query).toURL().openConnection();
     http.setConnectTimeout((int) connectTimeout.toMillis());

@@ -182,6 +182,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (command == HasLeft.INSTANCE) {
       return Behaviors.stopped();
     } else if (command == IsDeleted.INSTANCE) {
+      shared.listener().topicDeleted(topic);
       deleters.forEach(deleter -> deleter.tell(Done.getInstance()));
       return Behaviors.stopped();
     } else if (isReady()) {

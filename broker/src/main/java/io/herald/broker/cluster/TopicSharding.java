@@ -344,7 +344,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
       here.remove(partition);
       if (here.isEmpty()) {
         hosted.remove(topic);
-        shared.listener().topicDeleted(topic);
+        shared.listener().topicLeft(topic);
       }
     }
   }

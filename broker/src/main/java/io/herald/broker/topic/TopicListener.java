@@ -24,6 +24,9 @@ public interface TopicListener {
 
   default void topicDeleted(TopicName topic) {}
 
+  /** With a shared store: no partition of the topic runs on this node any more. */
+  default void topicLeft(TopicName topic) {}
+
   /** A channel accepts consumers. */
   default void channelOpened(TopicName topic, ChannelName channel) {}
 

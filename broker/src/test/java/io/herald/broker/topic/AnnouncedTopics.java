@@ -30,6 +30,11 @@ public final class AnnouncedTopics implements TopicListener {
   }
 
   @Override
+  public void topicLeft(TopicName topic) {
+    topicDeleted(topic);
+  }
+
+  @Override
   public void channelOpened(TopicName topic, ChannelName channel) {
     channels.add(topic + "/" + channel);
   }

@@ -5,6 +5,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
+import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.MemberStatus;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
@@ -22,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -44,12 +46,24 @@ public final class LookupRegistry implements Directory {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration LEARN_TIMEOUT = Duration.ofSeconds(15);
   private static final Duration READ_TIMEOUT = Duration.ofSeconds(3);
+
+  /** Time limit for other nodes during a request; NSQ's clients wait 2 s for a lookup. */
+  private static final Duration NODE_TIMEOUT = Duration.ofSeconds(1);
+
+  /** Time in which a repeated deletion succeeds; see {@link #isJustDeleted}. */
+  private static final Duration REPEATED_DELETION = Duration.ofSeconds(10);
+
+  /** An actor that exists until its node stops accepting clients, for other nodes to probe. */
+  private static final String ACCEPTING = "herald-accepting";
+
   private static final int REPLICA_POLLS_MAX = 100;
   private static final Executor SOON = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
 
   private final ActorSystem<?> system;
   private final ActorRef<Registry.Command> registry;
   private final Registry.Setup shared;
+  private final ActorRef<Done> accepting;
+  private volatile boolean isWithdrawn;
 
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
 
@@ -69,6 +83,9 @@ public final class LookupRegistry implements Directory {
             isGossiped);
     Props props = Props.empty().withDispatcherFromConfig(DISPATCHER);
     this.registry = NodeActors.start(system, Registry.create(shared), "herald-registry", props);
+    this.accepting =
+        system.systemActorOf(
+            Behaviors.receiveMessage(end -> Behaviors.stopped()), ACCEPTING, props);
   }
 
   /** Starts this node's registry. Call once per actor system, which must be part of a cluster. */
@@ -96,7 +113,8 @@ public final class LookupRegistry implements Directory {
             counted ->
                 CompletableFuture.allOf(
                     IntStream.range(0, RegistryParts.COUNT)
-                        .mapToObj(index -> learn(index, tries))
+                        .mapToObj(
+                            index -> learn(index, new Replicator.ReadAll(READ_TIMEOUT), tries))
                         .toArray(CompletableFuture<?>[]::new)))
         .thenCompose(read -> apply(List.of())) // completes when all parts can be read
         .toCompletableFuture()
@@ -124,12 +142,10 @@ public final class LookupRegistry implements Directory {
   }
 
   /** A read is tried again, because a busy node may answer too late. */
-  private CompletableFuture<Void> learn(int index, long tries) {
+  private CompletableFuture<Void> learn(int index, Replicator.ReadConsistency from, long tries) {
     return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
             DistributedData.get(system).replicator(),
-            replyTo ->
-                new Replicator.Get<>(
-                    PartKey.of(index), new Replicator.ReadAll(READ_TIMEOUT), replyTo),
+            replyTo -> new Replicator.Get<>(PartKey.of(index), from, replyTo),
             LEARN_TIMEOUT,
             system.scheduler())
         .thenCompose(
@@ -139,7 +155,7 @@ public final class LookupRegistry implements Directory {
                 registry.tell(new Registry.PartRead(index, part));
               }
               return response instanceof Replicator.GetFailure && tries > 1
-                  ? learn(index, tries - 1)
+                  ? learn(index, from, tries - 1)
                   : CompletableFuture.completedFuture(null);
             })
         .toCompletableFuture();
@@ -171,6 +187,12 @@ public final class LookupRegistry implements Directory {
     tell(List.of(new RegistryChange.Connect(ProducerId.OWN_BROKER, self)));
   }
 
+  /** This node stops accepting clients. With a shared store, lookups name another node from now. */
+  public void withdraw() {
+    isWithdrawn = true;
+    accepting.tell(Done.getInstance());
+  }
+
   /** Registers a topic of this node's broker, or a channel and its topic. */
   public void registerOwn(Registration registration) {
     tell(List.of(new RegistryChange.Register(ProducerId.OWN_BROKER, registration)));
@@ -192,9 +214,28 @@ public final class LookupRegistry implements Directory {
     }
   }
 
-  /** Removes a topic of this node's broker with all its channels, or a channel. */
+  /** Removes a topic that this node's broker has deleted with all its channels, or a channel. */
   public void unregisterOwn(Registration registration) {
-    tell(List.of(new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration)));
+    RegistryChange own = new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration);
+    boolean isEverywhere = // an ephemeral channel ends in each partition separately
+        isStoreShared()
+            && !(registration.isChannel()
+                && TopicRows.isEphemeral(registration.topic(), registration.channel()));
+    tell(isEverywhere ? List.of(own, new RegistryChange.Purge(registration)) : List.of(own));
+  }
+
+  /**
+   * Removes a topic that no longer runs on this node. A node that is stopping stays registered: its
+   * consumers may look the topic up before the next owner is listed, and must get a standby.
+   */
+  public void unregisterMoved(TopicName topic) {
+    if (!isWithdrawn) {
+      tell(List.of(new RegistryChange.Unregister(ProducerId.OWN_BROKER, Registration.of(topic))));
+    }
+  }
+
+  private boolean isStoreShared() {
+    return shared.rules().everyNodeServes();
   }
 
   @Override
@@ -203,11 +244,67 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * {@code GET /lookup?topic=}; empty means 404 TOPIC_NOT_FOUND. Where nodes share their store, it
-   * names at least two of them, so that consumers need not ask again when one ends.
+   * {@code GET /lookup?topic=}; empty means 404 TOPIC_NOT_FOUND. With a shared store, another node
+   * is added if no owner confirms within a second that it accepts clients. go-nsq looks a topic up
+   * as soon as its connection closes, before the cluster has noticed, and then not for a minute.
+   *
+   * @param withStandby whether to name at least two nodes in any case
    */
-  public Optional<TopicAnswer> whereToConsume(String topic) {
-    return view().whereToConsume(topic, Instant.now());
+  public CompletionStage<Optional<TopicAnswer>> whereToConsume(String topic, boolean withStandby) {
+    List<NodeId> owners = isStoreShared() ? view().owners(topic, Instant.now()) : List.of();
+    Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
+    return CompletableFuture.allOf(
+            owners.stream()
+                .map(owner -> probe(owner, () -> refusing.add(owner)))
+                .toArray(CompletableFuture<?>[]::new))
+        .thenApply(
+            probed -> view().whereToConsume(topic, Instant.now(), refusing, withStandby ? 2 : 1));
+  }
+
+  private CompletableFuture<?> probe(NodeId node, Runnable onRefusing) {
+    return system
+        .classicSystem()
+        .actorSelection(node.address() + "/system/" + ACCEPTING)
+        .resolveOne(NODE_TIMEOUT)
+        .handleAsync(
+            (actor, failure) -> {
+              if (failure != null) {
+                onRefusing.run();
+              }
+              return Done.getInstance();
+            },
+            Runnable::run) // else in Java's common pool
+        .toCompletableFuture();
+  }
+
+  /**
+   * With a shared store, completes when queries include all changes of a topic that a lookup port
+   * of any reachable node has answered. Asks no other node, and does not fail.
+   */
+  public CompletionStage<Done> refresh(String topic) {
+    return !isStoreShared()
+        ? CompletableFuture.completedFuture(Done.getInstance())
+        : learn(RegistryParts.index(topic), Replicator.readLocal(), 1)
+            .thenCompose(read -> apply(List.of()))
+            .handle((applied, slow) -> Done.getInstance());
+  }
+
+  /**
+   * With a shared store, whether this node is tombstoned for a topic. nsqadmin removes a topic from
+   * one node with a tombstone and a deletion, which here would delete it from all nodes.
+   */
+  public boolean isRemovedFromThisNode(TopicName topic) {
+    ProducerId own = ProducerId.broker(shared.self());
+    return isStoreShared() && view().hasTombstone(topic.value(), own, Instant.now());
+  }
+
+  /**
+   * With a shared store, whether a topic or channel was deleted in the last ten seconds. nsqadmin
+   * sends a deletion to each node, and expects all of them to succeed.
+   */
+  public boolean isJustDeleted(Registration registration) {
+    return isStoreShared()
+        && view().isRemovedSince(registration, Instant.now().minus(REPEATED_DELETION));
   }
 
   /**
@@ -258,12 +355,12 @@ public final class LookupRegistry implements Directory {
 
   /** {@code POST /topic/create}; false if the registry is full. */
   public CompletionStage<Boolean> createTopic(TopicName topic) {
-    return apply(new RegistryChange.Create(Registration.of(topic)));
+    return apply(topic.value(), new RegistryChange.Create(Registration.of(topic)));
   }
 
   /** {@code POST /channel/create}, which creates the topic too; false if the registry is full. */
   public CompletionStage<Boolean> createChannel(TopicName topic, ChannelName channel) {
-    return apply(new RegistryChange.Create(Registration.of(topic, channel)));
+    return apply(topic.value(), new RegistryChange.Create(Registration.of(topic, channel)));
   }
 
   /**
@@ -272,17 +369,19 @@ public final class LookupRegistry implements Directory {
    * publish.
    */
   public CompletionStage<Done> deleteTopic(String topic) {
-    return apply(new RegistryChange.DeleteTopic(topic)).thenApply(found -> Done.getInstance());
+    return apply(topic, new RegistryChange.DeleteTopic(topic))
+        .thenApply(found -> Done.getInstance());
   }
 
   /** {@code POST /channel/delete}; false means 404 CHANNEL_NOT_FOUND. */
   public CompletionStage<Boolean> deleteChannel(TopicName topic, ChannelName channel) {
-    return apply(new RegistryChange.DeleteChannel(topic.value(), channel.value()));
+    return apply(topic.value(), new RegistryChange.DeleteChannel(topic.value(), channel.value()))
+        .thenApply(found -> found || isJustDeleted(Registration.of(topic, channel)));
   }
 
   /** {@code POST /topic/tombstone}; ignores an unknown {@code broadcast_address:http_port}. */
   public CompletionStage<Done> tombstone(String topic, String node) {
-    return apply(new RegistryChange.TombstoneTopic(topic, node))
+    return apply(topic, new RegistryChange.TombstoneTopic(topic, node))
         .thenApply(found -> Done.getInstance());
   }
 
@@ -318,8 +417,28 @@ public final class LookupRegistry implements Directory {
     return shared.newest().get();
   }
 
-  private CompletionStage<Boolean> apply(RegistryChange change) {
-    return apply(List.of(change)).thenApply(applied -> applied.found().get(0));
+  /** Applies an operator's change of a topic, whose next request may go to any node. */
+  private CompletionStage<Boolean> apply(String topic, RegistryChange change) {
+    return refresh(topic)
+        .thenCompose(fresh -> apply(List.of(change)))
+        .thenCompose(applied -> spread(topic).thenApply(sent -> applied.found().get(0)));
+  }
+
+  /** Sends a topic's part to all nodes. Gossip reaches those that do not confirm it in time. */
+  private CompletionStage<?> spread(String topic) {
+    return !isStoreShared()
+        ? CompletableFuture.completedFuture(Done.getInstance())
+        : AskPattern.<Replicator.Command, Replicator.UpdateResponse<ReplicatedPart>>ask(
+            DistributedData.get(system).replicator(),
+            replyTo ->
+                new Replicator.Update<>(
+                    PartKey.of(RegistryParts.index(topic)),
+                    ReplicatedPart.EMPTY,
+                    new Replicator.WriteAll(NODE_TIMEOUT),
+                    replyTo,
+                    part -> part),
+            ASK_TIMEOUT,
+            system.scheduler());
   }
 
   /** Changes of a node's registry up to a revision, as parts by number. */

@@ -11,6 +11,16 @@ public record ProducerId(NodeId owner, long serial) implements Comparable<Produc
 
   public static final long OWN_BROKER = 0;
 
+  /** The broker of a Herald node. */
+  static ProducerId broker(NodeId node) {
+    return new ProducerId(node, OWN_BROKER);
+  }
+
+  /** Whether this is a Herald node's broker, rather than an nsqd that has registered with it. */
+  boolean isBroker() {
+    return serial == OWN_BROKER;
+  }
+
   @Override
   public int compareTo(ProducerId other) {
     int byOwner = owner.compareTo(other.owner);

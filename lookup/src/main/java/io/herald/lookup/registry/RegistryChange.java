@@ -15,6 +15,12 @@ public sealed interface RegistryChange {
   /** UNREGISTER; for a topic, also removes the producer from its channels. */
   record Unregister(long serial, Registration registration) implements RegistryChange {}
 
+  /**
+   * A topic or channel has been deleted from a shared store, and so on all nodes. Removes it from
+   * the registry, unless an nsqd has it, too.
+   */
+  record Purge(Registration registration) implements RegistryChange {}
+
   /** POST /topic/create or /channel/create; creating a channel also creates its topic. */
   record Create(Registration registration) implements RegistryChange {}
 

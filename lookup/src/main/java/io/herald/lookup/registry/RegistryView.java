@@ -5,11 +5,13 @@ import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -52,61 +54,95 @@ public final class RegistryView {
 
   /** The producers that have a topic; empty if there is no such topic. */
   public Optional<LookupRegistry.TopicAnswer> lookup(String topic, Instant now) {
-    return lookup(topic, now, id -> true, false);
+    return whereToConsume(topic, now, Set.of(), 0);
   }
 
-  /** {@code GET /lookup}, with a {@link #deputy} if there is one. */
-  Optional<LookupRegistry.TopicAnswer> whereToConsume(String topic, Instant now) {
-    return lookup(topic, now, id -> true, rules.everyNodeServes());
+  /**
+   * {@code GET /lookup}. With a shared store, a {@link #standby} is added if fewer than {@code
+   * wanted} of the listed Herald nodes accept clients.
+   *
+   * @param refusing nodes that do not accept clients, although the cluster may not know it yet
+   */
+  Optional<LookupRegistry.TopicAnswer> whereToConsume(
+      String topic, Instant now, Set<NodeId> refusing, int wanted) {
+    return answer(topic, now, listed(topic, now), refusing, wanted);
   }
 
   /** {@code GET /lookup?access=w}: leaves out producers of nodes that are down or stopping. */
   Optional<LookupRegistry.TopicAnswer> whereToPublish(String topic, Instant now) {
-    return lookup(topic, now, id -> nodes.serving().contains(id.owner()), rules.everyNodeServes());
+    Set<ProducerId> listed = listed(topic, now);
+    listed.removeIf(id -> !nodes.serving().contains(id.owner()));
+    return answer(topic, now, listed, Set.of(), 2);
   }
 
-  private Optional<LookupRegistry.TopicAnswer> lookup(
-      String topic, Instant now, Predicate<ProducerId> isWanted, boolean withDeputy) {
+  /** The listed Herald nodes of a topic that the cluster takes for up and reachable. */
+  List<NodeId> owners(String topic, Instant now) {
+    return listed(topic, now).stream()
+        .filter(this::isServingBroker)
+        .map(ProducerId::owner)
+        .toList();
+  }
+
+  private boolean isServingBroker(ProducerId id) {
+    return id.isBroker() && nodes.serving().contains(id.owner());
+  }
+
+  private Set<ProducerId> listed(String topic, Instant now) {
     TopicRows rows = parts.topic(topic);
-    if (!rows.isListed(TopicRows.TOPIC)) {
+    Set<ProducerId> listed = new TreeSet<>();
+    rows.producers(TopicRows.TOPIC, this::isPresent)
+        .forEach(
+            (id, registered) -> {
+              if (isActive(id, now) && !isTombstoned(rows.tombstone(id, registered), now)) {
+                listed.add(id);
+              }
+            });
+    return listed;
+  }
+
+  private Optional<LookupRegistry.TopicAnswer> answer(
+      String topic, Instant now, Set<ProducerId> listed, Set<NodeId> refusing, int wanted) {
+    if (!parts.topic(topic).isListed(TopicRows.TOPIC)) {
       return Optional.empty();
     }
     NavigableMap<ProducerId, ProducerInfo> found = new TreeMap<>();
-    Map<ProducerId, Long> all = rows.producers(TopicRows.TOPIC, this::isPresent);
-    all.forEach(
-        (id, registered) -> {
-          if (isWanted.test(id)
-              && isActive(id, now)
-              && !isTombstoned(rows.tombstone(id, registered), now)) {
-            found.put(id, producer(id));
-          }
-        });
-    if (withDeputy) {
-      deputy(all.keySet()).ifPresent(id -> found.put(id, producer(id)));
+    listed.forEach(id -> found.put(id, producer(id)));
+    long accepting =
+        listed.stream().filter(id -> isServingBroker(id) && !refusing.contains(id.owner())).count();
+    if (rules.everyNodeServes() && accepting < wanted) {
+      standby(topic, listed, now).ifPresent(id -> found.put(id, producer(id)));
     }
     List<ProducerInfo> producers = eachOnce(found).values().stream().toList();
     return Optional.of(new LookupRegistry.TopicAnswer(channels(topic), producers));
   }
 
   /**
-   * If all partitions of a topic run on one node, a second node that also serves it. A consumer
-   * that knows both goes on when the first one stops or dies. Otherwise, it would ask again only
-   * after a minute, which is the default of NSQ's clients.
+   * Another node that serves a topic: the next one after its owner, so that all nodes choose the
+   * same. The owner may be gone. Empty if no Herald node has registered the topic, because a
+   * consumer would create it.
    */
-  private Optional<ProducerId> deputy(Set<ProducerId> registered) {
-    List<ProducerId> brokers =
-        registered.stream().filter(id -> id.serial() == ProducerId.OWN_BROKER).toList();
-    if (brokers.size() != 1) {
-      return Optional.empty();
-    }
-    ProducerId only = brokers.get(0);
+  private Optional<ProducerId> standby(String topic, Set<ProducerId> listed, Instant now) {
     NavigableSet<ProducerId> others =
         nodes.serving().stream()
-            .map(node -> new ProducerId(node, ProducerId.OWN_BROKER))
-            .filter(id -> !id.equals(only) && isPresent(id))
+            .map(ProducerId::broker)
+            .filter(id -> isPresent(id) && !listed.contains(id) && !hasTombstone(topic, id, now))
             .collect(Collectors.toCollection(TreeSet::new));
-    ProducerId next = others.higher(only);
-    return others.isEmpty() ? Optional.empty() : Optional.of(next == null ? others.first() : next);
+    return parts.topic(topic).producers(TopicRows.TOPIC, ProducerId::isBroker).keySet().stream()
+        .max(Comparator.naturalOrder())
+        .filter(owner -> !others.isEmpty())
+        .map(owner -> Objects.requireNonNullElse(others.higher(owner), others.first()));
+  }
+
+  /** Whether a producer has been tombstoned for a topic since that was last deleted in lookup. */
+  boolean hasTombstone(String topic, ProducerId id, Instant now) {
+    TopicRows rows = parts.topic(topic);
+    return isTombstoned(rows.tombstone(id, rows.life(TopicRows.TOPIC).removed()), now);
+  }
+
+  /** Whether a topic or channel has been removed after this time, and not been listed again. */
+  boolean isRemovedSince(Registration registration, Instant time) {
+    TopicRows.RowLife life = parts.topic(registration.topic()).life(registration.channel());
+    return !life.isLive() && life.removed() > time.toEpochMilli();
   }
 
   private TopicIndex index() {
@@ -152,8 +188,14 @@ public final class RegistryView {
   }
 
   private boolean isElsewhere(Registration registration, TopicRows rows) {
-    ProducerId own = new ProducerId(nodes.self(), ProducerId.OWN_BROKER);
+    ProducerId own = ProducerId.broker(nodes.self());
     String row = registration.channel();
+    if (rules.everyNodeServes()) {
+      // The topic is new to all Herald nodes. What they have listed belongs to a deleted topic,
+      // whose removal from the registry has not arrived here yet.
+      return !rows.producers(row, ProducerId::isBroker).containsValue(rows.life(row).added())
+          || !rows.producers(row, id -> !id.isBroker() && isPresent(id)).isEmpty();
+    }
     boolean isOwn =
         rows.isRegistered(own, row) // the broker still has it only while deleting it
             || ownDeletions.getOrDefault(registration, 0L) >= rows.life(row).added();

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * This node's copy of the registry and the rules for changing it (nsqlookupd's RegistrationDB). It
@@ -164,6 +165,8 @@ final class Replica {
       return disconnect(disconnect.serial(), now);
     } else if (change instanceof RegistryChange.Create create) {
       return create(create.registration(), now);
+    } else if (change instanceof RegistryChange.Purge purge) {
+      return purge(purge.registration(), now);
     } else if (change instanceof RegistryChange.DeleteTopic delete) {
       return deleteTopic(delete.topic(), now);
     } else if (change instanceof RegistryChange.DeleteChannel delete) {
@@ -267,6 +270,19 @@ final class Replica {
     return true;
   }
 
+  private boolean purge(Registration registration, Instant now) {
+    String topic = registration.topic();
+    TopicChange change = change(topic, now);
+    for (String row : parts.topic(topic).rows().keySet()) {
+      if ((!registration.isChannel() || row.equals(registration.channel()))
+          && producersOf(topic, row).keySet().stream().allMatch(ProducerId::isBroker)) {
+        change.removeRow(row);
+      }
+    }
+    write(topic, change);
+    return true;
+  }
+
   private boolean deleteRow(String topic, String row, Instant now) {
     if (!parts.topic(topic).isListed(row)) {
       return false;
@@ -279,8 +295,10 @@ final class Replica {
 
   private boolean tombstone(String topic, String node, Instant now) {
     TopicChange change = change(topic, now);
+    Stream<ProducerId> brokers = // they can be listed without being registered
+        members.stream().map(ProducerId::broker).filter(this::isPresent);
     List<ProducerId> meant =
-        producersOf(topic, TopicRows.TOPIC).keySet().stream()
+        Stream.concat(brokers, producersOf(topic, TopicRows.TOPIC).keySet().stream())
             .filter(id -> parts.producer(id).producer().isNode(node))
             .toList();
     change.tombstone(meant, now.toEpochMilli());

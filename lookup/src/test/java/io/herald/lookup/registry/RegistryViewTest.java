@@ -89,22 +89,44 @@ class RegistryViewTest {
         .containsExactly("b:1");
   }
 
-  /** NSQ's consumers ask again only after a minute, when the only node they know has died. */
   @Test
-  void whereNodesShareTheirStoreATopicOnOneNodeNamesASecondOne() {
-    long broker = ProducerId.OWN_BROKER;
-    connect(here, broker, "one", "t");
-    connect(there, broker, "two", "other");
-    exchange();
-    assertThat(forConsumers("t", START)).containsExactly("one");
+  void withASharedStoreAnotherNodeIsListedOnlyWhileTheOwnerIsUnavailable() {
     rules = RULES.withSharedStore();
-    assertThat(forConsumers("t", START)).containsExactly("one", "two");
-    assertThat(forConsumers("other", START)).containsExactly("one", "two");
+    here.members(members);
+    connect(here, ProducerId.OWN_BROKER, "one", "other");
+    connect(there, ProducerId.OWN_BROKER, "two", "t");
+    exchange();
+    assertThat(forConsumers(Set.of(), 1)).containsExactly("two");
+    assertThat(forConsumers(Set.of(), 2)).as("standby=true").containsExactly("one", "two");
+    assertThat(forConsumers(Set.of(THERE), 1)).as("not probed").containsExactly("one", "two");
     serving = Set.of(HERE);
-    assertThat(forConsumers("t", START)).as("the other does not answer").containsExactly("one");
-    assertThat(forConsumers("other", START)).as("its node does not answer").contains("one");
-    apply(here, new RegistryChange.Unregister(broker, new Registration("t", "")));
-    assertThat(forConsumers("t", START)).as("a deleted topic").isEmpty();
+    assertThat(forConsumers(Set.of(), 1)).as("unreachable").containsExactly("one", "two");
+    members = serving;
+    assertThat(forConsumers(Set.of(), 1)).as("removed").containsExactly("one");
+    rules = RULES;
+    assertThat(forConsumers(Set.of(), 1)).as("own disks").isEmpty();
+  }
+
+  @Test
+  void withASharedStoreANewTopicGetsNoChannelOfADeletedOne() {
+    rules = RULES.withSharedStore();
+    here.members(members);
+    there.members(members);
+    Registration topic = new Registration("t", "");
+    connect(there, ProducerId.OWN_BROKER, "two", "t");
+    apply(there, new RegistryChange.Register(ProducerId.OWN_BROKER, new Registration("t", "old")));
+    exchange();
+    apply(there, new RegistryChange.Unregister(ProducerId.OWN_BROKER, topic));
+    apply(there, new RegistryChange.Purge(topic));
+    assertThat(view().channelsElsewhere(new TopicName("t"))).as("before gossip").isEmpty();
+    exchange();
+    assertThat(view().channelsElsewhere(new TopicName("t"))).isEmpty();
+    assertThat(view().isRemovedSince(topic, START.minusSeconds(1))).isTrue();
+    assertThat(view().isRemovedSince(topic, START.plusSeconds(1))).isFalse();
+    apply(there, new RegistryChange.Create(new Registration("t", "old")));
+    exchange();
+    assertThat(view().channelsElsewhere(new TopicName("t"))).hasSize(1);
+    assertThat(forConsumers(Set.of(), 2)).as("a consumer would create it").isEmpty();
   }
 
   @Test
@@ -248,8 +270,8 @@ class RegistryViewTest {
     return addresses(view().lookup(topic, now));
   }
 
-  private List<String> forConsumers(String topic, Instant now) {
-    return addresses(view().whereToConsume(topic, now));
+  private List<String> forConsumers(Set<NodeId> refusing, int wanted) {
+    return addresses(view().whereToConsume("t", START, refusing, wanted));
   }
 
   private static List<String> addresses(Optional<LookupRegistry.TopicAnswer> answer) {

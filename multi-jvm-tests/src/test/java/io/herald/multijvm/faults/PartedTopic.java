@@ -85,7 +85,11 @@ record PartedTopic(TestCluster cluster, String name) {
 
   /** How many messages have come to a node's own partition. */
   long stored(ClusterNode node) throws Exception {
-    return node.http().topicStats(name).path("message_count").asLong();
+    return node.http()
+        .get("/stats?format=json&local=true&topic=" + name)
+        .json()
+        .at("/topics/0/message_count")
+        .asLong();
   }
 
   /** Has something done that must succeed, and returns the answer. */

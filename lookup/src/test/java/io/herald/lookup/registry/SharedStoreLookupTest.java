@@ -1,0 +1,72 @@
+package io.herald.lookup.registry;
+
+import static io.herald.lookup.LookupNode.outcome;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.lookup.LookupNode;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** What lookup must answer before gossip and the failure detector have caught up. */
+class SharedStoreLookupTest {
+  private static final RegistryRules RULES = RegistryRules.DEFAULT.withSharedStore();
+  private static final TopicName TOPIC = new TopicName("t");
+
+  private LookupNode asked;
+  private LookupNode owner;
+
+  @BeforeEach
+  void start() {
+    asked = LookupNode.alone(RULES);
+    owner = LookupNode.joining(asked, RULES);
+    asked.lookup().announce(broker("asked"));
+    owner.lookup().announce(broker("owner"));
+    owner.lookup().registerOwn(Registration.of(TOPIC));
+    Await.until("only the owner is listed", this::producers, List.of("owner")::equals);
+  }
+
+  @AfterEach
+  void stop() {
+    owner.close();
+    asked.close();
+  }
+
+  private static ProducerInfo broker(String host) {
+    return new ProducerInfo(host + ":4150", host, host, 4150, 4151, "1.3.0", "", "");
+  }
+
+  private List<String> producers() {
+    return outcome(asked.lookup().whereToConsume(TOPIC.value(), false)).stream()
+        .flatMap(answer -> answer.producers().stream())
+        .map(ProducerInfo::broadcastAddress)
+        .toList();
+  }
+
+  @Test
+  void theFirstLookupAfterTheOwnerFailsNamesALiveNode() {
+    asked.cutOff(owner);
+    assertThat(producers()).contains("asked");
+    asked.reconnect(owner);
+  }
+
+  @Test
+  void anOwnerThatIsStoppingIsReplacedBeforeTheNextOneIsListed() {
+    owner.lookup().withdraw();
+    owner.lookup().unregisterMoved(TOPIC);
+    Await.until("a standby is listed", this::producers, listed -> listed.contains("asked"));
+  }
+
+  @Test
+  void aChannelThatIsCreatedAtOneNodeIsKnownToANewTopicOnAnother() {
+    TopicName fresh = new TopicName("fresh");
+    ChannelName channel = new ChannelName("billing");
+    outcome(asked.lookup().createChannel(fresh, channel));
+    outcome(owner.lookup().refresh(fresh.value()));
+    assertThat(owner.lookup().channelsElsewhere(fresh)).containsExactly(channel);
+  }
+}
