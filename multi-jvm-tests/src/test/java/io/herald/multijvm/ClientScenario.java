@@ -1,5 +1,8 @@
 package io.herald.multijvm;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
+
 /** Tests of what clients see, which {@link ClientSuite} runs against every store. */
 abstract class ClientScenario {
   SuiteBroker broker;
@@ -10,5 +13,16 @@ abstract class ClientScenario {
   final void use(SuiteBroker running) {
     broker = running;
     topic = running.topic();
+  }
+
+  /**
+   * Waits for a number in a channel's statistics, and returns them. FIN, REQ and RDY have no
+   * answer, and may still be on their way to the topic's owner.
+   */
+  final JsonNode awaitChannel(String channel, String pointer, int value) throws Exception {
+    return Await.until(
+        pointer + " = " + value,
+        () -> broker.http().channelStats(topic, channel),
+        stats -> stats.at(pointer).asInt(-1) == value);
   }
 }

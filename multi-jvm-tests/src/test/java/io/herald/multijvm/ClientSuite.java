@@ -9,6 +9,34 @@ import org.junit.jupiter.api.Nested;
  */
 abstract class ClientSuite {
   @Nested
+  class Publish extends ProtocolV2PublishScenario {}
+
+  @Nested
+  class Subscribe extends ProtocolV2SubscribeScenario {}
+
+  @Nested
+  class Finish extends ProtocolV2FinishScenario {}
+
+  @Nested
+  class Delivery extends DeliveryScenario {}
+
+  @Nested
+  class HttpPublish extends HttpPublishScenario {}
+
+  @Nested
+  @HeraldOnly("has no such endpoints")
+  class HttpConsume extends HttpConsumeScenario {}
+
+  @Nested
+  class Stats extends HttpStatsScenario {}
+
+  @Nested
+  class Lookup extends LookupHttpScenario {}
+
+  @Nested
+  class Nsqadmin extends NsqadminScenario {}
+
+  @Nested
   @HeraldOnly("has no settings of channels")
   class ChannelLimits extends ChannelLimitsScenario {}
 

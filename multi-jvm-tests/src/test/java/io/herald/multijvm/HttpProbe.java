@@ -123,7 +123,7 @@ public final class HttpProbe {
 
   /**
    * The TCP ports of the nodes that run partitions of a topic, from the answer to {@code /nodes}.
-   * With Cassandra, {@code /lookup} may name one more.
+   * With a shared store, {@code /lookup} may name one more.
    */
   public static List<Integer> producersOf(String topic, JsonNode nodes) {
     List<Integer> ports = new ArrayList<>();

@@ -190,8 +190,8 @@ class InspectFailoverTest {
   }
 
   /**
-   * {@code HttpConsumeTest} has the rest. A partition may still be moving; then its messages are
-   * delivered again.
+   * {@code HttpConsumeScenario} has the rest. A partition may still be moving; then its messages
+   * are delivered again.
    */
   @Test
   void messagesThatOneNodeGaveAreFinishedThroughTheOther() throws Exception {

@@ -11,16 +11,11 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Consuming with plain HTTP requests; {@code InspectFailoverTest} does it through two nodes. */
-@HeraldOnly("has no such endpoints")
-class HttpConsumeTest {
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
-
+abstract class HttpConsumeScenario extends ClientScenario {
   /** A topic of three partitions with the messages 0 to 9, and its channel. */
-  private static String filled() throws Exception {
-    String topic = BROKER.topic();
+  private String filled() throws Exception {
     post("/topic/create?partition_num=3&topic=" + topic);
     post("/channel/create?channel=c&topic=" + topic);
     for (int n = 0; n < 10; n++) {
@@ -29,17 +24,17 @@ class HttpConsumeTest {
     return "?channel=c&topic=" + topic;
   }
 
-  private static HttpProbe.Answer post(String path) throws Exception {
+  private HttpProbe.Answer post(String path) throws Exception {
     return post(path, "");
   }
 
-  private static HttpProbe.Answer post(String path, String body) throws Exception {
-    HttpProbe.Answer answer = BROKER.http().post(path, body);
+  private HttpProbe.Answer post(String path, String body) throws Exception {
+    HttpProbe.Answer answer = broker.http().post(path, body);
     assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
     return answer;
   }
 
-  private static List<JsonNode> receive(String query) throws Exception {
+  private List<JsonNode> receive(String query) throws Exception {
     JsonNode messages = post("/channel/receive" + query).json().path("messages");
     return StreamSupport.stream(messages.spliterator(), false).toList();
   }
@@ -50,8 +45,8 @@ class HttpConsumeTest {
         .collect(Collectors.joining(" "));
   }
 
-  private static int inFlight(String topic) throws Exception {
-    return BROKER.http().topicStats(topic).at("/channels/0/in_flight_count").asInt();
+  private int inFlight(String topic) throws Exception {
+    return broker.http().topicStats(topic).at("/channels/0/in_flight_count").asInt();
   }
 
   @Test
@@ -71,19 +66,17 @@ class HttpConsumeTest {
     assertThat(finished.path("done").asInt()).isEqualTo(10);
     assertThat(finished.path("not_in_flight")).isEmpty();
     assertThat(receive(query + "&wait=1s")).isEmpty();
-    HttpProbe.Answer again = BROKER.http().post("/channel/finish" + query, receipts(all));
+    HttpProbe.Answer again = broker.http().post("/channel/finish" + query, receipts(all));
     assertThat(again.status()).isEqualTo(404);
     assertThat(again.json().path("code").asText()).isEqualTo("MESSAGE_NOT_IN_FLIGHT");
-    String topic = query.replaceAll(".*topic=", "");
     Await.until(
         "nobody is left",
-        () -> BROKER.http().topicStats(topic).at("/channels/0/client_count").asInt(),
+        () -> broker.http().topicStats(topic).at("/channels/0/client_count").asInt(),
         count -> count == 0);
   }
 
   @Test
   void whatIsNotFinishedComesAgain() throws Exception {
-    String topic = BROKER.topic();
     post("/pub?topic=" + topic, "x");
     String query = "?channel=c&topic=" + topic;
     assertThat(attempts(receive(query + "&timeout=1s"))).containsExactly(1);
@@ -101,7 +94,6 @@ class HttpConsumeTest {
   /** Ids can be guessed, and are the same for every consumer. */
   @Test
   void onlyTheReceiverOfAMessageSettlesIt() throws Exception {
-    String topic = BROKER.topic();
     post("/pub?topic=" + topic, "x");
     String query = "?channel=c&topic=" + topic;
     String late = receipts(receive(query + "&timeout=1s"));
@@ -118,7 +110,7 @@ class HttpConsumeTest {
     assertThat(status("finish", query + "&receipt=" + valid)).isEqualTo(200);
   }
 
-  private static int status(String change, String query) throws Exception {
-    return BROKER.http().post("/channel/" + change + query).status();
+  private int status(String change, String query) throws Exception {
+    return broker.http().post("/channel/" + change + query).status();
   }
 }

@@ -14,18 +14,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** PUB, MPUB and DPUB: names, sizes, counts and delays (nsq-facts 1.1, 1.2). */
-class ProtocolV2PublishTest {
+abstract class ProtocolV2PublishScenario extends ClientScenario {
   private static final int MAX_MESSAGE = 1024 * 1024;
   private static final int MAX_BODY = 5 * 1024 * 1024;
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   static Stream<String> validNames() {
     return Stream.of(
@@ -61,7 +58,7 @@ class ProtocolV2PublishTest {
   @ParameterizedTest
   @MethodSource("validNames")
   void aValidTopicNameIsAccepted(String name) throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.pub(name, "x");
       connection.mpub(name, List.of(new byte[] {1}));
       connection.dpub(name, Duration.ZERO, new byte[] {1});
@@ -85,7 +82,6 @@ class ProtocolV2PublishTest {
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, MAX_MESSAGE + 1, Integer.MAX_VALUE})
   void aMessageSizeOutOfRangeIsABadMessage(int size) throws IOException {
-    String topic = BROKER.topic();
     refuses(sized("PUB " + topic, size), "E_BAD_MESSAGE");
     refuses(sized("DPUB " + topic + " 0", size), "E_BAD_MESSAGE");
     refuses(sized("MPUB " + topic, 100, 1, size), "E_BAD_MESSAGE");
@@ -94,23 +90,22 @@ class ProtocolV2PublishTest {
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, MAX_BODY + 1, Integer.MAX_VALUE})
   void aBatchSizeOutOfRangeIsABadBody(int size) throws IOException {
-    refuses(sized("MPUB " + BROKER.topic(), size), "E_BAD_BODY");
+    refuses(sized("MPUB " + broker.topic(), size), "E_BAD_BODY");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, (MAX_BODY - 4) / 5 + 1, Integer.MAX_VALUE})
   void aMessageCountOutOfRangeIsABadBody(int count) throws IOException {
-    refuses(sized("MPUB " + BROKER.topic(), 100, count), "E_BAD_BODY");
+    refuses(sized("MPUB " + broker.topic(), 100, count), "E_BAD_BODY");
   }
 
   @Test
   void theLargestMessageArrivesAsItWasPublished() throws IOException {
-    String topic = BROKER.topic();
     byte[] body = new byte[MAX_MESSAGE];
     for (int i = 0; i < body.length; i++) {
       body[i] = (byte) (i * 31);
     }
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.sub(topic, "channel");
       connection.rdy(1);
       connection.pub(topic, body);
@@ -124,9 +119,8 @@ class ProtocolV2PublishTest {
 
   @Test
   void aMessageCarriesItsPublishTimeAttemptAndId() throws IOException {
-    String topic = BROKER.topic();
     Instant before = Instant.now();
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.sub(topic, "channel");
       connection.rdy(10);
       connection.pub(topic, "first");
@@ -144,8 +138,7 @@ class ProtocolV2PublishTest {
 
   @Test
   void aBatchIsPublishedWhole() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.sub(topic, "channel");
       connection.mpub(topic, List.of(bytes("a"), bytes("b"), bytes("c")));
       connection.rdy(10);
@@ -156,14 +149,13 @@ class ProtocolV2PublishTest {
                   connection.delivery().text(),
                   connection.delivery().text()))
           .containsExactlyInAnyOrder("a", "b", "c");
-      assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isEqualTo(3);
+      assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isEqualTo(3);
     }
   }
 
   @Test
   void aBatchWithOneBadMessagePublishesNothing() throws Exception {
-    String topic = BROKER.topic();
-    BROKER.http().post("/topic/create?topic=" + topic);
+    broker.http().post("/topic/create?topic=" + topic);
     byte[] good = bytes("good");
     byte[] command =
         ByteBuffer.allocate(100)
@@ -177,14 +169,13 @@ class ProtocolV2PublishTest {
 
     refuses(command, "E_BAD_MESSAGE");
 
-    assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isZero();
+    assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
   }
 
   @Test
   void theDeclaredBatchSizeIsNotComparedWithItsContent() throws Exception {
-    String topic = BROKER.topic();
     byte[] batch = CommandBytes.batch(List.of(bytes("one"), bytes("two")));
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.send(
           ByteBuffer.allocate(9 + topic.length() + 1 + batch.length)
               .put(CommandBytes.line("MPUB " + topic))
@@ -194,20 +185,19 @@ class ProtocolV2PublishTest {
       Expect.ok(connection);
       Expect.open(connection);
     }
-    assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isEqualTo(2);
+    assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isEqualTo(2);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"-1", "x", "1.5", "1e3", "+1", "0x1"})
   void aDelayThatIsNotDigitsIsInvalid(String delay) throws IOException {
-    refuses(CommandBytes.line("DPUB " + BROKER.topic() + " " + delay), "E_INVALID");
+    refuses(CommandBytes.line("DPUB " + broker.topic() + " " + delay), "E_INVALID");
   }
 
   @ParameterizedTest
   @CsvSource({"'',0", "0,0", "300,300", "1000,1000"})
   void aDeferredMessageIsNotEarly(String delay, long expectedMillis) throws IOException {
-    String topic = BROKER.topic();
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.sub(topic, "channel");
       connection.rdy(1);
       long start = System.nanoTime();
@@ -222,8 +212,8 @@ class ProtocolV2PublishTest {
     }
   }
 
-  private static void refuses(byte[] bytes, String code) throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
+  private void refuses(byte[] bytes, String code) throws IOException {
+    try (NsqConnection connection = broker.connect()) {
       connection.send(bytes);
       Expect.fatal(connection, code);
     }

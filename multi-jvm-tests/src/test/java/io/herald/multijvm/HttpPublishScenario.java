@@ -10,22 +10,18 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** POST /pub and POST /mpub (nsq-facts 3). */
-class HttpPublishTest {
+abstract class HttpPublishScenario extends ClientScenario {
   private static final int MAX_MESSAGE = 1024 * 1024;
   private static final int MAX_BODY = 5 * 1024 * 1024;
 
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
-
   @Test
   void aBodyIsPublishedAsItIs() throws Exception {
-    String topic = BROKER.topic();
-    accepts(BROKER.http().post("/pub?topic=" + topic, "line\nand \0 more\r\n"));
+    accepts(broker.http().post("/pub?topic=" + topic, "line\nand \0 more\r\n"));
     assertThat(consume(topic, 1)).containsExactly("line\nand \0 more\r\n");
   }
 
@@ -45,27 +41,26 @@ class HttpPublishTest {
   })
   void wrongArgumentsAreRefused(String path, String body, int status, String message)
       throws Exception {
-    refuses(BROKER.http().post(path, body), status, message);
+    refuses(broker.http().post(path, body), status, message);
   }
 
   @Test
   void sizesAreLimitedBeforeTheTopicIsRead() throws Exception {
-    HttpProbe http = BROKER.http();
-    accepts(http.post("/pub?topic=" + BROKER.topic(), new byte[MAX_MESSAGE]));
+    HttpProbe http = broker.http();
+    accepts(http.post("/pub?topic=" + broker.topic(), new byte[MAX_MESSAGE]));
     refuses(http.post("/pub?topic=a%20b", new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
     refuses(http.post("/mpub?topic=a%20b", new byte[MAX_BODY + 1]), 413, "BODY_TOO_BIG");
     refuses(
-        http.post("/mpub?topic=" + BROKER.topic(), new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
+        http.post("/mpub?topic=" + broker.topic(), new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
   }
 
   @Test
   void aDeferredMessageIsNotEarly() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection consumer = BROKER.connect()) {
+    try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "channel");
       consumer.rdy(1);
       long start = System.nanoTime();
-      accepts(BROKER.http().post("/pub?topic=" + topic + "&defer=600", "later"));
+      accepts(broker.http().post("/pub?topic=" + topic + "&defer=600", "later"));
       assertThat(consumer.delivery().text()).isEqualTo("later");
       assertThat(System.nanoTime() - start).isGreaterThan(599_000_000L); // by whole milliseconds
     }
@@ -73,43 +68,38 @@ class HttpPublishTest {
 
   @Test
   void aTextBatchIsCutAtLineFeedsOnlyAndSkipsEmptyLines() throws Exception {
-    String topic = BROKER.topic();
-    accepts(BROKER.http().post("/mpub?topic=" + topic, "one\n\n\ntwo\r\nthree \n four"));
+    accepts(broker.http().post("/mpub?topic=" + topic, "one\n\n\ntwo\r\nthree \n four"));
     assertThat(consume(topic, 4)).containsExactlyInAnyOrder("one", "two\r", "three ", " four");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "\n", "\n\n\n"})
   void aTextBatchMayHoldNothing(String body) throws Exception {
-    String topic = BROKER.topic();
-    BROKER.http().post("/topic/create?topic=" + topic);
-    accepts(BROKER.http().post("/mpub?topic=" + topic, body));
-    assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isZero();
+    broker.http().post("/topic/create?topic=" + topic);
+    accepts(broker.http().post("/mpub?topic=" + topic, body));
+    assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
   }
 
   @Test
   void aTextBatchWithOneLineTooLongPublishesNothing() throws Exception {
-    String topic = BROKER.topic();
-    BROKER.http().post("/topic/create?topic=" + topic);
+    broker.http().post("/topic/create?topic=" + topic);
     String body = "good\n" + "x".repeat(MAX_MESSAGE + 1) + "\ngood";
-    refuses(BROKER.http().post("/mpub?topic=" + topic, body), 413, "MSG_TOO_BIG");
-    assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isZero();
+    refuses(broker.http().post("/mpub?topic=" + topic, body), 413, "MSG_TOO_BIG");
+    assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"true", "1", "yes", ""})
   void aBinaryBatchIsCountedAndSized(String binary) throws Exception {
-    String topic = BROKER.topic();
     byte[] batch = CommandBytes.batch(List.of("a\nb".getBytes(UTF_8), "c".getBytes(UTF_8)));
-    accepts(BROKER.http().post("/mpub?topic=" + topic + "&binary=" + binary, batch));
+    accepts(broker.http().post("/mpub?topic=" + topic + "&binary=" + binary, batch));
     assertThat(consume(topic, 2)).containsExactlyInAnyOrder("a\nb", "c");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"false", "0"})
   void aBatchIsTextUnlessBinaryIsAskedFor(String binary) throws Exception {
-    String topic = BROKER.topic();
-    accepts(BROKER.http().post("/mpub?topic=" + topic + "&binary=" + binary, "a\nb"));
+    accepts(broker.http().post("/mpub?topic=" + topic + "&binary=" + binary, "a\nb"));
     assertThat(consume(topic, 2)).containsExactlyInAnyOrder("a", "b");
   }
 
@@ -129,13 +119,13 @@ class HttpPublishTest {
     for (String number : ints.split(" ", -1)) {
       body.putInt(Integer.parseInt(number));
     }
-    String path = "/mpub?binary=true&topic=" + BROKER.topic();
-    refuses(BROKER.http().post(path, body.array()), 413, message);
+    String path = "/mpub?binary=true&topic=" + broker.topic();
+    refuses(broker.http().post(path, body.array()), 413, message);
   }
 
-  private static List<String> consume(String topic, int count) throws Exception {
+  private List<String> consume(String topic, int count) throws Exception {
     List<String> bodies = new ArrayList<>();
-    try (NsqConnection consumer = BROKER.connect()) {
+    try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "channel");
       consumer.rdy(count);
       for (int i = 0; i < count; i++) {
@@ -145,7 +135,7 @@ class HttpPublishTest {
       }
       Expect.open(consumer);
     }
-    assertThat(BROKER.http().topicStats(topic).path("message_count").asInt()).isEqualTo(count);
+    assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isEqualTo(count);
     return bodies;
   }
 

@@ -18,17 +18,14 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** SUB, RDY and CLS: states, checks and the ready count (nsq-facts 1.2, 1.4). */
-class ProtocolV2SubscribeTest {
+abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   private static final Duration QUIET = Duration.ofMillis(200);
   private static final int COMING_AND_GOING = 12;
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @ParameterizedTest
   @ValueSource(
@@ -43,7 +40,7 @@ class ProtocolV2SubscribeTest {
         "SUB topic\n"
       })
   void beforeSubTheseAreInvalid(String line) throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -52,7 +49,7 @@ class ProtocolV2SubscribeTest {
   @ParameterizedTest
   @ValueSource(strings = {"IDENTIFY\n", "SUB topic channel\n", "SUB\n", "AUTH\n"})
   void afterSubTheseAreInvalid(String line) throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic())) {
+    try (NsqConnection connection = subscribed(broker.topic())) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -61,7 +58,7 @@ class ProtocolV2SubscribeTest {
   @ParameterizedTest
   @ValueSource(strings = {"CLS\n", "SUB topic channel\n", "IDENTIFY\n"})
   void afterClsTheseAreInvalid(String line) throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic())) {
+    try (NsqConnection connection = subscribed(broker.topic())) {
       connection.cls();
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
@@ -75,7 +72,7 @@ class ProtocolV2SubscribeTest {
         command.contains("surplus")
             ? "E_INVALID"
             : command.contains("secret") ? "E_AUTH_DISABLED" : "E_BAD_BODY";
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.send(command);
       Expect.fatal(connection, code);
     }
@@ -90,7 +87,7 @@ class ProtocolV2SubscribeTest {
     "topic, channel#temporary, E_BAD_CHANNEL"
   })
   void badNamesAreRefusedTopicFirst(String topic, String channel, String code) throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.send(CommandBytes.sub(topic, channel));
       Expect.fatal(connection, code);
     }
@@ -98,14 +95,14 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void subCreatesTopicAndChannel() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic)) {
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
+      JsonNode channel = broker.http().channelStats(topic, "channel");
       assertThat(channel.path("client_count").asInt()).isEqualTo(1);
       assertThat(channel.at("/clients/0/state").asInt()).isEqualTo(3);
       connection.cls();
-      assertThat(BROKER.http().channelStats(topic, "channel").at("/clients/0/state").asInt())
-          .isEqualTo(4);
+      boolean isAtOwner = broker.process().equals(broker.owner()); // others are not told of CLS
+      assertThat(broker.http().channelStats(topic, "channel").at("/clients/0/state").asInt())
+          .isEqualTo(isAtOwner ? 4 : 3);
     }
   }
 
@@ -115,7 +112,8 @@ class ProtocolV2SubscribeTest {
    */
   @Test
   void consumersOfAnEphemeralTopicMayComeWhileItIsDeleted() throws Exception {
-    String topic = BROKER.topic() + "#ephemeral";
+    topic = broker.ephemeralTopic();
+    int times = broker.nodes().size() == 1 ? 300 : 15; // a cluster takes a second to re-create it
     ExecutorService threads = Executors.newFixedThreadPool(COMING_AND_GOING);
     try {
       List<Future<?>> consumers = new ArrayList<>();
@@ -123,9 +121,9 @@ class ProtocolV2SubscribeTest {
         consumers.add(
             threads.submit(
                 () -> {
-                  for (int time = 0; time < 300; time++) {
-                    try (NsqConnection connection = BROKER.connect()) {
-                      connection.readTimeout(Duration.ofSeconds(4));
+                  for (int time = 0; time < times; time++) {
+                    try (NsqConnection connection = broker.connect()) {
+                      connection.readTimeout(Duration.ofSeconds(30));
                       connection.send(CommandBytes.sub(topic, "channel#ephemeral"));
                       connection.send(CommandBytes.pub(topic, new byte[] {'x'}));
                       connection.send("NONSENSE\n");
@@ -152,7 +150,7 @@ class ProtocolV2SubscribeTest {
   @ValueSource(
       strings = {"RDY 2501\n", "RDY -1\n", "RDY x\n", "RDY 1.0\n", "RDY +1\n", "RDY 99999999999\n"})
   void aReadyCountOutOfRangeIsInvalid(String line) throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic())) {
+    try (NsqConnection connection = subscribed(broker.topic())) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -161,7 +159,7 @@ class ProtocolV2SubscribeTest {
   @ParameterizedTest
   @ValueSource(strings = {"RDY 0\n", "RDY 2500\n", "RDY 007\n", "RDY\n", "RDY 1 surplus\n"})
   void aReadyCountInRangeHasNoAnswer(String line) throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic())) {
+    try (NsqConnection connection = subscribed(broker.topic())) {
       connection.send(line);
       Expect.open(connection);
     }
@@ -169,7 +167,6 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void beforeTheFirstRdyNothingIsDelivered() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic)) {
       connection.pub(topic, "x");
       assertThat(connection.delivery(QUIET)).isEmpty();
@@ -180,7 +177,6 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void theReadyCountIsACeilingOnWhatIsHeld() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic)) {
       connection.mpub(topic, List.of(new byte[] {1}, new byte[] {2}, new byte[] {3}));
       connection.rdy(2);
@@ -197,13 +193,13 @@ class ProtocolV2SubscribeTest {
   }
 
   @Test
-  void readyZeroStopsTheFlow() throws IOException {
-    String topic = BROKER.topic();
+  void readyZeroStopsTheFlow() throws Exception {
     try (NsqConnection connection = subscribed(topic)) {
       connection.rdy(5);
       connection.pub(topic, "first");
       connection.fin(connection.delivery().id());
       connection.rdy(0);
+      awaitChannel("channel", "/clients/0/ready_count", 0);
       connection.pub(topic, "second");
       assertThat(connection.delivery(QUIET)).isEmpty();
       connection.rdy(1);
@@ -213,7 +209,6 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void aMessageIsHeldByOneConsumerOfTheChannel() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection one = subscribed(topic);
         NsqConnection other = subscribed(topic)) {
       one.rdy(10);
@@ -230,8 +225,7 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void aMessageArrivesLongBeforeAHighReadyCountIsFilled() throws IOException {
-    String topic = BROKER.topic();
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.identify("{\"output_buffer_size\":65536}");
       connection.sub(topic, "channel");
       connection.rdy(2500);
@@ -243,8 +237,7 @@ class ProtocolV2SubscribeTest {
   @Test
   @HeraldOnly("keeps it in the buffer until the output timeout that the client asked for")
   void aLongOutputTimeoutDoesNotDelayALonelyMessage() throws IOException {
-    String topic = BROKER.topic();
-    try (NsqConnection connection = BROKER.connect()) {
+    try (NsqConnection connection = broker.connect()) {
       connection.identify("{\"output_buffer_size\":65536,\"output_buffer_timeout\":30000}");
       connection.sub(topic, "channel");
       connection.rdy(2500);
@@ -255,7 +248,6 @@ class ProtocolV2SubscribeTest {
 
   @Test
   void afterClsWhatIsHeldMayBeFinishedAndNothingNewComes() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic)) {
       connection.rdy(3);
       connection.mpub(topic, List.of(new byte[] {1}, new byte[] {2}, new byte[] {3}));
@@ -272,15 +264,13 @@ class ProtocolV2SubscribeTest {
       assertThat(connection.delivery(QUIET)).isEmpty();
       Expect.open(connection);
 
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
+      JsonNode channel = awaitChannel("channel", "/depth", 2);
       assertThat(channel.path("in_flight_count").asInt()).isEqualTo(1);
-      assertThat(channel.path("depth").asInt()).isEqualTo(2);
     }
   }
 
   @Test
   void aSubscribedConnectionMayPublish() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic)) {
       connection.rdy(1);
       connection.pub(topic, "to myself".getBytes(UTF_8));
@@ -288,8 +278,8 @@ class ProtocolV2SubscribeTest {
     }
   }
 
-  private static NsqConnection subscribed(String topic) throws IOException {
-    NsqConnection connection = BROKER.connect();
+  private NsqConnection subscribed(String topic) throws IOException {
+    NsqConnection connection = broker.connect();
     connection.sub(topic, "channel");
     return connection;
   }

@@ -8,19 +8,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** nsqlookupd's HTTP endpoints (nsq-facts 4). */
-class LookupHttpTest {
+abstract class LookupHttpScenario extends ClientScenario {
   private static final Duration SOON = Duration.ofSeconds(5);
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
   void pingAndInfoAnswer() throws Exception {
-    HttpProbe lookup = BROKER.lookup();
+    HttpProbe lookup = broker.lookup();
     assertThat(lookup.get("/ping").text()).isEqualTo("OK");
     assertThat(lookup.get("/ping").header("X-NSQ-Content-Type")).isEmpty();
     assertThat(keys(lookup.get("/info").json())).containsExactly("version");
@@ -50,7 +47,7 @@ class LookupHttpTest {
   })
   void aWrongRequestIsRefused(String method, String path, int status, String message)
       throws Exception {
-    HttpProbe.Answer answer = BROKER.lookup().request(method, path, new byte[0]);
+    HttpProbe.Answer answer = broker.lookup().request(method, path, new byte[0]);
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
     assertThat(answer.header("X-NSQ-Content-Type")).contains("nsq; version=1.0");
@@ -58,15 +55,17 @@ class LookupHttpTest {
 
   @Test
   void theNodeIsFoundByWhatItsTopicsHold() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe lookup = BROKER.lookup();
-    BROKER.http().post("/topic/create?topic=" + topic);
-    BROKER.http().post("/channel/create?topic=" + topic + "&channel=channel");
+    HttpProbe lookup = broker.lookup();
+    broker.http().post("/topic/create?topic=" + topic);
+    broker.http().post("/channel/create?topic=" + topic + "&channel=channel");
     awaitListed(topic, "channel");
 
-    JsonNode found = lookup.get("/lookup?topic=" + topic).json();
+    JsonNode found = // a second connection would halve the throughput of some clients
+        Await.until(
+            "only the owner is listed",
+            () -> lookup.get("/lookup?topic=" + topic).json(),
+            seen -> seen.get("producers").size() == 1);
     assertThat(keys(found)).containsExactlyInAnyOrder("channels", "producers");
-    assertThat(found.get("producers")).hasSize(1);
     JsonNode producer = found.at("/producers/0");
     assertThat(keys(producer))
         .containsExactlyInAnyOrder(
@@ -79,8 +78,8 @@ class LookupHttpTest {
             "topology_zone",
             "topology_region");
     assertThat(producer.get("broadcast_address").asText()).isEqualTo("127.0.0.1");
-    assertThat(producer.get("tcp_port").asInt()).isEqualTo(BROKER.process().tcp().getPort());
-    assertThat(producer.get("http_port").asInt()).isEqualTo(BROKER.process().http().getPort());
+    assertThat(producer.get("tcp_port").asInt()).isEqualTo(broker.owner().tcp().getPort());
+    assertThat(producer.get("http_port").asInt()).isEqualTo(broker.owner().http().getPort());
     assertThat(lookup.get("/topics").json().get("topics"))
         .anyMatch(name -> name.asText().equals(topic));
 
@@ -91,9 +90,17 @@ class LookupHttpTest {
   }
 
   @Test
+  void aConsumerMayAskForAStandbyNode() throws Exception {
+    broker.http().change("/topic/create?topic=" + topic);
+    Await.until(
+        "a cluster names two nodes",
+        () -> broker.lookup().get("/lookup?standby=true&topic=" + topic).json().path("producers"),
+        seen -> seen.size() == Math.min(2, broker.nodes().size()));
+  }
+
+  @Test
   void topicsAndChannelsMayBeCreatedAndDeletedByHand() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe lookup = BROKER.lookup();
+    HttpProbe lookup = broker.lookup();
     succeeds(lookup.post("/channel/create?topic=" + topic + "&channel=channel"));
     JsonNode found = lookup.get("/lookup?topic=" + topic).json();
     assertThat(found.at("/channels/0").asText()).isEqualTo("channel");
@@ -111,18 +118,17 @@ class LookupHttpTest {
 
   @Test
   void aTopicBeginsWithTheChannelsThatLookupKnows() throws Exception {
-    String topic = BROKER.topic();
     for (String channel : List.of("one", "two", "passing%23ephemeral")) {
-      succeeds(BROKER.lookup().post("/channel/create?topic=" + topic + "&channel=" + channel));
+      succeeds(broker.lookup().post("/channel/create?topic=" + topic + "&channel=" + channel));
     }
-    assertThat(BROKER.http().post("/pub?topic=" + topic, "first").text()).isEqualTo("OK");
-    assertThat(BROKER.http().topicStats(topic).get("channels")).hasSize(2);
+    assertThat(broker.http().post("/pub?topic=" + topic, "first").text()).isEqualTo("OK");
+    assertThat(broker.http().topicStats(topic).get("channels")).hasSize(2);
     for (int n = 0; n < 2; n++) { // a channel hears of a message after its publisher does
       String depth = "/channels/" + n + "/depth";
       Await.until(
           "the message is in both channels",
           Duration.ofSeconds(30),
-          () -> BROKER.http().topicStats(topic),
+          () -> broker.http().topicStats(topic),
           stats -> stats.at(depth).asInt() == 1);
     }
   }
@@ -130,8 +136,7 @@ class LookupHttpTest {
   @Test
   @HeraldOnly("creates the channels again until they are deleted at nsqlookupd, too")
   void aTopicCreatedAnewDoesNotBeginWithTheChannelsItWasDeletedWith() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe nsqd = BROKER.http();
+    HttpProbe nsqd = broker.http();
     nsqd.post("/topic/create?topic=" + topic);
     nsqd.post("/channel/create?topic=" + topic + "&channel=channel");
     awaitListed(topic, "channel");
@@ -143,10 +148,9 @@ class LookupHttpTest {
 
   @Test
   void aTombstoneHidesAProducerFromLookupOnly() throws Exception {
-    String topic = BROKER.topic();
-    String other = BROKER.topic();
-    HttpProbe lookup = BROKER.lookup();
-    try (LookupConnection nsqd = LookupConnection.open(BROKER.process().lookupTcp())) {
+    String other = broker.topic();
+    HttpProbe lookup = broker.lookup();
+    try (LookupConnection nsqd = LookupConnection.open(broker.process().lookupTcp())) {
       nsqd.identifyAs("10.1.1.1", 24150, 24151);
       nsqd.command("REGISTER " + topic);
       nsqd.command("REGISTER " + other);
@@ -166,11 +170,10 @@ class LookupHttpTest {
 
   @Test
   void debugShowsEachRegistration() throws Exception {
-    String topic = BROKER.topic();
-    try (LookupConnection nsqd = LookupConnection.open(BROKER.process().lookupTcp())) {
+    try (LookupConnection nsqd = LookupConnection.open(broker.process().lookupTcp())) {
       nsqd.identifyAs("10.2.2.2", 34150, 34151);
       nsqd.command("REGISTER " + topic + " channel");
-      JsonNode debug = BROKER.lookup().get("/debug").json();
+      JsonNode debug = broker.lookup().get("/debug").json();
       JsonNode row = debug.path("channel:" + topic + ":channel").path(0);
       assertThat(keys(row))
           .contains(
@@ -190,12 +193,12 @@ class LookupHttpTest {
     }
   }
 
-  private static JsonNode thisNode() throws Exception {
-    return node(BROKER.process().tcp().getPort());
+  private JsonNode thisNode() throws Exception {
+    return node(broker.owner().tcp().getPort());
   }
 
-  private static JsonNode node(int tcpPort) throws Exception {
-    for (JsonNode node : BROKER.lookup().get("/nodes").json().get("producers")) {
+  private JsonNode node(int tcpPort) throws Exception {
+    for (JsonNode node : broker.lookup().get("/nodes").json().get("producers")) {
       if (node.get("tcp_port").asInt() == tcpPort) {
         return node;
       }
@@ -203,11 +206,11 @@ class LookupHttpTest {
     throw new AssertionError("no node with TCP port " + tcpPort);
   }
 
-  private static void awaitListed(String topic, String channel) throws Exception {
+  private void awaitListed(String topic, String channel) throws Exception {
     Await.until(
         "/channels has the channel",
         SOON,
-        () -> BROKER.lookup().get("/channels?topic=" + topic).text(),
+        () -> broker.lookup().get("/channels?topic=" + topic).text(),
         text -> text.equals("{\"channels\":[\"" + channel + "\"]}"));
   }
 

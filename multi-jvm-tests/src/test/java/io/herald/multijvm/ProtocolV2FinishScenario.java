@@ -11,20 +11,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** FIN, REQ and TOUCH: who may, when, and what refuses (nsq-facts 1.2, 2). */
-class ProtocolV2FinishTest {
+abstract class ProtocolV2FinishScenario extends ClientScenario {
   private static final String UNKNOWN = "0123456789abcdef";
 
   /** nsqd looks for expired messages of a new channel up to 5 s late, Herald 0.1 s. */
   private static final Duration SLACK =
       BrokerProcess.isNsqd() ? Duration.ofSeconds(6) : Duration.ofMillis(900);
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   private final Duration timeout = Await.shortTimeout();
   private final String shortTimeout = "{\"msg_timeout\":" + timeout.toMillis() + "}";
@@ -46,7 +43,7 @@ class ProtocolV2FinishTest {
         "REQ " + UNKNOWN + " 1.5\n"
       })
   void malformedOnesAreInvalidAndClose(String line) throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic(), "{}")) {
+    try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -65,7 +62,7 @@ class ProtocolV2FinishTest {
   })
   void anIdThatIsNotInFlightFailsAndTheConnectionGoesOn(String line, String code)
       throws IOException {
-    try (NsqConnection connection = subscribed(BROKER.topic(), "{}")) {
+    try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
       connection.send(line + "\n");
       Expect.nonFatal(connection, code);
     }
@@ -74,7 +71,6 @@ class ProtocolV2FinishTest {
   @ParameterizedTest
   @CsvSource({"FIN %s, E_FIN_FAILED", "REQ %s 0, E_REQ_FAILED", "TOUCH %s, E_TOUCH_FAILED"})
   void aMessageThatAnotherClientHoldsFails(String line, String code) throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection holder = subscribed(topic, "{}");
         NsqConnection other = subscribed(topic, "{}")) {
       holder.rdy(1);
@@ -91,7 +87,6 @@ class ProtocolV2FinishTest {
 
   @Test
   void aMessageMayBeFinishedOnlyOnce() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "x");
@@ -102,15 +97,13 @@ class ProtocolV2FinishTest {
       connection.touch(id);
       Expect.nonFatal(connection, "E_TOUCH_FAILED");
 
-      JsonNode client = BROKER.http().channelStats(topic, "channel").at("/clients/0");
-      assertThat(client.path("finish_count").asInt()).isEqualTo(1);
+      JsonNode client = awaitChannel("channel", "/clients/0/finish_count", 1).at("/clients/0");
       assertThat(client.path("in_flight_count").asInt()).isZero();
     }
   }
 
   @Test
   void aRequeuedMessageComesAgainWithTheNextAttempt() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "again");
@@ -122,7 +115,7 @@ class ProtocolV2FinishTest {
       assertThat(second.timestamp()).isEqualTo(first.timestamp());
       assertThat(second.text()).isEqualTo("again");
       assertThat(second.attempt()).isEqualTo(2);
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
+      JsonNode channel = broker.http().channelStats(topic, "channel");
       assertThat(channel.path("requeue_count").asInt()).isEqualTo(1);
       assertThat(channel.path("timeout_count").asInt()).isZero();
       assertThat(channel.at("/clients/0/requeue_count").asInt()).isEqualTo(1);
@@ -131,7 +124,6 @@ class ProtocolV2FinishTest {
 
   @Test
   void aRequeuedMessageGoesBehindThoseThatWait() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, "{}")) {
       for (String each : List.of("A", "B", "C", "D", "E")) {
         connection.pub(topic, each);
@@ -149,19 +141,20 @@ class ProtocolV2FinishTest {
 
   @Test
   void aMessageRequeuedWithDelayWaitsForIt() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "later");
       ReceivedMessage first = connection.delivery();
-      BROKER.http().channelStats(topic, "channel"); // a node's first HTTP request takes long
+      broker.http().channelStats(topic, "channel"); // a node's first HTTP request takes long
       long start = System.nanoTime();
       Duration delay = Await.shortTimeout();
       connection.req(first.id(), delay);
       Expect.open(connection);
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
-      assertThat(channel.path("deferred_count").asInt()).isEqualTo(1);
-      assertThat(channel.path("in_flight_count").asInt()).isZero();
+      JsonNode channel = awaitChannel("channel", "/requeue_count", 1);
+      if (millisSince(start) < delay.toMillis() - 1) { // a busy cluster may answer later
+        assertThat(channel.path("deferred_count").asInt()).isEqualTo(1);
+        assertThat(channel.path("in_flight_count").asInt()).isZero();
+      }
 
       ReceivedMessage second = connection.delivery();
       // The node counts whole milliseconds.
@@ -172,20 +165,17 @@ class ProtocolV2FinishTest {
 
   @Test
   void aRequeueDelayBeyondTheMaximumIsClamped() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "much later");
       connection.send("REQ " + connection.delivery().id() + " 9999999999\n");
       Expect.open(connection);
-      assertThat(BROKER.http().channelStats(topic, "channel").path("deferred_count").asInt())
-          .isEqualTo(1);
+      awaitChannel("channel", "/deferred_count", 1);
     }
   }
 
   @Test
   void aMessageThatIsNeitherFinishedNorTouchedTimesOut() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       long start = System.nanoTime();
@@ -198,7 +188,7 @@ class ProtocolV2FinishTest {
       assertThat(second.attempt()).isEqualTo(2);
       connection.fin(second.id());
       Expect.open(connection);
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
+      JsonNode channel = broker.http().channelStats(topic, "channel");
       assertThat(channel.path("timeout_count").asInt()).isEqualTo(1);
       assertThat(channel.path("requeue_count").asInt()).isZero();
     }
@@ -206,7 +196,6 @@ class ProtocolV2FinishTest {
 
   @Test
   void afterItsTimeoutAMessageCannotBeFinished() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       connection.pub(topic, "x");
@@ -215,7 +204,7 @@ class ProtocolV2FinishTest {
       Await.until(
           "the message has timed out",
           Duration.ofSeconds(8),
-          () -> BROKER.http().channelStats(topic, "channel"),
+          () -> broker.http().channelStats(topic, "channel"),
           stats -> stats.path("timeout_count").asInt() == 1);
       connection.fin(id);
       Expect.nonFatal(connection, "E_FIN_FAILED");
@@ -224,7 +213,6 @@ class ProtocolV2FinishTest {
 
   @Test
   void touchRenewsTheDeadline() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       connection.pub(topic, "x");
@@ -242,7 +230,6 @@ class ProtocolV2FinishTest {
   @Test
   @HeraldOnly("leaves them to their timeout")
   void whatAClosedConsumerHeldGoesToAnotherAtOnce() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection other = subscribed(topic, "{}")) {
       ReceivedMessage held;
       try (NsqConnection holder = subscribed(topic, "{}")) {
@@ -265,8 +252,8 @@ class ProtocolV2FinishTest {
     return (System.nanoTime() - start) / 1_000_000;
   }
 
-  private static NsqConnection subscribed(String topic, String identify) throws IOException {
-    NsqConnection connection = BROKER.connect();
+  private NsqConnection subscribed(String topic, String identify) throws IOException {
+    NsqConnection connection = broker.connect();
     connection.identify(identify);
     connection.sub(topic, "channel");
     return connection;

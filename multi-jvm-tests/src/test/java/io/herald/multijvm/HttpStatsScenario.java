@@ -12,10 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** GET /stats: every field, the filters and the text (nsq-facts 3). */
-class HttpStatsTest {
+abstract class HttpStatsScenario extends ClientScenario {
   /** What Herald says of a channel and nsqd does not. */
   private static final Set<String> OURS =
       Set.of(
@@ -27,11 +26,8 @@ class HttpStatsTest {
           "backlog_bytes",
           "finish_delay");
 
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
-
   @Test
   void topicsChannelsAndClientsHaveEveryField() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = subscribed(topic)) {
       consumer.rdy(1);
       consumer.pub(topic, "x");
@@ -55,7 +51,8 @@ class HttpStatsTest {
               "gc_total_runs");
       assertThat(stats.get("health").asText()).isEqualTo("OK");
       assertThat(keys(stats.at("/topics/0")))
-          .filteredOn(key -> !Set.of("partitions", "stored_bytes").contains(key)) // Herald's own
+          .filteredOn(
+              key -> !Set.of("partitions", "stored_bytes", "node").contains(key)) // Herald's own
           .containsExactlyInAnyOrder(
               "topic_name",
               "channels",
@@ -131,7 +128,6 @@ class HttpStatsTest {
 
   @Test
   void countsAreThoseOfTheMessages() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = subscribed(topic)) {
       consumer.rdy(3);
       consumer.mpub(topic, List.of(new byte[10], new byte[20], new byte[30], new byte[40]));
@@ -141,13 +137,13 @@ class HttpStatsTest {
       consumer.rdy(1);
       consumer.fin(first.id());
       consumer.req(second.id(), Duration.ofSeconds(30));
-      Expect.open(consumer);
+      awaitChannel("channel", "/deferred_count", 1);
 
-      JsonNode topicStats = BROKER.http().topicStats(topic);
+      JsonNode topicStats = broker.http().topicStats(topic);
       assertThat(topicStats.get("message_count").asInt()).isEqualTo(4);
       assertThat(topicStats.get("message_bytes").asInt()).isEqualTo(100);
       assertThat(topicStats.get("depth").asInt()).isZero();
-      JsonNode channel = BROKER.http().channelStats(topic, "channel");
+      JsonNode channel = broker.http().channelStats(topic, "channel");
       assertThat(channel.get("message_count").asInt()).isEqualTo(4);
       assertThat(channel.get("in_flight_count").asInt()).isEqualTo(1);
       assertThat(channel.get("deferred_count").asInt()).isEqualTo(1);
@@ -165,8 +161,7 @@ class HttpStatsTest {
 
   @Test
   void topicsAndChannelsAreSortedByName() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe http = BROKER.http();
+    HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     for (String channel : List.of("b", "c", "a")) {
       http.post("/channel/create?topic=" + topic + "&channel=" + channel);
@@ -177,14 +172,14 @@ class HttpStatsTest {
         .forEach(c -> channels.add(c.get("channel_name").asText()));
     assertThat(channels).containsExactly("a", "b", "c");
     List<String> topics = new ArrayList<>();
-    stats("").get("topics").forEach(t -> topics.add(t.get("topic_name").asText()));
+    JsonNode all = new HttpProbe(broker.owner().http()).get("/stats?format=json").json();
+    all.get("topics").forEach(t -> topics.add(t.get("topic_name").asText()));
     assertThat(topics).contains(topic).isSorted();
   }
 
   @Test
   void aTopicAndAChannelMayBeChosen() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe http = BROKER.http();
+    HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     http.post("/channel/create?topic=" + topic + "&channel=one");
     http.post("/channel/create?topic=" + topic + "&channel=two");
@@ -198,7 +193,6 @@ class HttpStatsTest {
 
   @Test
   void clientsAndMemoryMayBeLeftOut() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = subscribed(topic)) {
       Expect.open(consumer);
       JsonNode with = stats("&include_clients=true&include_mem=1&topic=" + topic);
@@ -215,8 +209,7 @@ class HttpStatsTest {
 
   @Test
   void whoPublishedIsAProducer() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection producer = BROKER.connect()) {
+    try (NsqConnection producer = broker.connect()) {
       producer.identify("{\"client_id\":\"producer-of-" + topic + "\"}");
       producer.mpub(topic, List.of(new byte[1], new byte[1], new byte[1]));
       JsonNode found = null;
@@ -233,16 +226,15 @@ class HttpStatsTest {
 
   @Test
   void theTextShowsTheSame() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = subscribed(topic)) {
       consumer.pub(topic, "x");
       Await.until(
           "the message is in the channel",
           Duration.ofSeconds(5),
-          () -> BROKER.http().channelStats(topic, "channel"),
+          () -> broker.http().channelStats(topic, "channel"),
           stats -> stats.path("depth").asInt() == 1);
-      BROKER.http().post("/channel/pause?topic=" + topic + "&channel=channel");
-      HttpProbe.Answer answer = BROKER.http().get("/stats?topic=" + topic);
+      broker.http().post("/channel/pause?topic=" + topic + "&channel=channel");
+      HttpProbe.Answer answer = broker.http().get("/stats?topic=" + topic);
       assertThat(answer.header("Content-Type").orElseThrow()).startsWith("text/plain");
       assertThat(answer.text())
           .contains("start_time ", "uptime ", "Health: OK", "Memory:", "Topics:", "Producers:")
@@ -253,14 +245,14 @@ class HttpStatsTest {
     }
   }
 
-  private static NsqConnection subscribed(String topic) throws IOException {
-    NsqConnection connection = BROKER.connect();
+  private NsqConnection subscribed(String topic) throws IOException {
+    NsqConnection connection = broker.connect();
     connection.sub(topic, "channel");
     return connection;
   }
 
-  private static JsonNode stats(String query) throws Exception {
-    return BROKER.http().get("/stats?format=json" + query).json();
+  private JsonNode stats(String query) throws Exception {
+    return broker.http().get("/stats?format=json" + query).json();
   }
 
   private static List<String> keys(JsonNode object) {

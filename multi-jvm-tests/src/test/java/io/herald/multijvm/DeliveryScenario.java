@@ -13,18 +13,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What topics and channels do with messages (nsq-facts 2). */
-class DeliveryTest {
+abstract class DeliveryScenario extends ClientScenario {
   private static final Duration QUIET = Duration.ofMillis(250);
-  private static final Duration SOON = Duration.ofSeconds(5);
-
-  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
   void eachChannelGetsACopyWithTheSameIdAndTime() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection one = consumer(topic, "one");
         NsqConnection two = consumer(topic, "two")) {
       one.pub(topic, "x");
@@ -39,11 +34,53 @@ class DeliveryTest {
   }
 
   @Test
+  void aBusyConsumerOnTheOwnerLeavesTheBacklogToOthers() throws Exception {
+    try (NsqConnection near = NsqConnection.open(broker.owner().tcp())) {
+      near.mpub(topic, nCopies(100, new byte[] {1}));
+      near.sub(topic, "channel");
+      near.rdy(1);
+      near.delivery();
+      try (NsqConnection far = consumer(topic, "channel")) {
+        for (int n = 0; n < 99; n++) {
+          assertThat(far.delivery().attempt()).isEqualTo(1);
+        }
+      }
+    }
+  }
+
+  @Test
+  void readyConsumersTakeTurnsWhicheverNodeTheyUse() throws Exception {
+    try (NsqConnection near = NsqConnection.open(broker.owner().tcp());
+        NsqConnection far = consumer(topic, "channel")) {
+      near.sub(topic, "channel");
+      near.rdy(100);
+      awaitReadyCounts("100", "100");
+      near.pub(topic, "one");
+      near.pub(topic, "two");
+      assertThat(List.of(near.delivery().text(), far.delivery().text()))
+          .containsExactlyInAnyOrder("one", "two");
+    }
+  }
+
+  @Test
+  void anEphemeralTopicCanBeUsedAgainJustAfterItsLastConsumerHasLeft() throws Exception {
+    topic = broker.ephemeralTopic();
+    for (int round = 0; round < 20; round++) {
+      BrokerProcess node = broker.nodes().get(round % broker.nodes().size());
+      try (NsqConnection connection = NsqConnection.open(node.tcp())) {
+        if (round % 5 == 4) {
+          connection.pub(topic, "x");
+        }
+        connection.sub(topic, "channel#ephemeral");
+      }
+    }
+  }
+
+  @Test
   void aTopicWithoutChannelsKeepsItsMessagesForTheFirst() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection producer = BROKER.connect()) {
+    try (NsqConnection producer = broker.connect()) {
       producer.pub(topic, "early");
-      assertThat(BROKER.http().topicStats(topic).path("depth").asInt()).isEqualTo(1);
+      assertThat(broker.http().topicStats(topic).path("depth").asInt()).isEqualTo(1);
       try (NsqConnection first = consumer(topic, "first")) {
         assertThat(first.delivery().text()).isEqualTo("early");
         try (NsqConnection second = consumer(topic, "second")) {
@@ -57,12 +94,11 @@ class DeliveryTest {
 
   @Test
   void aChannelCreatedOverHttpGetsCopiesFromThenOn() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe http = BROKER.http();
+    HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     http.post("/channel/create?topic=" + topic + "&channel=archive");
     http.post("/pub?topic=" + topic, "kept");
-    await(topic, "archive", "depth", 1);
+    awaitChannel("archive", "/depth", 1);
     try (NsqConnection consumer = consumer(topic, "archive")) {
       assertThat(consumer.delivery().text()).isEqualTo("kept");
     }
@@ -70,7 +106,6 @@ class DeliveryTest {
 
   @Test
   void aPausedChannelHoldsItsMessagesAndItsConsumersMayFinish() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection paused = consumer(topic, "paused");
         NsqConnection other = consumer(topic, "other")) {
       paused.pub(topic, "before");
@@ -82,10 +117,9 @@ class DeliveryTest {
       assertThat(paused.delivery(QUIET)).isEmpty();
       paused.fin(before.id());
       Expect.open(paused);
-      JsonNode stats = BROKER.http().channelStats(topic, "paused");
+      JsonNode stats = awaitChannel("paused", "/in_flight_count", 0);
       assertThat(stats.path("paused").asBoolean()).isTrue();
       assertThat(stats.path("depth").asInt()).isEqualTo(1);
-      assertThat(stats.path("in_flight_count").asInt()).isZero();
 
       act("/channel/unpause", topic, "paused");
       assertThat(paused.delivery().text()).isEqualTo("during");
@@ -94,12 +128,11 @@ class DeliveryTest {
 
   @Test
   void aPausedTopicHoldsItsMessagesForAllChannelsOfItsEnd() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection first = consumer(topic, "first")) {
       post("/topic/pause?topic=" + topic);
       first.pub(topic, "held");
       assertThat(first.delivery(QUIET)).isEmpty();
-      JsonNode stats = BROKER.http().topicStats(topic);
+      JsonNode stats = broker.http().topicStats(topic);
       assertThat(stats.path("paused").asBoolean()).isTrue();
       assertThat(stats.path("depth").asInt()).isEqualTo(1);
       assertThat(stats.at("/channels/0/depth").asInt()).isZero();
@@ -114,40 +147,38 @@ class DeliveryTest {
 
   @Test
   void anEphemeralChannelGoesWithItsLastClient() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection lasting = consumer(topic, "lasting")) {
       try (NsqConnection one = consumer(topic, "gone#ephemeral")) {
         try (NsqConnection two = consumer(topic, "gone#ephemeral")) {
           two.pub(topic, "x");
         }
-        await(topic, "gone#ephemeral", "client_count", 1);
+        awaitChannel("gone#ephemeral", "/client_count", 1);
         Expect.open(one);
       }
       Await.until(
           "the channel is gone",
-          SOON,
-          () -> BROKER.http().channelStats(topic, "gone#ephemeral"),
+          () -> broker.http().channelStats(topic, "gone#ephemeral"),
           JsonNode::isMissingNode);
       assertThat(lasting.delivery().text()).isEqualTo("x");
     }
-    assertThat(BROKER.http().channelStats(topic, "lasting").isMissingNode()).isFalse();
+    assertThat(broker.http().channelStats(topic, "lasting").isMissingNode()).isFalse();
   }
 
   @Test
   void anEphemeralTopicGoesWithItsLastChannel() throws Exception {
-    String topic = BROKER.topic() + "#ephemeral";
+    topic = broker.ephemeralTopic();
     try (NsqConnection consumer = consumer(topic, "channel#ephemeral")) {
       consumer.pub(topic, "x");
       assertThat(consumer.delivery().text()).isEqualTo("x");
     }
     Await.until(
-        "the topic is gone", SOON, () -> BROKER.http().topicStats(topic), JsonNode::isMissingNode);
+        "the topic is gone", () -> broker.http().topicStats(topic), JsonNode::isMissingNode);
   }
 
   @Test
   void anEphemeralTopicThatNeverHadAChannelStays() throws Exception {
-    String topic = BROKER.topic() + "#ephemeral";
-    try (NsqConnection producer = BROKER.connect()) {
+    topic = broker.ephemeralTopic();
+    try (NsqConnection producer = broker.connect()) {
       producer.pub(topic, "waits");
     }
     try (NsqConnection consumer = consumer(topic, "channel")) {
@@ -157,20 +188,20 @@ class DeliveryTest {
 
   @Test
   void emptyingAChannelDropsWhatIsQueuedInFlightAndDeferred() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel")) {
       consumer.rdy(1);
-      await(topic, "channel", "client_count", 1); // a node's first HTTP request takes long
+      awaitChannel(
+          "channel", "/clients/0/ready_count", 1); // a node's first HTTP request takes long
       Duration delay = Await.shortTimeout().multipliedBy(3).dividedBy(2);
       consumer.dpub(topic, delay, new byte[] {1});
-      await(topic, "channel", "deferred_count", 1);
+      awaitChannel("channel", "/deferred_count", 1);
       consumer.pub(topic, "in flight");
       ReceivedMessage held = consumer.delivery();
       consumer.pub(topic, "queued");
-      await(topic, "channel", "depth", 1);
+      awaitChannel("channel", "/depth", 1);
       act("/channel/empty", topic, "channel");
 
-      JsonNode stats = BROKER.http().channelStats(topic, "channel");
+      JsonNode stats = broker.http().channelStats(topic, "channel");
       for (String count : List.of("depth", "in_flight_count", "deferred_count")) {
         assertThat(stats.path(count).asInt()).as(count).isZero();
       }
@@ -185,11 +216,10 @@ class DeliveryTest {
 
   @Test
   void emptyingATopicDropsWhatNoChannelHasYet() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection producer = BROKER.connect()) {
+    try (NsqConnection producer = broker.connect()) {
       producer.pub(topic, "dropped");
       post("/topic/empty?topic=" + topic);
-      assertThat(BROKER.http().topicStats(topic).path("depth").asInt()).isZero();
+      assertThat(broker.http().topicStats(topic).path("depth").asInt()).isZero();
       producer.pub(topic, "kept");
     }
     try (NsqConnection consumer = consumer(topic, "channel")) {
@@ -200,24 +230,22 @@ class DeliveryTest {
   @Test
   @HeraldOnly("leaves the channels as they are")
   void emptyingATopicEmptiesItsChannels() throws Exception {
-    String topic = BROKER.topic();
-    HttpProbe http = BROKER.http();
+    HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     http.post("/channel/create?topic=" + topic + "&channel=channel");
     http.post("/pub?topic=" + topic, "x");
-    await(topic, "channel", "depth", 1);
+    awaitChannel("channel", "/depth", 1);
     post("/topic/empty?topic=" + topic);
-    await(topic, "channel", "depth", 0);
+    awaitChannel("channel", "/depth", 0);
   }
 
   @Test
   void deletingAChannelClosesItsConsumersWithoutAFrame() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection deleted = consumer(topic, "deleted");
         NsqConnection other = consumer(topic, "other")) {
       act("/channel/delete", topic, "deleted");
       Expect.closed(deleted);
-      assertThat(BROKER.http().channelStats(topic, "deleted").isMissingNode()).isTrue();
+      assertThat(broker.http().channelStats(topic, "deleted").isMissingNode()).isTrue();
       other.pub(topic, "x");
       assertThat(other.delivery().text()).isEqualTo("x");
     }
@@ -225,14 +253,13 @@ class DeliveryTest {
 
   @Test
   void deletingATopicClosesConsumersAndProducersMayCreateItAgain() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel");
-        NsqConnection producer = BROKER.connect()) {
+        NsqConnection producer = broker.connect()) {
       producer.pub(topic, "old");
       assertThat(consumer.delivery().text()).isEqualTo("old");
       post("/topic/delete?topic=" + topic);
       Expect.closed(consumer);
-      assertThat(BROKER.http().topicStats(topic).isMissingNode()).isTrue();
+      assertThat(broker.http().topicStats(topic).isMissingNode()).isTrue();
 
       producer.pub(topic, "new");
       try (NsqConnection again = consumer(topic, "channel")) {
@@ -244,7 +271,6 @@ class DeliveryTest {
 
   @Test
   void attemptsAreCounted() throws IOException {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel")) {
       consumer.pub(topic, "x");
       for (int attempt = 1; attempt <= 20; attempt++) {
@@ -257,13 +283,12 @@ class DeliveryTest {
 
   @Test
   void deferredMessagesComeInTheOrderOfTheirTimes() throws Exception {
-    String topic = BROKER.topic();
     try (NsqConnection consumer = consumer(topic, "channel")) {
       Duration step = Await.shortTimeout();
       consumer.dpub(topic, step.multipliedBy(3), "third".getBytes(UTF_8));
       consumer.dpub(topic, step.multipliedBy(2), "second".getBytes(UTF_8));
       consumer.dpub(topic, step, "first".getBytes(UTF_8));
-      await(topic, "channel", "deferred_count", 3);
+      awaitChannel("channel", "/deferred_count", 3);
       List<String> order = new ArrayList<>();
       for (int i = 0; i < 3; i++) {
         order.add(consumer.delivery().text());
@@ -274,8 +299,7 @@ class DeliveryTest {
 
   @Test
   void aSamplingConsumerGetsAboutItsShare() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection sampling = BROKER.connect()) {
+    try (NsqConnection sampling = broker.connect()) {
       sampling.identify("{\"sample_rate\":19}");
       sampling.sub(topic, "channel");
       sampling.rdy(2500);
@@ -292,13 +316,13 @@ class DeliveryTest {
   @Test
   @HeraldOnly("drops what a sampling consumer does not take")
   void whatOneConsumerDoesNotSampleGoesToTheOthers() throws Exception {
-    String topic = BROKER.topic();
-    try (NsqConnection sampling = BROKER.connect();
+    try (NsqConnection sampling = broker.connect();
         NsqConnection other = consumer(topic, "channel")) {
       sampling.identify("{\"sample_rate\":19}");
       sampling.sub(topic, "channel");
       sampling.rdy(2500);
       other.rdy(2500);
+      awaitReadyCounts("2500", "2500");
       other.mpub(topic, nCopies(2000, new byte[] {1}));
       sampling.delivery();
       int sampled = 1;
@@ -313,27 +337,25 @@ class DeliveryTest {
     }
   }
 
-  private static NsqConnection consumer(String topic, String channel) throws IOException {
-    NsqConnection connection = BROKER.connect();
+  private void awaitReadyCounts(String... counts) throws Exception {
+    Await.until(
+        "all consumers are ready",
+        () -> broker.http().channelStats(topic, "channel").findValuesAsText("ready_count"),
+        List.of(counts)::equals);
+  }
+
+  private NsqConnection consumer(String topic, String channel) throws IOException {
+    NsqConnection connection = broker.connect();
     connection.sub(topic, channel);
     connection.rdy(100);
     return connection;
   }
 
-  private static void act(String path, String topic, String channel) throws Exception {
+  private void act(String path, String topic, String channel) throws Exception {
     post(path + "?topic=" + topic + "&channel=" + channel);
   }
 
-  private static void post(String path) throws Exception {
-    assertThat(BROKER.http().post(path).status()).as(path).isEqualTo(200);
-  }
-
-  private static void await(String topic, String channel, String field, int value)
-      throws Exception {
-    Await.until(
-        field + " = " + value,
-        SOON,
-        () -> BROKER.http().channelStats(topic, channel),
-        stats -> stats.path(field).asInt(-1) == value);
+  private void post(String path) throws Exception {
+    assertThat(broker.http().post(path).status()).as(path).isEqualTo(200);
   }
 }
