@@ -618,7 +618,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       host.attached(attach.user(), state);
       createTopic(attach.spec());
     } else if (attach.create()) {
-      host.attached(attach.user(), state); // it is told when the topic is gone, and creates it again
+      host.attached(
+          attach.user(), state); // it is told when the topic is gone, and creates it again
     } else {
       attach.user().tell(Gone.INSTANCE);
     }

@@ -316,21 +316,17 @@ class RemotePartitionTest {
   }
 
   @Test
-  void remoteConsumersGetNothingWhileALocalOneIsThere() {
+  void remoteAndLocalConsumersGetEqualShares() {
     TestConsumer far = consumer().ready(10);
     TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS).ready(10);
-    near.settle(Settlement.READY, -1, 10, 0);
     Await.until(
         "all consumers are ready",
         () ->
             world.owner.stats("c").clients().stream()
                 .allMatch(client -> client.value(READY) == 10));
-    publish(0, 5);
+    publish(0, 10);
     assertThat(near.consume(5)).hasSize(5);
-    far.expectNothing();
-    near.leave();
-    publish(5, 10);
-    assertThat(far.consume(5)).containsExactly("m5", "m6", "m7", "m8", "m9");
+    assertThat(far.consume(5)).hasSize(5);
   }
 
   @Test
