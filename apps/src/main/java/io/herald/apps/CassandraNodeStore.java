@@ -38,6 +38,7 @@ final class CassandraNodeStore implements NodeStore {
   private final CassandraContact contact;
   private final String schemaId;
   private final List<String> warnings;
+  private final int writeBytesMax;
   private final CassandraHealth health;
   private final NodeLeases leases;
 
@@ -46,12 +47,14 @@ final class CassandraNodeStore implements NodeStore {
       CassandraContact contact,
       String schemaId,
       List<String> warnings,
+      int writeBytesMax,
       Settings settings,
       DataDirectory directory) {
     this.connection = connection;
     this.contact = contact;
     this.schemaId = schemaId;
     this.warnings = warnings;
+    this.writeBytesMax = writeBytesMax;
     this.health = new CassandraHealth(connection);
     this.leases = new NodeLeases(new CassandraLeaseTable(connection), settings, directory.path());
   }
@@ -63,9 +66,21 @@ final class CassandraNodeStore implements NodeStore {
         CassandraConnection.open(contact, settings.cluster().clusterJoinTimeout());
     try {
       boolean requireDurable = settings.cassandra().requireDurableCassandra();
-      List<String> warnings = new CassandraChecks(connection, requireDurable).run();
+      CassandraChecks checks = new CassandraChecks(connection, requireDurable);
+      List<String> warnings = checks.run();
+      int writeBytesMax = checks.writeBytesMax();
+      if (settings.broker().publishKeysBytesMax() > writeBytesMax) {
+        throw new CassandraException(
+            ("--publish-keys-max=%d needs writes of %d bytes, but Cassandra accepts %d; lower it,"
+                    + " or raise Cassandra's max_mutation_size")
+                .formatted(
+                    settings.broker().publishKeysMax(),
+                    settings.broker().publishKeysBytesMax(),
+                    writeBytesMax));
+      }
       String schemaId = new CassandraSchema(connection).id();
-      return new CassandraNodeStore(connection, contact, schemaId, warnings, settings, directory);
+      return new CassandraNodeStore(
+          connection, contact, schemaId, warnings, writeBytesMax, settings, directory);
     } catch (CassandraException unusable) {
       connection.close();
       throw unusable;
@@ -99,7 +114,7 @@ final class CassandraNodeStore implements NodeStore {
     // Cassandra is known to answer.
     Persistence unused = Persistence.get(system);
     return new BrokerStore(
-        CassandraConfig.PLUGINS,
+        CassandraConfig.PLUGINS.limitedTo(writeBytesMax),
         Optional.empty(),
         new CassandraPurge(system),
         PersistenceQuery.get(system)

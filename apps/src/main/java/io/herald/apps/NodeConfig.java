@@ -4,7 +4,6 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValue;
 import io.herald.apps.cluster.ClusterConfig;
-import io.herald.broker.cluster.BrokerSerializer;
 import io.herald.broker.loop.EventLoops;
 import io.herald.config.LibraryDefaults;
 import io.herald.config.Settings;
@@ -33,8 +32,7 @@ final class NodeConfig {
         "herald.embedded-store.sync-interval", settings.store().syncInterval().toMillis() + "ms");
     fromSettings.put("herald.embedded-store.segment-file-bytes", settings.store().segmentBytes());
     fromSettings.put(
-        "akka.remote.artery.advanced.maximum-frame-size",
-        BrokerSerializer.messageBytesMax(settings.broker()));
+        "akka.remote.artery.advanced.maximum-frame-size", settings.broker().appendBytesMax());
     Config config =
         store
             .withFallback(ConfigFactory.parseMap(fromSettings))

@@ -12,7 +12,6 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.config.StoreSettings;
 import io.herald.http.answer.ReplicaAnswer;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
@@ -20,6 +19,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.RepairReport;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.replicated.Detachment;
 import io.herald.persistence.replicated.FencedLeases;
 import io.herald.persistence.replicated.RaftTls;
@@ -44,8 +44,8 @@ import org.slf4j.LoggerFactory;
 final class ReplicatedNodeStore implements NodeStore {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicatedNodeStore.class);
 
-  /** What an event has beside the messages of one command, and what Raft adds. */
-  private static final int EVENT_ROOM_BYTES = 1 << 20;
+  /** What an event has besides messages or keys, such as the index of a segment. */
+  private static final int EVENT_ROOM_BYTES = 256 << 10;
 
   /** The size of Raft's log; a node that lags further behind copies another node's store. */
   private static final long LOG_BYTES = 128L << 20;
@@ -88,7 +88,6 @@ final class ReplicatedNodeStore implements NodeStore {
 
   private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {
     ClusterSettings cluster = settings.cluster();
-    int commandBytes = Math.max(settings.broker().maxBodySize(), settings.broker().maxMsgSize());
     return new ReplicaSettings(
         cluster.clusterName(),
         cluster.announcedAddress(),
@@ -97,7 +96,7 @@ final class ReplicatedNodeStore implements NodeStore {
         cluster.clusterSeed(),
         directory.resolve(ClusterDetachCommand.COPIES),
         cluster.clusterFailureAfter(),
-        Math.max(commandBytes, StoreSettings.BATCH_BYTES_MAX) + EVENT_ROOM_BYTES,
+        changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         Optional.of(new RaftTls(keys.shown(), keys.accepted(), keys::refused)));
   }
@@ -107,6 +106,13 @@ final class ReplicatedNodeStore implements NodeStore {
     return broker.topologyRegion().isEmpty()
         ? broker.topologyZone()
         : broker.topologyRegion() + "/" + broker.topologyZone();
+  }
+
+  /** The largest event under these settings; for a cursor's, see {@code CursorChanges}. */
+  static int changeBytesMax(BrokerSettings limits) {
+    int messages = limits.appendBytesMax() + MessagesAppended.FRAMING_BYTES_MAX;
+    int largest = Math.max(messages, limits.publishKeysBytesMax()) + EVENT_ROOM_BYTES;
+    return Math.max(largest, ReplicaSettings.CHANGE_BYTES_SAFE);
   }
 
   /** Refuses to open a copy without the others, which would miss what is stored then. */

@@ -282,6 +282,21 @@ public record BrokerSettings(
               "How long a new connection may take to send its first complete command or HTTP"
                   + " request; a TLS handshake may take 5s at most.");
 
+  /**
+   * An upper bound for the bodies and headers of one append, in bytes: a command with others that
+   * arrived together with it, or a round of dead letters, which are a third larger than a message
+   * and 1 MiB of others.
+   */
+  public int appendBytesMax() {
+    long deadLetters = (maxMsgSize + (1L << 20)) * 4 / 3;
+    return Math.toIntExact(Math.max(maxBodySize, deadLetters) + (512 << 10));
+  }
+
+  /** An upper bound for the stored size of a partition's deduplication keys, in bytes. */
+  public int publishKeysBytesMax() {
+    return 24 * publishKeysMax; // 16 for the key, the rest for differences of offset and time
+  }
+
   /** How long a client may take for its TLS handshake: 5 s at most, as in nsqd. */
   public Duration tlsHandshakeTimeout() {
     return firstCommandTimeout.compareTo(HANDSHAKE_MAX) < 0 ? firstCommandTimeout : HANDSHAKE_MAX;

@@ -97,6 +97,31 @@ abstract class TopicLimitsScenario extends ClientScenario {
         .contains("deferred", "later");
   }
 
+  /** It fills --max-body-size; as frames, its messages take 6.4 MiB. */
+  @Test
+  void theLargestMpubIsStored() throws Exception {
+    int count = ((5 << 20) - 4) / (4 + 100);
+    try (NsqConnection producer = broker.connect()) {
+      producer.mpub(topic, nCopies(count, new byte[100]));
+    }
+    assertThat(describe().at("/channels/0/lag_messages").asInt()).isEqualTo(count);
+  }
+
+  /** With frame headers and due times, its messages take 30 MB. */
+  @Test
+  void aDeferredMpubOfManyShortMessagesIsStored() throws Exception {
+    int count = 560_000;
+    HttpProbe.Answer answer =
+        broker.http().post("/mpub?defer=1&topic=" + topic, "abc\n".repeat(count));
+    assertThat(answer.text()).isEqualTo("OK");
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.sub(topic, "c");
+      consumer.rdy(1);
+      assertThat(consumer.delivery().body()).asString().isEqualTo("abc");
+    }
+    broker.http().change("/topic/delete?topic=" + topic);
+  }
+
   @Test
   void aFullTopicMayDropItsOldestMessages() throws Exception {
     configure("limit-bytes=2MiB&when-full=drop-oldest");

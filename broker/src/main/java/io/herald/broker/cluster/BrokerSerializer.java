@@ -28,7 +28,6 @@ import io.herald.broker.wire.NodeMessage;
 import io.herald.broker.wire.Shapes;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
-import io.herald.config.BrokerSettings;
 import io.herald.protocol.command.SessionPhase;
 import java.io.IOException;
 import java.io.NotSerializableException;
@@ -45,11 +44,6 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   /** Identifies this serializer between nodes; must never change. */
   public static final int IDENTIFIER = 1_414_201;
 
-  /**
-   * Size of a message in addition to the bodies of one command: those of a chunk, and the header.
-   */
-  private static final int ROOM_BYTES = 512 << 10;
-
   private static final String PACKAGE = "io.herald.broker."; // omitted from manifests
   private static final String OTHER_PACKAGES = "io.herald.";
 
@@ -60,11 +54,6 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   public BrokerSerializer(ExtendedActorSystem system) {
     refs = ActorRefResolver.get(Adapter.toTyped(system));
     cbor = mapper(refs);
-  }
-
-  /** Maximum size of a message between nodes, in bytes. */
-  public static long messageBytesMax(BrokerSettings settings) {
-    return (long) Math.max(settings.maxBodySize(), settings.maxMsgSize()) + ROOM_BYTES;
   }
 
   @Override

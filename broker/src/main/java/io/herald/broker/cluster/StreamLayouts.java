@@ -9,6 +9,7 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
+import io.herald.persistence.serialization.PackedMessages;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -55,7 +56,7 @@ final class StreamLayouts {
       List.of(
           new Layout<>(
               TopicPartition.Append.class,
-              "partition.Append:2",
+              "partition.Append:3",
               StreamLayouts::write,
               StreamLayouts::append),
           new Layout<>(
@@ -90,12 +91,7 @@ final class StreamLayouts {
     out.unsigned(append.token());
     out.ref(append.replyTo());
     out.unsigned(append.count());
-    Deferrals deferrals = append.deferrals();
-    out.unsigned(deferrals.size());
-    for (int n = 0; n < deferrals.size(); n++) {
-      out.unsigned(deferrals.offset(n));
-      out.signed(deferrals.dueMillis(n));
-    }
+    PackedMessages.writeDeferrals(append.deferrals(), 0, out);
     write(append.metadata(), out);
     out.newFrames(append.frames(), append.count());
   }
@@ -104,31 +100,14 @@ final class StreamLayouts {
     long token = in.unsigned();
     ActorRef<AppendReply> replyTo = in.ref();
     int count = in.unsignedInt();
-    Deferrals deferrals = deferrals(in, count);
     if (count == 0) {
       throw new IllegalArgumentException("no messages");
     }
-    PublishMetadata metadata = metadata(in, count);
     byte[] frames = in.newFrames(count);
+    Deferrals deferrals = PackedMessages.readDeferrals(in, count);
+    PublishMetadata metadata = metadata(in, count);
     int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
     return new TopicPartition.Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);
-  }
-
-  private static Deferrals deferrals(WireReader in, int messages) {
-    int size = in.count(2);
-    if (size == 0) {
-      return Deferrals.NONE;
-    }
-    long[] offsets = new long[size];
-    long[] dues = new long[size];
-    for (int n = 0; n < size; n++) {
-      offsets[n] = in.unsigned();
-      dues[n] = in.signed();
-      if (offsets[n] >= messages || (n > 0 && offsets[n] <= offsets[n - 1])) {
-        throw new IllegalArgumentException("deferral of message " + offsets[n]);
-      }
-    }
-    return new Deferrals(offsets, dues);
   }
 
   private static void write(PublishMetadata metadata, WireWriter out) {

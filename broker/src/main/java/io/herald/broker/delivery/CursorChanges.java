@@ -18,6 +18,9 @@ import java.util.Arrays;
  * If it fails, its changes become part of the next one.
  */
 final class CursorChanges {
+  /** Changed messages in one flush: at most 3 MiB, which every store accepts in one write. */
+  static final int CHANGED_MAX = 200_000;
+
   private final UnfinishedMessages messages;
   private final FinishedOffsets finished;
   private final ChangedOffsets changed;
@@ -122,11 +125,28 @@ final class CursorChanges {
     if (underWay != null) {
       return null;
     }
+    PendingMessages pending = changed.drain();
+    if (!changed.isEmpty()) {
+      // The position follows when all are stored: a message below it that is not listed counts as
+      // due.
+      OffsetRanges none = OffsetRanges.EMPTY;
+      underWay =
+          new CursorAdvanced(
+              flushedFloor,
+              none,
+              flushedReadTo,
+              pending,
+              none,
+              none,
+              flushedDroppedCount,
+              none,
+              flushedReadTo);
+      return underWay;
+    }
     isDirty = false;
     long floor = messages.floor();
     long readTo = messages.end();
     OffsetRanges ranges = finished.drain(floor);
-    PendingMessages pending = changed.drain();
     OffsetRanges nowDead = dead.drain(floor);
     OffsetRanges nowExpired = expired.drain(floor);
     OffsetRanges nowSkipped = skipped.drain(floor);
@@ -340,18 +360,23 @@ final class CursorChanges {
       size = 0;
     }
 
-    /** Takes the current values of changed messages that are still unfinished. */
+    boolean isEmpty() {
+      return size == 0;
+    }
+
+    /** Takes the current values of up to {@link #CHANGED_MAX} changed, unfinished messages. */
     PendingMessages drain() {
       compact();
-      PendingMessages.Builder pending = new PendingMessages.Builder(size);
-      for (int i = 0; i < size; i++) {
+      int kept = Math.max(0, size - CHANGED_MAX);
+      PendingMessages.Builder pending = new PendingMessages.Builder(size - kept);
+      for (int i = kept; i < size; i++) {
         int slot = messages.find(offsets[i]);
         MessageSlots slots = messages.slots(slot);
         int index = UnfinishedMessages.index(slot);
         long due = slots.state[index] == IN_FLIGHT ? 0 : slots.time[index];
         pending.append(offsets[i], due, slots.attempts[index]);
       }
-      size = 0;
+      size = kept;
       return pending.build();
     }
 

@@ -124,7 +124,7 @@ final class LogSegment
     if (writing) {
       writing = false;
       StoreTrouble.tell(persistenceId().id(), "could not be written");
-      partition.tell(new TopicPartition.SegmentWriteFailed());
+      partition.tell(new TopicPartition.SegmentWriteFailed("the journal has failed"));
     }
   }
 

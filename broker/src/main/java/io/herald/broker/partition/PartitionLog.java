@@ -19,7 +19,9 @@ import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.stats.LogLimit;
 import io.herald.broker.topic.TopicContext;
+import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.lease.Ownership;
@@ -72,6 +74,8 @@ final class PartitionLog {
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
 
   private static final AtomicLong NEXT_SNAPSHOT_NANOS = new AtomicLong(System.nanoTime());
+
+  private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
   final ActorContext<TopicPartition.Command> context; // the parts of the partition share these
   final TopicContext shared;
@@ -403,6 +407,31 @@ final class PartitionLog {
     return isEphemeral ? null : reserve.refusal();
   }
 
+  /** Why the store can never take this append, or null. A large append is an event of its own. */
+  String sizeRefusal(TopicPartition.Append append) {
+    if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
+      return null;
+    }
+    long bytes =
+        MessagesAppended.bytesMax(
+            append.count(), append.bodyBytes(), append.deferrals(), append.metadata().headers());
+    int limit =
+        writer == null
+            ? shared.plugins().eventBytesMax()
+            : writer.eventBytesMax(id.manifestPersistenceId());
+    if (bytes <= limit) {
+      return null;
+    }
+    String refusal =
+        "this publish takes %d bytes, but the store accepts at most %d in one write"
+            .formatted(bytes, limit);
+    String ending = TOO_LARGE_LOG.ending(System.nanoTime());
+    if (ending != null) {
+      context.getLog().warn("partition {}: refusing messages: {}{}", id, refusal, ending);
+    }
+    return refusal;
+  }
+
   /** Starts to free space if the partition is full; returns why it takes no appends, or null. */
   String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     return storedBytes() < limitBytes ? null : cleaner.refusalWhenFull(finishedTo, dropped);
@@ -433,15 +462,19 @@ final class PartitionLog {
     var unused =
         stored.whenComplete(
             (done, failure) ->
-                self.tell(failure == null ? new SegmentWritten(after) : new SegmentWriteFailed()));
+                self.tell(
+                    failure == null
+                        ? new SegmentWritten(after)
+                        : new SegmentWriteFailed(
+                            String.valueOf(BrokerException.unwrap(failure).getMessage()))));
     return null;
   }
 
   /** The batch could not be stored. {@link SegmentRecovered} follows when writing may work. */
-  void writeFailed() {
+  void writeFailed(String reason) {
     if (writer != null) { // otherwise the segment's actor recovers by itself
       String failed = segmentId;
-      StoreTrouble.tell(failed, "could not be written");
+      StoreTrouble.tell(failed, "could not be written: " + reason);
       Runnable recover =
           () -> {
             if (failed.equals(segmentId)) {

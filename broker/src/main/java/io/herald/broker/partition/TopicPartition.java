@@ -192,7 +192,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * It is unknown whether the batch is stored. {@link SegmentRecovered} follows when writing is
    * possible again.
    */
-  record SegmentWriteFailed() implements Command {}
+  record SegmentWriteFailed(String reason) implements Command {}
 
   /** Repeated for each attempt to read the segment, until {@link SegmentRecovered} follows. */
   record SegmentUnreadable(String reason) implements Command {}
@@ -338,8 +338,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       onWritten(written.state());
     } else if (command instanceof Read read) {
       read.replyTo().tell(read.wrap().apply(log.read(read.offset(), read.aheadBytes())));
-    } else if (command instanceof SegmentWriteFailed) {
-      onWriteFailed();
+    } else if (command instanceof SegmentWriteFailed failed) {
+      onWriteFailed(failed.reason());
     } else if (command instanceof SegmentRecovered recovered) {
       onSegmentRecovered(recovered);
     } else if (command instanceof SegmentUnreadable unreadable) {
@@ -394,6 +394,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         append.metadata().publisher().isEmpty() || directory.refusal() == null
             ? log.refusal()
             : directory.refusal(); // the node itself may still store dead letters
+    refusal = refusal == null ? log.sizeRefusal(append) : refusal;
     if (refusal == null && fullSinceMillis == 0) {
       refusal = refusalWhenFull();
       if (refusal != null && isFreeingSpace()) {
@@ -501,8 +502,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
   }
 
-  private void onWriteFailed() {
-    log.writeFailed();
+  private void onWriteFailed(String reason) {
+    log.writeFailed(reason);
     reject("the message log cannot be written");
     purgeIfIdle();
   }

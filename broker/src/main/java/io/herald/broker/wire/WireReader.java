@@ -3,6 +3,7 @@ package io.herald.broker.wire;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.PackedMessages;
 import java.nio.ByteBuffer;
 
 /**
@@ -55,7 +56,7 @@ public final class WireReader extends VarintReader {
 
   /** Reads {@code count} frames without id and time. */
   public byte[] newFrames(int count) {
-    return Bodies.read(frames, count);
+    return PackedMessages.readBodies(frames, count);
   }
 
   /** Reads all remaining frames into an array of exactly their size. */

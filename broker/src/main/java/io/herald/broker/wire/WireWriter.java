@@ -3,6 +3,7 @@ package io.herald.broker.wire;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.herald.persistence.serialization.Codec.VarintWriter;
+import io.herald.persistence.serialization.PackedMessages;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,6 +42,18 @@ public final class WireWriter extends VarintWriter {
     @Override
     public void writeTo(ByteBuffer out) {
       out.put(slice.array(), slice.from(), slice.sizeBytes());
+    }
+  }
+
+  private record Bodies(byte[] frames, int count) implements Bulk {
+    @Override
+    public int sizeBytes() {
+      return PackedMessages.bodiesBytes(frames, 0, count);
+    }
+
+    @Override
+    public void writeTo(ByteBuffer out) {
+      PackedMessages.writeBodies(frames, 0, count, out);
     }
   }
 

@@ -140,9 +140,9 @@ class BrokerSerializerTest {
 
   @Test
   void refusesMessagesOfANewerNode() {
-    assertThatThrownBy(() -> serializer.fromBinary(new byte[4], "partition.Append:3"))
+    assertThatThrownBy(() -> serializer.fromBinary(new byte[4], "partition.Append:4"))
         .isInstanceOf(NotSerializableException.class)
-        .hasMessage("cannot read partition.Append:3: unknown message type");
+        .hasMessage("cannot read partition.Append:4: unknown message type");
   }
 
   /** Numbers, switches and Optionals may be added to a message from one version to the next. */

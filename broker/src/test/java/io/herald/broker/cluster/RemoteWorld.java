@@ -59,7 +59,7 @@ final class RemoteWorld implements AutoCloseable {
   }
 
   static RemoteWorld start(Path directory, String... flags) {
-    long frameBytesMax = BrokerSerializer.messageBytesMax(Settings.ofFlags(flags).broker());
+    long frameBytesMax = Settings.ofFlags(flags).broker().appendBytesMax();
     Config node =
         ConfigFactory.parseString(NODE)
             .withValue(

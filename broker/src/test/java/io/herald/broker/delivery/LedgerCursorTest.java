@@ -6,6 +6,9 @@ import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -38,6 +41,26 @@ class LedgerCursorTest extends LedgerByHand {
     assertThat(next.readFrom()).isEqualTo(10);
     ledger.deltaConfirmed();
     assertThat(ledger.delta()).isNull();
+  }
+
+  /** One event would exceed the limit of a Raft entry, and so would each retry. */
+  @Test
+  void manyChangesAreStoredInSeveralFlushesAndThePositionInTheLast() {
+    int count = CursorChanges.CHANGED_MAX + 10;
+    ledger =
+        new ChannelLedger(
+            new Limits(count, 900_000, 3_600_000, false), CursorState.START, new Random(1));
+    long[] offsets = LongStream.range(0, count).toArray();
+    long[] dues = LongStream.range(NOW + 1, NOW + 1 + count).toArray();
+    ledger.offer(0, count, new Deferrals(offsets, dues), NOW, NOW, sink);
+    CursorState cursor = flushed(CursorState.START);
+    assertThat(cursor.pending().size()).isEqualTo(CursorChanges.CHANGED_MAX);
+    assertThat(cursor.readTo()).isZero();
+    assertThat(ledger.hasChanges()).isTrue();
+    cursor = flushed(cursor);
+    assertThat(cursor.pending().size()).isEqualTo(count);
+    assertThat(cursor.readTo()).isEqualTo(count);
+    assertThat(ledger.hasChanges()).isFalse();
   }
 
   @Test

@@ -72,13 +72,17 @@ class FailingJournalTest {
   }
 
   private PartitionWorld world(Limits limits, String... flags) {
+    return world(PersistencePlugins.DEFAULTS, limits, flags);
+  }
+
+  private PartitionWorld world(PersistencePlugins plugins, Limits limits, String... flags) {
     PersistenceTestKitReadJournal history =
         PersistenceQuery.get(kit.system())
             .getReadJournalFor(
                 PersistenceTestKitReadJournal.class, PersistenceTestKitReadJournal.Identifier());
     return new PartitionWorld(
         kit,
-        PersistencePlugins.DEFAULTS,
+        plugins,
         Optional.empty(),
         persistenceId -> {
           journal.clearByPersistenceId(persistenceId);
@@ -97,7 +101,17 @@ class FailingJournalTest {
   }
 
   @Test
-  void soIsOneThatThePartitionWritesItself(@TempDir Path directory) {
+  void anAppendThatIsTooLargeForTheStoreIsRefusedForCertain() {
+    PartitionWorld world = world(PersistencePlugins.DEFAULTS.limitedTo(2 << 20), Limits.WIDE);
+    world.start(false, "c");
+    world.append(0, List.of("x".repeat(2 << 20)));
+    assertThat(world.publisher.expectMessageClass(AppendReply.Rejected.class, PATIENCE).reason())
+        .endsWith("but the store accepts at most 2097152 in one write");
+    world.publish("x".repeat((2 << 20) - 5_000));
+  }
+
+  @Test
+  void anAppendThatThePartitionWritesItselfIsRefusedIfItIsNotStored(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       refusesOneAppend(world, world::failNextWrite);
     }

@@ -335,6 +335,11 @@ public final class PartitionWorld implements AutoCloseable {
     }
 
     @Override
+    public int eventBytesMax(String persistenceId) {
+      return store.eventBytesMax(persistenceId);
+    }
+
+    @Override
     public boolean isDamaged(String persistenceId) {
       return store.isDamaged(persistenceId);
     }

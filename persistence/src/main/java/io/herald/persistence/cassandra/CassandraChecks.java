@@ -6,6 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Checks at start whether a node can use a Cassandra cluster: its schema, replication and commit
@@ -14,6 +17,9 @@ import java.util.Optional;
  * @param requireDurable whether to refuse a cluster that acknowledges before fsync
  */
 public record CassandraChecks(CassandraConnection connection, boolean requireDurable) {
+  private static final int MUTATION_BYTES_DEFAULT = 16 << 20;
+  private static final Pattern SIZE = Pattern.compile("(\\d{1,12})(B|KiB|MiB|GiB)");
+
   /**
    * Runs the checks.
    *
@@ -32,6 +38,41 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
           "Cassandra cannot be checked: " + CassandraConnection.reason(failure), failure);
     }
     return warnings;
+  }
+
+  /**
+   * The largest write that Cassandra accepts, in bytes: the lower of its limits for a mutation and
+   * for a request, or its default if it names neither. Asks one node; all should have the same.
+   *
+   * @throws CassandraException if Cassandra does not answer
+   */
+  public int writeBytesMax() throws CassandraException {
+    try {
+      return Stream.of("max_mutation_size", "native_transport_max_message_size")
+          .flatMap(name -> setting(name).stream())
+          .flatMap(size -> bytes(size).stream())
+          .min(Integer::compare)
+          .orElse(MUTATION_BYTES_DEFAULT);
+    } catch (DriverException failure) {
+      throw new CassandraException(
+          "Cassandra cannot be checked: " + CassandraConnection.reason(failure), failure);
+    }
+  }
+
+  /** Parses a size as Cassandra writes it, such as {@code 16384KiB}. */
+  static Optional<Integer> bytes(String size) {
+    Matcher parts = SIZE.matcher(size);
+    if (!parts.matches()) {
+      return Optional.empty();
+    }
+    double unit = Math.pow(1024, "BKMG".indexOf(parts.group(2).charAt(0)));
+    return Optional.of((int) (Long.parseLong(parts.group(1)) * unit)); // the cast saturates
+  }
+
+  private Optional<String> setting(String name) {
+    List<Row> rows =
+        connection.rows("SELECT value FROM system_views.settings WHERE name = '" + name + "'");
+    return rows.stream().findFirst().map(row -> row.getString("value"));
   }
 
   /**
@@ -66,9 +107,7 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
 
   /** Reads the configuration of one Cassandra node; all should have the same. */
   private void checkCommitLog(List<String> warnings) throws CassandraException {
-    List<Row> rows =
-        connection.rows("SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'");
-    String sync = rows.isEmpty() ? "unknown" : rows.get(0).getString("value");
+    String sync = setting("commitlog_sync").orElse("unknown");
     if (sync.equals("batch") || sync.equals("group")) {
       return;
     }

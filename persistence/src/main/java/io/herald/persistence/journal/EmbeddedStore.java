@@ -289,6 +289,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         : replication.get().replicate(persistenceId, forAll.get());
   }
 
+  /** The largest event of a persistence id that can be written now, in bytes. */
+  int eventBytesMax(String persistenceId) {
+    int replicated =
+        replication.map(all -> all.changeBytesMax(persistenceId)).orElse(Integer.MAX_VALUE);
+    return Math.min(replicated, LogRecord.Header.BODY_BYTES_MAX);
+  }
+
   CompletableFuture<Done> write(LogRecord.Batch batch, Durability durability) {
     return change(
         batch.persistenceId(), () -> writeHere(batch, durability), () -> StoreChange.write(batch));

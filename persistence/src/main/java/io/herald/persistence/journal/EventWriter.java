@@ -27,6 +27,9 @@ public interface EventWriter {
   /** Stores the state after all events up to a sequence number. */
   CompletableFuture<Done> saveSnapshot(String persistenceId, long sequenceNr, Object state);
 
+  /** The largest event of a persistence id that can be written now, in bytes. */
+  int eventBytesMax(String persistenceId);
+
   /** Whether no node has an undamaged copy of a log, so that its copies may differ in length. */
   boolean isDamaged(String persistenceId);
 
@@ -48,6 +51,11 @@ public interface EventWriter {
           String persistenceId, long sequenceNr, Object state) {
         return store.saveSnapshot(
             persistenceId, record(sequenceNr, state), System.currentTimeMillis());
+      }
+
+      @Override
+      public int eventBytesMax(String persistenceId) {
+        return store.eventBytesMax(persistenceId);
       }
 
       @Override

@@ -19,6 +19,11 @@ public interface Replication {
    */
   CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change);
 
+  /** The largest change of a persistence id that all nodes accept now, in bytes. */
+  default int changeBytesMax(String persistenceId) {
+    return Integer.MAX_VALUE;
+  }
+
   /**
    * All persistence ids of the store, of which this node may have only some. Waits for other nodes.
    *

@@ -3,15 +3,19 @@ package io.herald.persistence.partition;
 import io.herald.persistence.journal.GatheringSerializer;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
+import io.herald.persistence.serialization.PackedMessages;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -78,6 +82,34 @@ public record SegmentState(
    * @param batch at least one message
    */
   public record MessagesAppended(MessageBatch batch) {
+    /**
+     * The most that frame headers and due times add to the bodies of an event, in bytes. An event
+     * in which they would take more is packed.
+     */
+    public static final int FRAMING_BYTES_MAX = 2 << 20;
+
+    private static final int DEFERRAL_BYTES = 16;
+
+    /** Upper bound for the head of an event, without headers, and for what a store adds to it. */
+    private static final int HEAD_BYTES_MAX = 4 << 10;
+
+    private static long framingBytes(int count, Deferrals deferrals) {
+      return (long) MessageFrame.HEADER_BYTES * count + (long) DEFERRAL_BYTES * deferrals.size();
+    }
+
+    /** An upper bound for the stored size of an event that consists of one append, in bytes. */
+    public static long bytesMax(int count, int bodyBytes, Deferrals deferrals, Headers headers) {
+      long framing = framingBytes(count, deferrals);
+      if (framing > FRAMING_BYTES_MAX) { // a length takes a further byte for 128 at most
+        framing =
+            count + bodyBytes / 128 + (long) DEFERRAL_BYTES * PackedMessages.runCount(deferrals);
+      }
+      long headerBytes = 0;
+      for (String json : headers.jsonByOffset().values()) {
+        headerBytes += Integer.BYTES + json.getBytes(StandardCharsets.UTF_8).length;
+      }
+      return HEAD_BYTES_MAX + framing + bodyBytes + headerBytes;
+    }
 
     /**
      * The bytes of {@link MessagesAppended}: a small head, then the frames as they are, copied
@@ -90,6 +122,13 @@ public record SegmentState(
      * └────────────┴───────┴────────────┴──────────────────────────────┴────────────┴────────────┴────────
      *  metadata: see BatchMetadataCodec; m = 0: there is none
      * </pre>
+     *
+     * <p>A packed event has a manifest of its own. The ids and timestamps of its messages rise by
+     * one, so only the first are stored; see {@link PackedMessages} for the rest.
+     *
+     * <pre>
+     * baseOffset 8 │ count 4 │ partition 4 │ timestamp 8 │ d 4 │ d bytes: deferrals │ m 4 │ m bytes │ bodies …
+     * </pre>
      */
     public static final class Serializer extends GatheringSerializer {
       /** Stands beside every record in the journal: never change it. */
@@ -97,7 +136,8 @@ public record SegmentState(
 
       private static final String MANIFEST = "MessagesAppended";
       private static final int HEAD_BYTES = 20;
-      private static final int DEFERRAL_BYTES = 16;
+      private static final String PACKED = "MessagesPacked";
+      private static final int PACKED_HEAD_BYTES = 32;
       private static final byte[] NO_METADATA = new byte[0];
 
       @Override
@@ -107,12 +147,23 @@ public record SegmentState(
 
       @Override
       public String manifest(Object event) {
-        return MANIFEST;
+        return isPacked(((MessagesAppended) event).batch()) ? PACKED : MANIFEST;
+      }
+
+      private static boolean isPacked(MessageBatch batch) {
+        return framingBytes(batch.count(), batch.deferrals()) > FRAMING_BYTES_MAX;
       }
 
       @Override
       public ByteBuffer[] toBuffers(Object event) {
         MessageBatch batch = ((MessagesAppended) event).batch();
+        if (isPacked(batch)) {
+          ByteBuffer bodies =
+              ByteBuffer.allocate(
+                  PackedMessages.bodiesBytes(batch.bytes(), batch.from(), batch.count()));
+          PackedMessages.writeBodies(batch.bytes(), batch.from(), batch.count(), bodies);
+          return new ByteBuffer[] {packedHead(batch), bodies.flip()};
+        }
         return new ByteBuffer[] {
           head(batch), ByteBuffer.wrap(batch.bytes(), batch.from(), batch.to() - batch.from())
         };
@@ -129,8 +180,7 @@ public record SegmentState(
 
       private static ByteBuffer head(MessageBatch batch) {
         Deferrals deferrals = batch.deferrals();
-        byte[] metadata =
-            batch.metadata().isUnknown() ? NO_METADATA : BatchMetadataCodec.encode(batch);
+        byte[] metadata = metadata(batch);
         ByteBuffer head =
             ByteBuffer.allocate(HEAD_BYTES + DEFERRAL_BYTES * deferrals.size() + metadata.length);
         head.putLong(batch.baseOffset()).putInt(batch.count()).putInt(deferrals.size());
@@ -140,9 +190,30 @@ public record SegmentState(
         return head.putInt(metadata.length).put(metadata).flip();
       }
 
+      private static ByteBuffer packedHead(MessageBatch batch) {
+        VarintWriter runs = new VarintWriter();
+        PackedMessages.writeDeferrals(batch.deferrals(), batch.baseOffset(), runs);
+        byte[] deferrals = runs.toByteArray();
+        byte[] metadata = metadata(batch);
+        return ByteBuffer.allocate(PACKED_HEAD_BYTES + deferrals.length + metadata.length)
+            .putLong(batch.baseOffset())
+            .putInt(batch.count())
+            .putInt(MessageId.partition(MessageFrame.id(batch.bytes(), batch.from())))
+            .putLong(MessageFrame.timestampNanos(batch.bytes(), batch.from()))
+            .putInt(deferrals.length)
+            .put(deferrals)
+            .putInt(metadata.length)
+            .put(metadata)
+            .flip();
+      }
+
+      private static byte[] metadata(MessageBatch batch) {
+        return batch.metadata().isUnknown() ? NO_METADATA : BatchMetadataCodec.encode(batch);
+      }
+
       @Override
       public Object fromBinary(byte[] bytes, String manifest) throws NotSerializableException {
-        if (!manifest.equals(MANIFEST)) {
+        if (!manifest.equals(MANIFEST) && !manifest.equals(PACKED)) {
           throw new NotSerializableException("unknown manifest " + manifest);
         }
         try {
@@ -162,6 +233,9 @@ public record SegmentState(
         ByteBuffer in = ByteBuffer.wrap(array, offset, length);
         long baseOffset = in.getLong();
         int count = in.getInt();
+        if (manifest.equals(PACKED)) {
+          return new MessagesAppended(unpacked(in, baseOffset, count));
+        }
         long[] offsets = new long[in.getInt()];
         long[] dues = new long[offsets.length];
         for (int n = 0; n < offsets.length; n++) {
@@ -173,6 +247,18 @@ public record SegmentState(
         return new MessagesAppended(
             new MessageBatch(
                 baseOffset, count, array, in.position(), offset + length, deferrals, metadata));
+      }
+
+      private static MessageBatch unpacked(ByteBuffer in, long baseOffset, int count) {
+        int partition = in.getInt();
+        long timestampNanos = in.getLong();
+        byte[] runs = new byte[in.getInt()];
+        in.get(runs);
+        BatchMetadata metadata = metadata(in, baseOffset, count);
+        byte[] frames = PackedMessages.readBodies(in, count);
+        Deferrals deferrals = PackedMessages.readDeferrals(new VarintReader(runs), count);
+        return MessageBatch.stamped(partition, baseOffset, count, frames, deferrals, timestampNanos)
+            .with(metadata);
       }
 
       private static BatchMetadata metadata(ByteBuffer in, long baseOffset, int messages) {

@@ -139,13 +139,17 @@ final class ReplicaGroup {
     return Proposal.HEADER_BYTES + change.size() > entryBytesMax;
   }
 
+  /** The largest change that fits into an entry now, in bytes. */
+  int changeBytesMax() {
+    return entryBytesMax - Proposal.HEADER_BYTES - Integer.BYTES;
+  }
+
   private void refuse(Proposal.Change change) {
-    change
-        .outcome()
-        .completeExceptionally(
-            new IOException(
-                "a change of %d bytes is too large for a node that keeps copies, whose limit is %d"
-                    .formatted(change.size(), entryBytesMax)));
+    String reason =
+        "a change of %d bytes is too large for a Raft entry, whose limit is %d"
+            .formatted(change.size(), entryBytesMax);
+    LOG.warn("{} is not written: {}", change.persistenceId(), reason);
+    change.outcome().completeExceptionally(new IOException(reason));
   }
 
   synchronized void start(RaftServer started, RaftTransport others) {

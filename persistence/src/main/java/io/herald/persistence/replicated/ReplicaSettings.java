@@ -48,7 +48,7 @@ public record ReplicaSettings(
   private static final int ENTRY_ROOM_BYTES = 64 << 10;
 
   /** The largest change that any node can take, whatever its settings. */
-  static final int CHANGE_BYTES_SAFE = BUFFER_BYTES_MIN - ENTRY_ROOM_BYTES;
+  public static final int CHANGE_BYTES_SAFE = BUFFER_BYTES_MIN - ENTRY_ROOM_BYTES;
 
   private static final long USUAL_SILENCE_MILLIS = 3000;
 

@@ -781,6 +781,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .thenApply(made -> Done.getInstance());
   }
 
+  @Override
+  public int changeBytesMax(String persistenceId) {
+    return group(persistenceId).group().changeBytesMax();
+  }
+
   /**
    * Makes this node the only writer of a topic or partition, until another node calls this. Late
    * writes of the former owner are rejected on all nodes.

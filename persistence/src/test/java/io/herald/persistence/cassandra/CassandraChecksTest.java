@@ -33,6 +33,14 @@ class CassandraChecksTest {
   }
 
   @Test
+  void sizesAreReadAsCassandraWritesThem() {
+    assertThat(CassandraChecks.bytes("16384KiB")).contains(16 << 20);
+    assertThat(CassandraChecks.bytes("9961472B")).contains(9_961_472);
+    assertThat(CassandraChecks.bytes("4GiB")).contains(Integer.MAX_VALUE);
+    assertThat(CassandraChecks.bytes("null")).isEmpty();
+  }
+
+  @Test
   void threeAreAsTheyShouldBe() {
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "datacenter1", "3")))
         .isEmpty();

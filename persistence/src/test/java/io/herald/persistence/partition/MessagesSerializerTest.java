@@ -22,6 +22,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class MessagesSerializerTest {
@@ -158,5 +159,48 @@ class MessagesSerializerTest {
     GoldenFile.checkBinding(serializer, List.of(new MessagesAppended(batch())));
     assertThatThrownBy(() -> serializer.fromBinary(new byte[20], "MessagesAppended:2"))
         .isInstanceOf(NotSerializableException.class);
+  }
+
+  /** Offsets from 7000; the bodies have 1 to 200 bytes, and all but a few are deferred. */
+  private static MessageBatch manyShortMessages(int count) {
+    ByteBuffer frames = ByteBuffer.allocate(count * (MessageFrame.HEADER_BYTES + 200));
+    byte[] bodies = new byte[400];
+    new Random(1).nextBytes(bodies);
+    int at = 0;
+    for (int n = 0; n < count; n++) {
+      at = MessageFrame.layOut(frames.array(), at, bodies, n % 199, 1 + n % 200);
+    }
+    long[] deferred = LongStream.range(3, count).filter(n -> n % 10_000 != 0).toArray();
+    long[] dues = LongStream.of(deferred).map(n -> 1_800_000_000_000L + n / 25_000).toArray();
+    return MessageBatch.stamped(
+        3, 7000, count, frames.array(), new Deferrals(deferred, dues), 1_700_000_000_000_000_000L);
+  }
+
+  @Test
+  void manyShortMessagesTakeLittleMoreThanTheirBodies() throws Exception {
+    MessageBatch batch = manyShortMessages(100_000).with(batchOf().metadata());
+    MessagesAppended event = new MessagesAppended(batch);
+    byte[] stored = serializer.toBinary(event);
+    int bodyBytes = batch.to() - batch.count() * MessageFrame.HEADER_BYTES;
+    assertThat(stored.length).isLessThan(bodyBytes + 2 * batch.count());
+
+    MessageBatch read =
+        ((MessagesAppended) serializer.fromBinary(stored, serializer.manifest(event))).batch();
+    assertThat(ByteBuffer.wrap(read.bytes(), read.from(), read.to() - read.from()))
+        .isEqualTo(ByteBuffer.wrap(batch.bytes(), 0, batch.to()));
+    assertThat(read.baseOffset()).isEqualTo(7000);
+    assertThat(read.deferrals()).isEqualTo(batch.deferrals());
+    assertThat(read.metadata()).isEqualTo(batch.metadata());
+  }
+
+  @Test
+  void theSizeOfAnEventIsKnownBeforeItIsWritten() {
+    for (int count : new int[] {10, 41_000, 43_000}) { // the last one is packed
+      MessageBatch batch = manyShortMessages(count);
+      int bodyBytes = batch.to() - count * MessageFrame.HEADER_BYTES;
+      long size = serializer.toBinary(new MessagesAppended(batch)).length;
+      assertThat(MessagesAppended.bytesMax(count, bodyBytes, batch.deferrals(), Headers.NONE))
+          .isBetween(size, size + size / 100 + 5_000);
+    }
   }
 }

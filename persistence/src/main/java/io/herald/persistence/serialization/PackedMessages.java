@@ -1,0 +1,162 @@
+package io.herald.persistence.serialization;
+
+import io.herald.persistence.serialization.Codec.VarintReader;
+import io.herald.persistence.serialization.Codec.VarintWriter;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+
+/**
+ * The compact form of messages, between nodes and for large events. It leaves out frame headers and
+ * repeated due times, which would multiply the size of an MPUB of short messages; so it is about as
+ * large as the command that published them.
+ *
+ * <pre>
+ *   bodies     { length (varint)  body }
+ *   deferrals  runs { messages since the previous run  messages  due millis (signed) }
+ * </pre>
+ */
+public final class PackedMessages {
+  private PackedMessages() {}
+
+  /** The size of what {@link #writeBodies} writes, in bytes. */
+  public static int bodiesBytes(byte[] frames, int from, int count) {
+    int bytes = 0;
+    int at = from;
+    for (int left = count; left > 0; left--) {
+      int next = MessageFrame.next(frames, at);
+      int body = next - at - MessageFrame.HEADER_BYTES;
+      bytes = Math.addExact(bytes, lengthBytes(body) + body);
+      at = next;
+    }
+    return bytes;
+  }
+
+  private static int lengthBytes(int body) {
+    return (38 - Integer.numberOfLeadingZeros(body | 1)) / 7;
+  }
+
+  /** Writes the bodies of {@code count} frames, the first of which is at position {@code from}. */
+  public static void writeBodies(byte[] frames, int from, int count, ByteBuffer out) {
+    int at = from;
+    for (int left = count; left > 0; left--) {
+      int next = MessageFrame.next(frames, at);
+      int body = next - at - MessageFrame.HEADER_BYTES;
+      for (int rest = body; ; rest >>>= 7) {
+        if (rest < 0x80) {
+          out.put((byte) rest);
+          break;
+        }
+        out.put((byte) (rest | 0x80));
+      }
+      out.put(frames, at + MessageFrame.HEADER_BYTES, body);
+      at = next;
+    }
+  }
+
+  /**
+   * Reads bodies into frames without id and timestamp.
+   *
+   * @throws IllegalArgumentException if the input does not have {@code count} bodies
+   */
+  public static byte[] readBodies(ByteBuffer in, int count) {
+    ByteBuffer ahead = in.duplicate();
+    long bytes = 0;
+    for (int left = count; left > 0; left--) {
+      int body = length(ahead);
+      if (body <= 0 || body > ahead.remaining()) {
+        throw new IllegalArgumentException("a body of " + body + " bytes");
+      }
+      ahead.position(ahead.position() + body);
+      bytes += MessageFrame.HEADER_BYTES + body;
+    }
+    byte[] frames = new byte[Math.toIntExact(bytes)];
+    int at = 0;
+    for (int left = count; left > 0; left--) {
+      at = MessageFrame.layOut(frames, at, in, length(in));
+    }
+    return frames;
+  }
+
+  private static int length(ByteBuffer in) {
+    int length = 0;
+    for (int shift = 0; shift < Integer.SIZE; shift += 7) {
+      if (!in.hasRemaining()) {
+        break;
+      }
+      byte next = in.get();
+      length |= (next & 0x7f) << shift;
+      if (next >= 0) {
+        return length;
+      }
+    }
+    throw new IllegalArgumentException("the length of a body is missing or too large");
+  }
+
+  /** Writes the deferrals of messages that begin at {@code baseOffset}. */
+  public static void writeDeferrals(Deferrals deferrals, long baseOffset, VarintWriter out) {
+    out.unsigned(runCount(deferrals));
+    long previousEnd = baseOffset;
+    int first = 0;
+    while (first < deferrals.size()) {
+      int end = runEnd(deferrals, first);
+      out.unsigned(deferrals.offset(first) - previousEnd);
+      out.unsigned(end - first);
+      out.signed(deferrals.dueMillis(first));
+      previousEnd = deferrals.offset(end - 1) + 1;
+      first = end;
+    }
+  }
+
+  /** The number of runs of consecutive messages that are due at the same time. */
+  public static int runCount(Deferrals deferrals) {
+    int runs = 0;
+    for (int first = 0; first < deferrals.size(); first = runEnd(deferrals, first)) {
+      runs++;
+    }
+    return runs;
+  }
+
+  private static int runEnd(Deferrals deferrals, int first) {
+    int end = first + 1;
+    while (end < deferrals.size()
+        && deferrals.offset(end) == deferrals.offset(end - 1) + 1
+        && deferrals.dueMillis(end) == deferrals.dueMillis(first)) {
+      end++;
+    }
+    return end;
+  }
+
+  /**
+   * Reads deferrals, with offsets from 0.
+   *
+   * @param count number of messages; must have been checked, because it limits the allocation
+   * @throws IllegalArgumentException if a run reaches beyond the messages
+   */
+  public static Deferrals readDeferrals(VarintReader in, int count) {
+    int runs = in.count(3);
+    if (runs == 0) {
+      return Deferrals.NONE;
+    }
+    long[] offsets = new long[count];
+    long[] dues = new long[count];
+    int size = 0;
+    long offset = 0;
+    for (; runs > 0; runs--) {
+      long gap = in.unsigned();
+      long length = in.unsigned();
+      long due = in.signed();
+      if (length == 0 || gap > count - offset || length > count - offset - gap) {
+        throw new IllegalArgumentException("deferrals reach beyond message " + count);
+      }
+      for (offset += gap; length > 0; length--) {
+        offsets[size] = offset++;
+        dues[size++] = due;
+      }
+    }
+    return size == count
+        ? new Deferrals(offsets, dues)
+        : new Deferrals(Arrays.copyOf(offsets, size), Arrays.copyOf(dues, size));
+  }
+}
