@@ -474,6 +474,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     if (command instanceof Subscribe subscribe) {
       onSubscribe(subscribe.consumer());
     } else if (command instanceof Unsubscribe unsubscribe) {
+      ledger.removeConsumer(unsubscribe.consumer());
       remove(unsubscribe.consumer());
       closeIfDeserted();
     } else if (command instanceof ConsumerGone gone) {
@@ -594,13 +595,14 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     return Proximity.of(zone, region, client.topologyZone(), client.topologyRegion());
   }
 
+  /** Messages that the consumer still holds do not count as failed: it has not left by itself. */
   private void remove(long id) {
     Subscriber consumer = delivery.consumer(id);
     if (consumer == null) {
       return;
     }
     getContext().unwatch(consumer.connection());
-    ledger.removeConsumer(id);
+    ledger.loseConsumer(id);
     delivery.remove(id);
     stats.remove(id, spec.partition().index());
   }

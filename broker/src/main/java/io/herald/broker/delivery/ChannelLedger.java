@@ -119,17 +119,32 @@ public final class ChannelLedger {
   }
 
   /**
-   * Removes a consumer and requeues its messages at once; nsqd waits for their timeout.
+   * Removes a consumer and requeues its messages at once; nsqd waits for their timeout. They count
+   * as failed, because one of them may have crashed the consumer.
    *
    * @return the number of messages that it held
    */
   public int removeConsumer(long consumer) {
+    return remove(consumer, DeadLetterReason.LEFT);
+  }
+
+  /**
+   * Removes a consumer whose node, or the connection to it, has failed. Its messages are requeued
+   * and do not count as failed.
+   *
+   * @return the number of messages that it held
+   */
+  public int loseConsumer(long consumer) {
+    return remove(consumer, DeadLetterReason.NOT_FINISHED);
+  }
+
+  private int remove(long consumer, DeadLetterReason reason) {
     ConsumerShare gone = dispatcher.find(consumer);
     if (gone == null) {
       return 0;
     }
     int held = gone.inFlight;
-    window.releaseAll(gone);
+    window.releaseAll(gone, reason);
     dispatcher.remove(gone);
     return held;
   }
@@ -173,7 +188,9 @@ public final class ChannelLedger {
     window.allow(deliveries);
   }
 
-  /** Sets the number of deliveries after which a message becomes a dead letter; 0 = never. */
+  /**
+   * Sets the number of failed deliveries after which a message becomes a dead letter; 0 = never.
+   */
   public void limitAttempts(int max) {
     redeliveries.limitAttempts(max);
   }
@@ -310,7 +327,7 @@ public final class ChannelLedger {
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
     }
-    if (deadLetters.isSpent(slots.attempts[index])) {
+    if (deadLetters.isSpent(slots.failures[index])) {
       deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
       return Redelivery.SPENT;
     }
@@ -417,8 +434,8 @@ public final class ChannelLedger {
    * message, so it is redelivered after a second at most, and after twice as long each further
    * time.
    *
-   * @param attemptsMax number of deliveries after which the message becomes a dead letter, in
-   *     addition to {@link #limitAttempts}
+   * @param attemptsMax number of failed deliveries after which the message becomes a dead letter,
+   *     in addition to {@link #limitAttempts}
    * @param why for the dead letter
    */
   public boolean requeue(

@@ -18,7 +18,7 @@ import java.util.Arrays;
  * If it fails, its changes become part of the next one.
  */
 final class CursorChanges {
-  /** Changed messages in one flush: at most 3 MiB, which every store accepts in one write. */
+  /** Changed messages in one flush: about 3 MiB at most, which every store accepts in one write. */
   static final int CHANGED_MAX = 200_000;
 
   private final UnfinishedMessages messages;
@@ -337,8 +337,8 @@ final class CursorChanges {
   }
 
   /**
-   * Offsets whose attempts or due time changed since the last flush. A message that is finished
-   * after its first delivery is never added.
+   * Offsets whose attempts, failures or due time changed since the last flush. A message that is
+   * finished after its first delivery is never added.
    */
   static final class ChangedOffsets {
     private final UnfinishedMessages messages;
@@ -374,7 +374,7 @@ final class CursorChanges {
         MessageSlots slots = messages.slots(slot);
         int index = UnfinishedMessages.index(slot);
         long due = slots.state[index] == IN_FLIGHT ? 0 : slots.time[index];
-        pending.append(offsets[i], due, slots.attempts[index]);
+        pending.append(offsets[i], due, slots.attempts[index], slots.failures[index]);
       }
       size = kept;
       return pending.build();

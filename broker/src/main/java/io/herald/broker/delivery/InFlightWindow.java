@@ -97,7 +97,9 @@ final class InFlightWindow {
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
     long deadline = now + consumer.msgTimeoutMillis;
+    int failures = messages.failures(slot);
     messages.replace(slot, IN_FLIGHT, attempts, consumer.slot, deadline, now);
+    messages.slots(slot).failures[UnfinishedMessages.index(slot)] = (char) failures;
     use(1);
     deadlineBound = Math.min(deadlineBound, deadline);
     changes.changed(offset);
@@ -134,17 +136,17 @@ final class InFlightWindow {
       int doublings = Math.min(slots.attempts[i] - 1, ORDERED_DOUBLINGS_MAX);
       delay = Math.min(delay, ORDERED_DELAY_MILLIS << doublings);
     }
-    if (slots.attempts[i] >= attemptsMax) {
+    int failures = slots.failures[i] + 1;
+    if (failures >= attemptsMax) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
-    } else if (delay <= 0 || deadLetters.isSpent(slots.attempts[i])) {
+    } else if (delay <= 0 || deadLetters.isSpent(failures)) {
       release(offset, slots, i, DeadLetterReason.REQUEUED, now);
     } else if (messages.count(DEFERRED) < limits.maxDeferred()) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       messages.state(slot, DEFERRED);
       slots.time[i] = now + delay;
       redeliveries.defer(offset, now + delay);
-      changes.changed(offset);
     } else {
       return false;
     }
@@ -195,14 +197,14 @@ final class InFlightWindow {
         : Math.max(deadlineBound, lastScanMillis + ChannelLedger.SCAN_GAP_MILLIS);
   }
 
-  void releaseAll(ConsumerShare consumer) {
+  void releaseAll(ConsumerShare consumer, DeadLetterReason reason) {
     if (consumer.inFlight == 0) {
       return;
     }
     messages.forEach(
         (offset, slots, i) -> {
           if (slots.state[i] == IN_FLIGHT && slots.consumer[i] == consumer.slot) {
-            release(offset, slots, i, DeadLetterReason.LEFT, slots.delivered[i]);
+            release(offset, slots, i, reason, slots.delivered[i]);
           }
         });
   }
@@ -258,6 +260,10 @@ final class InFlightWindow {
     observe(eventOf(reason), offset, holder.id, slots.attempts[i]);
     dispatcher.released(holder);
     slots.time[i] = 0;
+    if (reason != DeadLetterReason.NOT_FINISHED) {
+      slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);
+      changes.changed(offset);
+    }
     redeliveries.notFinished(slots.attempts[i]);
   }
 

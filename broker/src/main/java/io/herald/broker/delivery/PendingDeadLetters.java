@@ -13,7 +13,7 @@ import java.util.Map;
  * queue until the dead-letter topic has stored them, and are finished then.
  *
  * <p>Until then they are unfinished, so they hold back the ack floor and, in an ordered topic, the
- * messages behind them. The queue does not survive a crash. The attempts do, so the messages return
+ * messages behind them. The queue does not survive a crash. The failures do, so the messages return
  * to it.
  */
 @SuppressWarnings("EnumOrdinal") // reasons are only in memory
@@ -36,8 +36,12 @@ public final class PendingDeadLetters {
     attemptsMax = max;
   }
 
-  boolean isSpent(int attempts) {
-    return attemptsMax > 0 && attempts >= attemptsMax;
+  /**
+   * Whether a message has reached the limit. Only deliveries that a consumer has failed count. One
+   * that a crash, a failover or a move has interrupted may never have reached its consumer.
+   */
+  boolean isSpent(int failures) {
+    return attemptsMax > 0 && failures >= attemptsMax;
   }
 
   /** Adds a message that was not delivered successfully. */
@@ -136,7 +140,7 @@ public final class PendingDeadLetters {
     int count = 0;
     for (int left = queue.size(); left > 0; left--) {
       long offset = queue.removeFirst();
-      if (isSpent(attempts(offset))) {
+      if (isSpent(messages.failures(messages.find(offset)))) {
         queue.addLast(offset);
       } else {
         unspent[count++] = offset;

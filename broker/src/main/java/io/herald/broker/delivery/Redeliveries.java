@@ -76,9 +76,10 @@ final class Redeliveries {
       for (long offset = unfinished.start(range); offset < unfinished.end(range); offset++) {
         boolean isListed = next < pending.size() && pending.offset(next) == offset;
         int attempts = isListed ? pending.attempts(next) : PendingMessages.DEFAULT_ATTEMPTS;
+        int failures = isListed ? pending.failures(next) : 0;
         long due = isListed ? pending.dueMillis(next) : 0;
         next += isListed ? 1 : 0;
-        messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, due);
+        messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, failures, due);
         if (due > 0) {
           defer(offset, due);
         } else {
@@ -146,7 +147,7 @@ final class Redeliveries {
    * letters.
    */
   void requeue(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
-    if (deadLetters.isSpent(slots.attempts[index])) {
+    if (deadLetters.isSpent(slots.failures[index])) {
       deadLetters.add(offset, slots, index, reason);
     } else {
       messages.state(slots, index, WAITING);

@@ -100,7 +100,7 @@ final class UnfinishedMessages {
     slots.state[index] = newState;
   }
 
-  /** Replaces all data of an unfinished message. */
+  /** Replaces all data of an unfinished message, which has no failures then. */
   void replace(int slot, byte state, int attempts, int consumer, long time, long now) {
     state(slot, state);
     slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now);
@@ -108,6 +108,10 @@ final class UnfinishedMessages {
 
   int attempts(int slot) {
     return slots(slot).attempts[index(slot)];
+  }
+
+  int failures(int slot) {
+    return slots(slot).failures[index(slot)];
   }
 
   void finish(int slot) {
@@ -141,9 +145,10 @@ final class UnfinishedMessages {
   }
 
   /** Adds an unfinished message, and all messages before it as finished; used for recovery. */
-  void appendRecovered(long offset, byte state, int attempts, long due) {
+  void appendRecovered(long offset, byte state, int attempts, int failures, long due) {
     int index = stragglers.appendEmpty(offset);
     stragglers.slots().fill(index, index + 1, state, attempts, -1, due, 0);
+    stragglers.slots().failures[index] = (char) failures;
     counts[state]++;
     skipTo(offset + 1);
   }
@@ -269,6 +274,7 @@ final class UnfinishedMessages {
 
     final byte[] state; // only UnfinishedMessages writes it, and counts the change
     final char[] attempts; // number of deliveries
+    final char[] failures; // those that a consumer requeued, let time out or abandoned
     final int[] consumer; // in flight: slot of its consumer; spent: code of the reason
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
     final long[] delivered; // in flight: the time of delivery, which limits TOUCH; then its end
@@ -276,6 +282,7 @@ final class UnfinishedMessages {
     MessageSlots(int capacity) {
       state = new byte[capacity];
       attempts = new char[capacity];
+      failures = new char[capacity];
       consumer = new int[capacity];
       time = new long[capacity];
       delivered = new long[capacity];
@@ -288,6 +295,7 @@ final class UnfinishedMessages {
     void copyTo(MessageSlots target, int from, int to) {
       target.state[to] = state[from];
       target.attempts[to] = attempts[from];
+      target.failures[to] = failures[from];
       target.consumer[to] = consumer[from];
       target.time[to] = time[from];
       target.delivered[to] = delivered[from];
@@ -296,6 +304,7 @@ final class UnfinishedMessages {
     void fill(int from, int to, byte newState, int attemptCount, int holder, long until, long now) {
       Arrays.fill(state, from, to, newState);
       Arrays.fill(attempts, from, to, (char) attemptCount);
+      Arrays.fill(failures, from, to, (char) 0);
       Arrays.fill(consumer, from, to, holder);
       Arrays.fill(time, from, to, until);
       Arrays.fill(delivered, from, to, now);

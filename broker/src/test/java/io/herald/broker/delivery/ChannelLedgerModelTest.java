@@ -405,8 +405,12 @@ class ChannelLedgerModelTest {
     Consumer consumer = anyConsumer();
     if (consumer == null || (dice < 10 && model.consumers.size() < 80)) {
       addConsumer(random.nextInt(300));
+    } else if (dice < 13) {
+      assertThat(ledger.loseConsumer(consumer.id))
+          .isEqualTo(model.removeConsumer(consumer.id, false));
     } else if (dice < 17) {
-      assertThat(ledger.removeConsumer(consumer.id)).isEqualTo(model.removeConsumer(consumer.id));
+      assertThat(ledger.removeConsumer(consumer.id))
+          .isEqualTo(model.removeConsumer(consumer.id, true));
     } else if (dice < 80) {
       consumer.readyCount = random.nextInt(10) == 0 ? random.nextInt(2500) : random.nextInt(60);
       ledger.ready(consumer.id, consumer.readyCount);
@@ -564,7 +568,8 @@ class ChannelLedgerModelTest {
     model.paused = false;
     ledger.pause(false);
     for (Consumer consumer : new ArrayList<>(model.consumers.values())) {
-      assertThat(ledger.removeConsumer(consumer.id)).isEqualTo(model.removeConsumer(consumer.id));
+      assertThat(ledger.removeConsumer(consumer.id))
+          .isEqualTo(model.removeConsumer(consumer.id, true));
     }
     sampling = false;
     addConsumer(1000);

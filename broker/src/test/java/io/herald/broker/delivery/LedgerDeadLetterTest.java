@@ -40,6 +40,39 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
+  void deliveriesThatAFailoverInterruptsDoNotCountTowardsTheLimit() {
+    ledger.limitAttempts(2);
+    consumer(1, 1);
+    offer(1);
+    CursorState stored = CursorState.START;
+    for (int failover = 0; failover < 2; failover++) {
+      stored = flushed(stored);
+      ledger = ledgerFrom(stored);
+      ledger.limitAttempts(2);
+      consumer(1, 1);
+      redeliverAll(NOW);
+    }
+    ledger.loseConsumer(1);
+    consumer(1, 1);
+    deliverAndRequeue(1);
+    assertThat(ledger.hasDeadLetters()).isFalse();
+    deliverAndRequeue(1);
+    assertThat(delivered).containsExactly("1:0+1", "1:0 x2", "1:0 x3", "1:0 x4", "1:0 x5");
+    assertThat(ledger.hasDeadLetters()).isTrue();
+  }
+
+  @Test
+  void aFailureThatWasStoredCountsAfterACrash() {
+    consumer(1, 1);
+    offer(1);
+    CursorState stored = flushed(CursorState.START);
+    ledger.removeConsumer(1);
+    ledger = ledgerFrom(flushed(stored));
+    ledger.limitAttempts(1);
+    assertThat(ledger.hasDeadLetters()).isTrue();
+  }
+
+  @Test
   void aCrashBeforeTheBurialIsStoredBuriesAgainAndOneAfterItDoesNot() {
     ledger.limitAttempts(2);
     consumer(1, 1);

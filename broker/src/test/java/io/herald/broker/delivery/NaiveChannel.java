@@ -34,6 +34,7 @@ final class NaiveChannel {
     final long offset;
     Where where;
     int attempts;
+    int failures;
     long due;
     long consumer;
     long deadline;
@@ -48,6 +49,7 @@ final class NaiveChannel {
       Message copy = new Message(offset);
       copy.where = where;
       copy.attempts = attempts;
+      copy.failures = failures;
       copy.due = due;
       return copy;
     }
@@ -252,7 +254,7 @@ final class NaiveChannel {
   }
 
   boolean isSpent(Message message) {
-    return attemptsMax > 0 && message.attempts >= attemptsMax;
+    return attemptsMax > 0 && message.failures >= attemptsMax;
   }
 
   /** Checks that this consumer may get this message now, as this attempt. */
@@ -346,7 +348,8 @@ final class NaiveChannel {
       return false;
     }
     Message message = unfinished.get(offset);
-    if (message.attempts >= attemptsMaxNow) {
+    message.failures++;
+    if (message.failures >= attemptsMaxNow) {
       toSpent(message, DeadLetterReason.REQUEUED);
       return true;
     }
@@ -355,6 +358,7 @@ final class NaiveChannel {
       return true;
     }
     if (count(Where.DEFERRED) >= limits.maxDeferred()) {
+      message.failures--;
       return false;
     }
     long longest = limits.isOrdered() ? (long) (1_000 * Math.pow(2, message.attempts - 1)) : delay;
@@ -379,6 +383,7 @@ final class NaiveChannel {
     int freed = promote();
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.deadline <= now) {
+        message.failures++;
         toQueue(message, DeadLetterReason.TIMED_OUT);
         timeouts++;
         freed++;
@@ -451,6 +456,7 @@ final class NaiveChannel {
   void beginAnew(long offset, long due) {
     Message message = unfinished.get(offset);
     message.attempts = 0;
+    message.failures = 0;
     message.due = due;
     move(message, Where.DEFERRED);
   }
@@ -540,11 +546,12 @@ final class NaiveChannel {
     queue.addFirst(offset);
   }
 
-  int removeConsumer(long consumer) {
+  int removeConsumer(long consumer, boolean hasLeft) {
     int held = consumers.get(consumer).inFlight;
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
-        toQueue(message, DeadLetterReason.LEFT);
+        message.failures += hasLeft ? 1 : 0;
+        toQueue(message, hasLeft ? DeadLetterReason.LEFT : DeadLetterReason.NOT_FINISHED);
       }
     }
     consumers.remove(consumer);

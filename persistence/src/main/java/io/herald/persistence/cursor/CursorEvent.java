@@ -21,8 +21,8 @@ public sealed interface CursorEvent {
    * @param ackFloor every offset below it is finished
    * @param finished offsets at or above the floor that were finished since the last flush
    * @param readTo the first offset never read
-   * @param pending new attempts and due times; an entry with one attempt and no due time removes
-   *     the stored one
+   * @param pending new attempts, failures and due times; an entry with one attempt and nothing else
+   *     removes the stored one
    * @param dead offsets that went to the dead-letter topic since the last flush; all of them count
    *     as finished, too
    * @param expired offsets that were too old to be delivered; all of them count as finished, too

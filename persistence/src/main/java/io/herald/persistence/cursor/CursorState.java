@@ -202,15 +202,15 @@ public record CursorState(
   }
 
   /**
-   * The unfinished messages that were delivered more than once or are deferred: their attempts and
-   * due times. Immutable parallel arrays, sorted by offset.
+   * The unfinished messages that were delivered more than once, have failed or are deferred: their
+   * attempts, failures and due times. Immutable parallel arrays, sorted by offset.
    *
-   * <p>An unfinished message that is not listed was delivered once and is not deferred. So by far
-   * the most common case needs no space.
+   * <p>An unfinished message that is not listed was delivered once, has not failed and is not
+   * deferred. So by far the most common case needs no space.
    */
   public static final class PendingMessages {
     public static final PendingMessages EMPTY =
-        new PendingMessages(new long[0], new long[0], new char[0]);
+        new PendingMessages(new long[0], new long[0], new char[0], new char[0]);
 
     /** The attempts of an unfinished message that is not listed. */
     public static final int DEFAULT_ATTEMPTS = 1;
@@ -219,7 +219,7 @@ public record CursorState(
      * The bytes, of which most messages need two or three.
      *
      * <pre>
-     *   count { offset - offset before (from 0)   attempts * 2 + (1 if due)
+     *   count { offset - offset before (from 0)   (failures * 65536 + attempts) * 2 + (1 if due)
      *           [due - due before (from 0, signed)] }
      * </pre>
      */
@@ -229,11 +229,13 @@ public record CursorState(
     private final long[] offsets;
     private final long[] dueMillis;
     private final char[] attempts;
+    private final char[] failures;
 
-    private PendingMessages(long[] offsets, long[] dueMillis, char[] attempts) {
+    private PendingMessages(long[] offsets, long[] dueMillis, char[] attempts, char[] failures) {
       this.offsets = offsets;
       this.dueMillis = dueMillis;
       this.attempts = attempts;
+      this.failures = failures;
     }
 
     private static PendingMessages neverDelivered(OffsetRanges messages) {
@@ -271,6 +273,11 @@ public record CursorState(
       return attempts[index];
     }
 
+    /** Those of its deliveries that count towards max-attempts, 0..65535. */
+    public int failures(int index) {
+      return failures[index];
+    }
+
     /** The index of an offset, or a negative number. */
     public int indexOf(long offset) {
       return Arrays.binarySearch(offsets, offset);
@@ -296,9 +303,12 @@ public record CursorState(
           range++;
         }
         boolean isFinished = range < finished.rangeCount() && finished.start(range) <= offset;
-        boolean isDefault = from.dueMillis[index] == 0 && from.attempts[index] == DEFAULT_ATTEMPTS;
+        boolean isDefault =
+            from.dueMillis[index] == 0
+                && from.attempts[index] == DEFAULT_ATTEMPTS
+                && from.failures[index] == 0;
         if (offset >= floor && !isFinished && !isDefault) {
-          merged.append(offset, from.dueMillis[index], from.attempts[index]);
+          merged.append(offset, from.dueMillis[index], from.attempts[index], from.failures[index]);
         }
       }
       return merged.build();
@@ -314,7 +324,8 @@ public record CursorState(
       return new PendingMessages(
           Arrays.copyOfRange(offsets, first, end),
           Arrays.copyOfRange(dueMillis, first, end),
-          Arrays.copyOfRange(attempts, first, end));
+          Arrays.copyOfRange(attempts, first, end),
+          Arrays.copyOfRange(failures, first, end));
     }
 
     private int insertionPoint(long offset) {
@@ -327,7 +338,8 @@ public record CursorState(
       return other instanceof PendingMessages pending
           && Arrays.equals(offsets, pending.offsets)
           && Arrays.equals(dueMillis, pending.dueMillis)
-          && Arrays.equals(attempts, pending.attempts);
+          && Arrays.equals(attempts, pending.attempts)
+          && Arrays.equals(failures, pending.failures);
     }
 
     @Override
@@ -340,6 +352,7 @@ public record CursorState(
       StringBuilder text = new StringBuilder("{");
       for (int i = 0; i < size(); i++) {
         text.append(i == 0 ? "" : ", ").append(offsets[i]).append(" x").append((int) attempts[i]);
+        text.append(failures[i] == 0 ? "" : " failed " + (int) failures[i]);
         text.append(dueMillis[i] == 0 ? "" : " due " + dueMillis[i]);
       }
       return text.append('}').toString();
@@ -352,7 +365,9 @@ public record CursorState(
       for (int i = 0; i < pending.size(); i++) {
         boolean isDue = pending.dueMillis[i] != 0;
         out.unsigned(pending.offsets[i] - offset);
-        out.unsigned(pending.attempts[i] * 2L + (isDue ? 1 : 0));
+        out.unsigned(
+            ((long) pending.failures[i] << Character.SIZE | pending.attempts[i]) * 2
+                + (isDue ? 1 : 0));
         offset = pending.offsets[i];
         if (isDue) {
           out.signed(pending.dueMillis[i] - due);
@@ -371,7 +386,9 @@ public record CursorState(
         long attemptsAndFlag = in.unsigned();
         boolean isDue = (attemptsAndFlag & 1) != 0;
         due += isDue ? in.signed() : 0;
-        pending.append(offset, isDue ? due : 0, Math.toIntExact(attemptsAndFlag >>> 1));
+        long counts = attemptsAndFlag >>> 1;
+        pending.append(
+            offset, isDue ? due : 0, (char) counts, Math.toIntExact(counts >>> Character.SIZE));
       }
       return pending.build();
     }
@@ -381,30 +398,46 @@ public record CursorState(
       private long[] offsets;
       private long[] dueMillis;
       private char[] attempts;
+      private char[] failures;
       private int size;
 
       public Builder(int sizeExpected) {
         offsets = new long[sizeExpected];
         dueMillis = new long[sizeExpected];
         attempts = new char[sizeExpected];
+        failures = new char[sizeExpected];
       }
 
+      /** Adds a message without failures. */
       public void append(long offset, long due, int attemptCount) {
+        append(offset, due, attemptCount, 0);
+      }
+
+      /**
+       * Adds a message; {@code failureCount} is 0 to {@code attemptCount}, which is 0 to 65,535.
+       */
+      public void append(long offset, long due, int attemptCount, int failureCount) {
         if (size > 0 && offset <= offsets[size - 1]) {
           throw new IllegalArgumentException("offset " + offset + " is out of order");
         }
         if (attemptCount < 0 || attemptCount > Character.MAX_VALUE) {
           throw new IllegalArgumentException("attempts must be in 0..65535, not " + attemptCount);
         }
+        if (failureCount < 0 || failureCount > attemptCount) {
+          throw new IllegalArgumentException(
+              failureCount + " failures in " + attemptCount + " attempts");
+        }
         if (size == offsets.length) {
           int capacity = Math.max(8, 2 * size);
           offsets = Arrays.copyOf(offsets, capacity);
           dueMillis = Arrays.copyOf(dueMillis, capacity);
           attempts = Arrays.copyOf(attempts, capacity);
+          failures = Arrays.copyOf(failures, capacity);
         }
         offsets[size] = offset;
         dueMillis[size] = due;
         attempts[size] = (char) attemptCount;
+        failures[size] = (char) failureCount;
         size++;
       }
 
@@ -414,7 +447,8 @@ public record CursorState(
             : new PendingMessages(
                 Arrays.copyOf(offsets, size),
                 Arrays.copyOf(dueMillis, size),
-                Arrays.copyOf(attempts, size));
+                Arrays.copyOf(attempts, size),
+                Arrays.copyOf(failures, size));
       }
     }
   }
