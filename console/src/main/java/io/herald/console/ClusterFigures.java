@@ -93,7 +93,10 @@ record ClusterFigures(
       List<ChannelRow> channels)
       implements Unfinished {
 
-    private static TopicRow of(String node, TopicFigures now, TopicFigures before, double seconds) {
+    private static TopicRow of(String node, TopicFigures now, TopicFigures last, double seconds) {
+      // A partition that has moved here brings its counters along; that is no traffic.
+      long inherited = last == null ? 0 : last.counts().value(INHERITED);
+      TopicFigures before = now.counts().value(INHERITED) == inherited ? last : now;
       Map<String, Counts> older = new HashMap<>();
       if (before != null) {
         before.channels().forEach(each -> older.put(each.channelName(), each.counts()));

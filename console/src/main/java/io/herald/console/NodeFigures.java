@@ -73,7 +73,7 @@ record NodeFigures(
       return new TopicFigures(
           topic.name().value(),
           topic.paused(),
-          Counts.of(topic::value),
+          Counts.of(topic::total),
           topic.partitionCount(),
           channels);
     }
@@ -97,7 +97,7 @@ record NodeFigures(
       return new ChannelFigures(
           channel.name().value(),
           channel.paused(),
-          Counts.of(channel::value),
+          Counts.of(channel::total),
           channel.clientCount());
     }
 

@@ -121,6 +121,14 @@ class ClusterFiguresTest {
   }
 
   @Test
+  void theCountersThatAMovedTopicBringsAlongAreNoRate() {
+    TopicFigures moved = topic("t", 9000, 0, 1);
+    moved.counts().set(Count.INHERITED, 9000);
+    Observation seen = new Observation(node(moved), node(), 2);
+    assertThat(figures(Map.of(ONE, seen)).topics().get(0).publishedPerSecond()).isZero();
+  }
+
+  @Test
   void aCounterThatHasFallenIsNoRate() {
     Observation lessOne =
         new Observation(node(topic("t", 5000, 0, 1)), node(topic("t", 9000, 0, 1)), 10);

@@ -181,6 +181,9 @@ record StatsView(
       writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // nsqd has none
       write(topic, STORED_BYTES);
+      if (topic.value(INHERITED) > 0) {
+        write(topic, INHERITED);
+      }
     }
 
     private void writeChannel(TopicStats topic, ChannelStats channel) throws IOException {
@@ -298,7 +301,7 @@ record StatsView(
 
     private void write(PartitionedCounts of, Count... counts) throws IOException {
       for (Count count : counts) {
-        json.writeNumberField(count.field(), of.value(count));
+        json.writeNumberField(count.field(), of.total(count));
       }
     }
 
@@ -353,7 +356,7 @@ record StatsView(
             topic.name(),
             topic.value(DEPTH),
             topic.backendDepth(),
-            topic.value(MESSAGES),
+            topic.total(MESSAGES),
             describe(topic.latency()));
         view.channels(topic).forEach(this::writeChannel);
       }
@@ -369,9 +372,9 @@ record StatsView(
           channel.backendDepth(),
           channel.value(IN_FLIGHT),
           channel.value(DEFERRED),
-          channel.value(REQUEUED),
-          channel.value(TIMED_OUT),
-          channel.value(MESSAGES),
+          channel.total(REQUEUED),
+          channel.total(TIMED_OUT),
+          channel.total(MESSAGES),
           describe(channel.latency()));
       if (view.includeClients()) {
         channel.clients().forEach(client -> line("        %s", describe(client)));

@@ -3,6 +3,7 @@ package io.herald.multijvm;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.ReceivedMessage;
@@ -156,8 +157,23 @@ class ThreeCopiesTest {
         .as("each new owner goes on in the open segment")
         .filteredOn(log -> log.startsWith("segment"))
         .hasSize(1);
+    Await.until(
+        "message_count continues",
+        LIMIT,
+        this::messageCount,
+        count -> count >= acknowledged.size());
     assertAllArrive(2);
     assertSoundCopy(0);
+  }
+
+  /** As the topic's owner shows it, after the first node has failed. */
+  private long messageCount() throws Exception {
+    long count = 0;
+    for (int node = 1; node < NODES; node++) {
+      JsonNode stats = new HttpProbe(nodes[node].http()).get("/stats?format=json").json();
+      count = Math.max(count, stats.at("/topics/0/message_count").asLong());
+    }
+    return count;
   }
 
   @Test

@@ -386,6 +386,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       Channel channel = new Channel(parts, this, opened);
       channel.configure(config);
       channel.delivery.recoveredTo(first.offset(), cursor.isNew());
+      if (parts.shared().store().store().isShared()) { // a single node starts at zero, as nsqd does
+        channel.delivery.continueCounters(spec.startOffset());
+      }
       if (newest != null) {
         channel.delivery.makeReadable(newest, newestForeignCount);
       }

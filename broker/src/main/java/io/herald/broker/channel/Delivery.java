@@ -234,6 +234,14 @@ final class Delivery {
     stats.add(MESSAGES, isNew ? added : 0);
   }
 
+  /** Continues the counters of the channel's previous owner; called after {@link #recoveredTo}. */
+  void continueCounters(long startOffset) {
+    publishStats(); // this node may still have the numbers of an earlier run
+    stats.continueFrom(MESSAGES, batches.readableTo() - startOffset - ledger.skippedCount());
+    stats.continueFrom(REQUEUED, ledger.counters().requeued());
+    stats.continueFrom(TIMED_OUT, ledger.counters().timedOut());
+  }
+
   /** Makes more messages readable, of which {@code foreignCount} are for other channels. */
   void makeReadable(Channel.ReadableTo readable, long foreignCount) {
     stats.add(MESSAGES, batches.makeReadable(readable, foreignCount));

@@ -9,6 +9,7 @@ import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -88,6 +89,7 @@ public final class ChannelLedger {
   final InFlightWindow window;
   final NewMessages newMessages;
   final PendingDeadLetters deadLetters;
+  private final Counters recoveredCounters;
 
   /**
    * Creates a ledger from a stored cursor. Messages that were read but not finished are
@@ -95,6 +97,7 @@ public final class ChannelLedger {
    */
   public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
     this.limits = limits;
+    recoveredCounters = recovered.counters();
     messages = new UnfinishedMessages(recovered.ackFloor());
     changes = new CursorChanges(messages, recovered);
     deadLetters = new PendingDeadLetters(messages, changes);
@@ -528,7 +531,7 @@ public final class ChannelLedger {
    * #deltaFailed}.
    */
   public CursorAdvanced delta() {
-    return changes.begin();
+    return changes.begin(counters());
   }
 
   public void deltaConfirmed() {
@@ -606,6 +609,13 @@ public final class ChannelLedger {
 
   public int consumerCount() {
     return dispatcher.consumerCount();
+  }
+
+  /** Requeues and timeouts since the channel was created. */
+  public Counters counters() {
+    return new Counters(
+        recoveredCounters.requeued() + window.requeues,
+        recoveredCounters.timedOut() + window.timeouts);
   }
 
   public long timeoutCount() {

@@ -7,6 +7,7 @@ import io.herald.broker.delivery.ChannelLedger.MessageObserver;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.OffsetTally;
@@ -121,7 +122,7 @@ final class CursorChanges {
   }
 
   /** Starts a flush; returns null if nothing has changed or a flush is in progress. */
-  CursorAdvanced begin() {
+  CursorAdvanced begin(Counters counters) {
     if (underWay != null) {
       return null;
     }
@@ -164,7 +165,8 @@ final class CursorChanges {
             nowExpired,
             droppedCount,
             nowSkipped,
-            flushedReadTo);
+            flushedReadTo,
+            counters);
     return underWay;
   }
 

@@ -34,6 +34,7 @@ import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -352,6 +353,17 @@ final class PartitionLog {
 
   long storedBytes() {
     return isEphemeral ? 0 : sealedBytes + segmentState.bytes();
+  }
+
+  /** The number of messages that were ever published to the partition. */
+  long publishedCount() {
+    return tail - manifest.state().firstOffset();
+  }
+
+  /** The size of their bodies; too large by about the size of their headers, if they have any. */
+  long publishedBytes() {
+    long frameBytes = manifest.state().everSealedBytes() + segmentState.bytes();
+    return frameBytes - MessageFrame.HEADER_BYTES * publishedCount();
   }
 
   long storedCount() {

@@ -513,6 +513,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     appends.recovered(log.keys());
     if (!isReady) {
       isReady = true;
+      if (log.isShared()) { // a single node starts at zero, as nsqd does
+        stats.continueFrom(MESSAGES, log.publishedCount());
+        stats.continueFrom(MESSAGE_BYTES, log.publishedBytes());
+        stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
+      }
       directory.runs(getContext().getSelf(), phase != Phase.DELETING);
       channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
     }

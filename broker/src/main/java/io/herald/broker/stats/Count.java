@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /**
  * All counters of topics, channels and clients. They start at zero when the node starts, unless
- * described otherwise.
+ * described otherwise. For those that continue when a partition moves, see {@link Counts#total}.
  *
  * <p>A line with a label and a description is all that a channel's counter needs to be shown: see
  * {@link #CHANNEL_COUNTERS}.
@@ -55,6 +55,11 @@ public enum Count {
   STORED_BYTES("stored_bytes"),
   /** Messages of publishes that were refused, because there is no room or the store has failed. */
   REFUSED("refused_count"),
+  /**
+   * The part of a topic's total of {@link #MESSAGES} that was published before its partitions came
+   * to this node. When it changes, the totals of the topic and its channels jump.
+   */
+  INHERITED("inherited_count"),
   /** The number of messages that the client may hold (RDY). */
   READY("ready_count");
 

@@ -14,6 +14,7 @@ public final class Counts {
   private static final Count[] ALL = Count.values();
 
   private final long[] numbers = new long[ALL.length];
+  private volatile Counts inherited; // null unless another node has counted before
 
   /** Takes a snapshot of the numbers that {@code source} returns. */
   public static Counts of(ToLongFunction<Count> source) {
@@ -36,6 +37,24 @@ public final class Counts {
 
   public long value(Count count) {
     return (long) NUMBER.getAcquire(numbers, count.ordinal());
+  }
+
+  /**
+   * The value, plus what earlier owners of the partition have counted. It continues when the
+   * partition moves, and so does not give this node's rate.
+   */
+  public long total(Count count) {
+    Counts before = inherited;
+    return value(count) + (before == null ? 0 : before.value(count));
+  }
+
+  /** Lets {@link #total} continue from a stored number. Only the writer may call this. */
+  public void continueFrom(Count count, long total) {
+    if (total > total(count)) {
+      Counts before = inherited == null ? new Counts() : inherited;
+      before.set(count, total - value(count));
+      inherited = before;
+    }
   }
 
   public Counts copy() {

@@ -49,6 +49,17 @@ public abstract class PartitionedCounts {
     return all;
   }
 
+  /** The combined {@link Counts#total} of all partitions. */
+  public final long total(Count count) {
+    long all = 0;
+    for (Counts part : parts) {
+      if (part != null) {
+        all = count.together(all, part.total(count));
+      }
+    }
+    return all;
+  }
+
   /** The value of a partition; 0 if it is not on this node. */
   public final long value(int partition, Count count) {
     Counts[] known = parts;

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.TopicStats;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
@@ -54,6 +56,36 @@ class SharedStoreTest {
         world.stop();
         assertThat(world.storedLogs().contains(world.id.segmentPersistenceId(2)))
             .isEqualTo(owner == 3);
+      }
+    }
+  }
+
+  @Test
+  void theNextOwnerContinuesTheCounters() {
+    try (PartitionWorld world = shared()) {
+      world.start(false, "c");
+      world.publish("one", "three");
+      TestConsumer consumer = world.subscribe("c", 60_000).ready(1);
+      consumer.requeue(consumer.next(), 60_000);
+      consumer.next();
+      world.drain();
+      world.stop();
+    }
+    for (int owner = 1; owner <= 2; owner++) {
+      try (PartitionWorld world = shared()) {
+        world.start(false, "c");
+        world.publish("more");
+        TestConsumer consumer = world.subscribe("c", 60_000).ready(9);
+        for (int n = 0; n < 1 + owner; n++) {
+          consumer.next();
+        }
+        TopicStats topic = world.shared.stats().topic(world.id.topic());
+        assertThat(topic.total(Count.MESSAGES)).isEqualTo(2 + owner);
+        assertThat(topic.total(Count.MESSAGE_BYTES)).isEqualTo(8 + 4 * owner);
+        assertThat(topic.value(Count.MESSAGES)).as("for this node's rates").isEqualTo(1);
+        assertThat(world.stats("c").total(Count.MESSAGES)).isEqualTo(2 + owner);
+        assertThat(world.stats("c").total(Count.REQUEUED)).isEqualTo(1);
+        world.stop();
       }
     }
   }

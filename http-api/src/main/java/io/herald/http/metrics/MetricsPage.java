@@ -216,7 +216,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   }
 
   private static Metric gauge(String name, String help, Count count) {
-    return gauge(name, help, line -> line.counts().value(count));
+    return gauge(name, help, line -> line.counts().total(count));
   }
 
   private static Metric gauge(String name, String help, ToDoubleFunction<Line> value) {

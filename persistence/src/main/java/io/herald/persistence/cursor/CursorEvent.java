@@ -1,5 +1,6 @@
 package io.herald.persistence.cursor;
 
+import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.serialization.LazilyStored;
 
@@ -29,6 +30,7 @@ public sealed interface CursorEvent {
    * @param dropped how many messages were dropped unfinished since the channel began
    * @param skipped offsets of messages for other channels; all of them count as finished, too
    * @param readFrom {@code readTo} of the previous flush
+   * @param counters as they are now
    */
   record CursorAdvanced(
       long ackFloor,
@@ -39,8 +41,34 @@ public sealed interface CursorEvent {
       OffsetRanges expired,
       long dropped,
       OffsetRanges skipped,
-      long readFrom)
-      implements CursorEvent, LazilyStored {}
+      long readFrom,
+      Counters counters)
+      implements CursorEvent, LazilyStored {
+
+    /** A flush that leaves the counters as they are. */
+    public CursorAdvanced(
+        long ackFloor,
+        OffsetRanges finished,
+        long readTo,
+        PendingMessages pending,
+        OffsetRanges dead,
+        OffsetRanges expired,
+        long dropped,
+        OffsetRanges skipped,
+        long readFrom) {
+      this(
+          ackFloor,
+          finished,
+          readTo,
+          pending,
+          dead,
+          expired,
+          dropped,
+          skipped,
+          readFrom,
+          Counters.ZERO);
+    }
+  }
 
   record ChannelPaused(boolean paused) implements CursorEvent {}
 

@@ -24,6 +24,7 @@ import java.util.Arrays;
  * @param retired messages that count as finished although no client has finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     says nothing about the time that deliveries take
+ * @param counters for {@code /stats}
  */
 public record CursorState(
     long ackFloor,
@@ -32,13 +33,26 @@ public record CursorState(
     PendingMessages pending,
     boolean paused,
     RetiredMessages retired,
-    long replayedTo) {
+    long replayedTo,
+    Counters counters) {
 
   public static final CursorState NEVER_OPENED =
       new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY, false);
 
   /** A cursor that starts with the first message of its log. */
   public static final CursorState START = startingAt(0);
+
+  /** A cursor that has counted nothing. */
+  public CursorState(
+      long ackFloor,
+      OffsetRanges acked,
+      long readTo,
+      PendingMessages pending,
+      boolean paused,
+      RetiredMessages retired,
+      long replayedTo) {
+    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, Counters.ZERO);
+  }
 
   /** A cursor without retired messages. */
   public CursorState(
@@ -65,6 +79,22 @@ public record CursorState(
   }
 
   public CursorState apply(CursorEvent event) {
+    CursorState next = position(event);
+    Counters counted =
+        event instanceof CursorAdvanced flush ? counters.max(flush.counters()) : counters;
+    return new CursorState(
+        next.ackFloor,
+        next.acked,
+        next.readTo,
+        next.pending,
+        next.paused,
+        next.retired,
+        next.replayedTo,
+        counted);
+  }
+
+  /** The state after an event, except for the counters. */
+  private CursorState position(CursorEvent event) {
     if (event instanceof CursorAdvanced advanced) {
       return onAdvanced(advanced);
     }
@@ -148,6 +178,15 @@ public record CursorState(
     long read = Math.max(Math.max(readTo, newReadTo), floor);
     PendingMessages merged = pending.merge(changes, floor, above);
     return new CursorState(floor, above, read, merged, paused, newRetired, replayedTo);
+  }
+
+  /** The numbers of REQ commands and of timeouts since the channel was created; they only rise. */
+  public record Counters(long requeued, long timedOut) {
+    public static final Counters ZERO = new Counters(0, 0);
+
+    Counters max(Counters other) {
+      return new Counters(Math.max(requeued, other.requeued), Math.max(timedOut, other.timedOut));
+    }
   }
 
   /**

@@ -31,6 +31,7 @@ import java.util.TreeMap;
  * @param droppedTo messages below are not delivered any more, finished or not; 0 = none was dropped
  * @param replaced segments of which nothing is needed any more, until their data has been deleted.
  *     An open one is the target of a carry-over that may still complete, and must be kept
+ * @param everSealedBytes of all segments that were ever sealed, deleted ones included
  */
 public record ManifestState(
     long firstOffset,
@@ -39,10 +40,11 @@ public record ManifestState(
     long heldFrom,
     KeyLog keys,
     long droppedTo,
-    List<Segment> replaced) {
+    List<Segment> replaced,
+    long everSealedBytes) {
 
   public static final ManifestState EMPTY =
-      new ManifestState(-1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of());
+      new ManifestState(-1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0);
 
   /** Whether the partition has been created. */
   public boolean exists() {
@@ -87,7 +89,8 @@ public record ManifestState(
   public ManifestState apply(ManifestEvent event) {
     if (event instanceof PartitionCreated created) {
       long first = created.firstOffset();
-      return new ManifestState(first, segments, channels, first, keys, droppedTo, replaced);
+      return new ManifestState(
+          first, segments, channels, first, keys, droppedTo, replaced, everSealedBytes);
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -95,11 +98,26 @@ public record ManifestState(
       return withSegments(more);
     }
     if (event instanceof SegmentSealed sealed) {
-      return withSegments(sealed(sealed));
+      return new ManifestState(
+          firstOffset,
+          List.copyOf(sealed(sealed)),
+          channels,
+          heldFrom,
+          keys,
+          droppedTo,
+          replaced,
+          everSealedBytes + sealed.bytes());
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
-          firstOffset, segments, channels, heldFrom, kept.keys(), droppedTo, replaced);
+          firstOffset,
+          segments,
+          channels,
+          heldFrom,
+          kept.keys(),
+          droppedTo,
+          replaced,
+          everSealedBytes);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -122,14 +140,23 @@ public record ManifestState(
     }
     if (event instanceof MessagesHeld held) {
       return new ManifestState(
-          firstOffset, segments, channels, held.offset(), keys, droppedTo, replaced);
+          firstOffset,
+          segments,
+          channels,
+          held.offset(),
+          keys,
+          droppedTo,
+          replaced,
+          everSealedBytes);
     }
     if (event == MessagesReleased.INSTANCE) {
-      return new ManifestState(firstOffset, segments, channels, -1, keys, droppedTo, replaced);
+      return new ManifestState(
+          firstOffset, segments, channels, -1, keys, droppedTo, replaced, everSealedBytes);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
-      return new ManifestState(firstOffset, segments, channels, heldFrom, keys, upTo, replaced);
+      return new ManifestState(
+          firstOffset, segments, channels, heldFrom, keys, upTo, replaced, everSealedBytes);
     }
     throw new AssertionError("unhandled " + event);
   }
@@ -197,11 +224,19 @@ public record ManifestState(
 
   private ManifestState withSegments(List<Segment> changed, List<Segment> gone) {
     return new ManifestState(
-        firstOffset, List.copyOf(changed), channels, heldFrom, keys, droppedTo, List.copyOf(gone));
+        firstOffset,
+        List.copyOf(changed),
+        channels,
+        heldFrom,
+        keys,
+        droppedTo,
+        List.copyOf(gone),
+        everSealedBytes);
   }
 
   private ManifestState withChannels(Map<ChannelName, Long> changed) {
     Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
-    return new ManifestState(firstOffset, segments, all, heldFrom, keys, droppedTo, replaced);
+    return new ManifestState(
+        firstOffset, segments, all, heldFrom, keys, droppedTo, replaced, everSealedBytes);
   }
 }

@@ -61,7 +61,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 -1,
                 KEYS,
                 BASE,
-                List.of())),
+                List.of(),
+                0)),
         Map.entry(
             "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
   }

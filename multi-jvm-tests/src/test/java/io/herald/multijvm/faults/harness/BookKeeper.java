@@ -54,7 +54,7 @@ public final class BookKeeper {
     return true;
   }
 
-  /** What moves to another node counts from 0 there, as what starts again does. */
+  /** Whether partitions move between nodes; one that is moving is in no node's stats. */
   private boolean canMove() {
     return cluster.shape().isShared() && cluster.shape().nodeCount() > 1;
   }
