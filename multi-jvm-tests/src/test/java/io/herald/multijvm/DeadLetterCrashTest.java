@@ -115,7 +115,8 @@ class DeadLetterCrashTest {
         if (delivery.isEmpty()) {
           return;
         }
-        assertThat(delivery.get().attempt()).isLessThanOrEqualTo(3);
+        assertThat(delivery.get().attempt())
+            .isLessThanOrEqualTo(3 + KILLS); // interrupted ones do not count
         if (delivery.get().text().startsWith("good")) {
           consumer.fin(delivery.get().id());
         } else {

@@ -419,7 +419,7 @@ final class PartitionLog {
     return isEphemeral ? null : reserve.refusal();
   }
 
-  /** Why the store can never take this append, or null. A large append is an event of its own. */
+  /** Why the store can never take this append, or null. A large append is a separate event. */
   String sizeRefusal(TopicPartition.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;

@@ -64,6 +64,7 @@ final class PlayedChannel {
   private final List<Long> fetched = new ArrayList<>();
   private final List<Long> toBury = new ArrayList<>();
   private long now;
+  private int restarts = -1; // each may interrupt a delivery, which then does not count
   private long missingTo; // bytes below may be gone, and the manifest not know
   long deliveries;
   long buried;
@@ -79,6 +80,7 @@ final class PlayedChannel {
   }
 
   private void open() {
+    restarts++;
     ledger = new ChannelLedger(limits, cursor.state(), new java.util.Random(random.nextLong()));
     ledger.limitAttempts(settings.attemptsMax());
     ledger.ttl(settings.ttlMillis());
@@ -215,7 +217,7 @@ final class PlayedChannel {
       known.set((int) offset);
     }
     if (settings.attemptsMax() > 0) {
-      assertThat(attempts).as("attempts").isBetween(1, settings.attemptsMax());
+      assertThat(attempts).as("attempts").isBetween(1, settings.attemptsMax() + restarts);
     }
     if (settings.isOrdered()) {
       assertThat(done.nextClearBit(0)).as("the first that is open").isEqualTo((int) offset);

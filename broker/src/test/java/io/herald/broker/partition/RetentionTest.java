@@ -28,7 +28,8 @@ class RetentionTest {
           -1,
           KeyLog.EMPTY,
           0,
-          List.of());
+          List.of(),
+          0);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -267,7 +267,10 @@ class InspectFailoverTest {
       consumer.consume(deliveriesBeforeKill);
       victim.kill9();
       drain(consumer, topic, "c", List.of(survivor));
-      assertThat(consumer.mostAttempts()).isEqualTo(ATTEMPTS);
+      assertThat(consumer.requeues().keySet()).isEqualTo(bad);
+      assertThat(consumer.requeues().values())
+          .as("the failover uses up no attempts")
+          .allMatch(count -> count >= ATTEMPTS);
       assertThat(new TreeSet<>(consumer.finished().values())).isEqualTo(good);
     }
     cluster.recover(); // may take longer than a consumer may be silent

@@ -22,7 +22,7 @@ final class PickyConsumer implements AutoCloseable {
   private final NsqConnection connection;
   private final Predicate<String> liked;
   private final Map<String, String> finished = new TreeMap<>();
-  private int mostAttempts;
+  private final Map<String, Integer> requeues = new TreeMap<>();
 
   PickyConsumer(InetSocketAddress node, String topic, String channel, Predicate<String> liked)
       throws IOException {
@@ -48,12 +48,12 @@ final class PickyConsumer implements AutoCloseable {
   }
 
   private void consume(ReceivedMessage delivery) throws IOException {
-    mostAttempts = Math.max(mostAttempts, delivery.attempt());
     if (liked.test(delivery.text())) {
       connection.fin(delivery.id());
       finished.put(delivery.id(), delivery.text());
     } else {
       connection.req(delivery.id(), Duration.ZERO);
+      requeues.merge(delivery.text(), 1, Integer::sum);
     }
   }
 
@@ -62,8 +62,9 @@ final class PickyConsumer implements AutoCloseable {
     return finished;
   }
 
-  int mostAttempts() {
-    return mostAttempts;
+  /** How often it has requeued each body. */
+  Map<String, Integer> requeues() {
+    return requeues;
   }
 
   @Override

@@ -404,9 +404,8 @@ public record CursorState(
       for (int i = 0; i < pending.size(); i++) {
         boolean isDue = pending.dueMillis[i] != 0;
         out.unsigned(pending.offsets[i] - offset);
-        out.unsigned(
-            ((long) pending.failures[i] << Character.SIZE | pending.attempts[i]) * 2
-                + (isDue ? 1 : 0));
+        long counts = ((long) pending.failures[i] << Character.SIZE) | pending.attempts[i];
+        out.unsigned(counts * 2 + (isDue ? 1 : 0));
         offset = pending.offsets[i];
         if (isDue) {
           out.signed(pending.dueMillis[i] - due);

@@ -100,9 +100,9 @@ public record SegmentState(
     /** An upper bound for the stored size of an event that consists of one append, in bytes. */
     public static long bytesMax(int count, int bodyBytes, Deferrals deferrals, Headers headers) {
       long framing = framingBytes(count, deferrals);
-      if (framing > FRAMING_BYTES_MAX) { // a length takes a further byte for 128 at most
-        framing =
-            count + bodyBytes / 128 + (long) DEFERRAL_BYTES * PackedMessages.runCount(deferrals);
+      if (framing > FRAMING_BYTES_MAX) {
+        long lengths = count + Math.min(bodyBytes / 128, 3L * count); // varints
+        framing = lengths + (long) DEFERRAL_BYTES * PackedMessages.runCount(deferrals);
       }
       long headerBytes = 0;
       for (String json : headers.jsonByOffset().values()) {
@@ -123,7 +123,7 @@ public record SegmentState(
      *  metadata: see BatchMetadataCodec; m = 0: there is none
      * </pre>
      *
-     * <p>A packed event has a manifest of its own. The ids and timestamps of its messages rise by
+     * <p>A packed event has a different manifest. The ids and timestamps of its messages rise by
      * one, so only the first are stored; see {@link PackedMessages} for the rest.
      *
      * <pre>
