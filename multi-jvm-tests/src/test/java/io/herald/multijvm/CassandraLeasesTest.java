@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cassandra.CassandraLeaseTable;
@@ -60,6 +61,17 @@ class CassandraLeasesTest {
       first.leases.forget("t|0").toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
       Ownership anew = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
       assertThat(anew.epoch()).as("in its next life").isGreaterThan(four.epoch());
+    }
+  }
+
+  /** Half of the commit log segment that {@code herald cassandra} configures. */
+  @Test
+  void theLimitForWritesIsReadFromCassandra() throws Exception {
+    String keyspace = SharedCassandra.newKeyspace();
+    SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
+    try (Node node = new Node(keyspace)) {
+      assertThat(new CassandraChecks(node.connection, false).writeBytesMax())
+          .isBetween(7 << 20, 8 << 20);
     }
   }
 
