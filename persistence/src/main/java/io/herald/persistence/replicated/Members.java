@@ -72,6 +72,9 @@ record Members(
         silent.addSuppressed(none);
       }
     }
+    if (canWait(group)) {
+      return List.of(); // its topics cannot run, and must not keep the others from starting
+    }
     throw silent;
   }
 
