@@ -520,7 +520,9 @@ final class ConnectionSession {
     } else if (message instanceof AuthAnswered answered) {
       onAuthAnswered(answered);
     } else if (message == Disconnect.INSTANCE) {
-      closing = Closing.NOW;
+      if (!isSubscribing() || !subscription.startAgain()) {
+        closing = Closing.NOW;
+      }
     } else if (message == Drain.INSTANCE) {
       drain();
     } else {
@@ -539,7 +541,7 @@ final class ConnectionSession {
 
   private void onSubscribeFailed(SubscribeFailed failed) {
     if (isSubscribing()) {
-      if (!subscription.startAgain(failed)) {
+      if (failed.partition() == SubscribeFailed.WHOLE || !subscription.startAgain()) {
         refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
       }
     } else if (failed.isFinal()) {

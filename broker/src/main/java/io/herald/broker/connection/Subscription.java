@@ -198,10 +198,8 @@ public final class Subscription {
    *
    * @return false if the client must be refused instead
    */
-  boolean startAgain(SubscribeFailed failed) {
-    if (!sub.topic().isEphemeral()
-        || failed.partition() == SubscribeFailed.WHOLE
-        || restarts == RESTARTS_MAX) {
+  boolean startAgain() {
+    if (!sub.topic().isEphemeral() || restarts == RESTARTS_MAX) {
       return false;
     }
     restarts++;

@@ -77,6 +77,7 @@ final class PartitionChannels {
   private boolean isPaused;
   private long heldFrom = NOT_HELD; // messages from here on are held back
   private boolean isEnding;
+  private boolean awaitsDeletion; // an ephemeral topic has lost its last channel
   private long checkedRegistryVersion = -1;
 
   PartitionChannels(
@@ -341,6 +342,11 @@ final class PartitionChannels {
       refuse(consumer, "the partition is leaving");
       return;
     }
+    if (awaitsDeletion) { // the consumer would get its OK, and then be disconnected
+      topic.tell(new Topic.ChannelsGone(id.index())); // the first one may have been lost
+      refuse(consumer, "to deleted topic/channel");
+      return;
+    }
     PartitionChannel channel = channels.get(name);
     if (channel == null
         && name.isEphemeral()) { // an ephemeral channel does not move with the partition
@@ -468,6 +474,7 @@ final class PartitionChannels {
     hold();
     channel.settled();
     if (channels.isEmpty()) {
+      awaitsDeletion = id.topic().isEphemeral();
       topic.tell(new Topic.ChannelsGone(id.index()));
     }
   }
