@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +22,9 @@ abstract class NsqadminScenario extends ClientScenario {
     List<HttpProbe> producers = new ArrayList<>();
     for (JsonNode each : listed) {
       producers.add(
-          new HttpProbe(new InetSocketAddress("127.0.0.1", each.get("http_port").asInt())));
+          new HttpProbe(
+              new InetSocketAddress(
+                  InetAddress.getLoopbackAddress(), each.get("http_port").asInt())));
     }
     return producers;
   }
@@ -101,7 +104,7 @@ abstract class NsqadminScenario extends ClientScenario {
       JsonNode listed = broker.lookup().get("/lookup?topic=" + topic).json().at("/producers/0");
       int port = listed.get("http_port").asInt();
       broker.lookup().change("/topic/tombstone?topic=" + topic + "&node=127.0.0.1:" + port);
-      HttpProbe node = new HttpProbe(new InetSocketAddress("127.0.0.1", port));
+      HttpProbe node = new HttpProbe(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
       assertThat(node.post("/topic/delete?topic=" + topic).status()).isEqualTo(409);
     }
     try (ClusterConsumer consumer = new ClusterConsumer(broker.process(), topic, "c", 1)) {

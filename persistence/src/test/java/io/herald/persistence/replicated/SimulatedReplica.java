@@ -225,7 +225,7 @@ final class SimulatedReplica {
 
   private int common(SimulatedReplica other) {
     int same = Math.min(log.size(), other.log.size());
-    while (same > 0 && other.log.get(same - 1) != log.get(same - 1)) {
+    while (same > 0 && !other.log.get(same - 1).equals(log.get(same - 1))) {
       same--;
     }
     return same;
