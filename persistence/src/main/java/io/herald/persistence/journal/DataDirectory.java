@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   DIR/lock                            held by FileChannel.tryLock; holds the owner's pid as text
  *   DIR/format                          the format of all that follows, {@value #FORMAT}, as text
+ *   DIR/restoring                       there until a {@link Restore} is complete; no node starts meanwhile
  *   DIR/clean                           there if the last store closed with everything forced; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/deleted            the highest deleted sequence number
@@ -44,8 +45,8 @@ public final class DataDirectory implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
-  private static final String LOCK = "lock";
-  private static final String FORMAT_FILE = "format";
+  static final String LOCK = "lock";
+  static final String RESTORING = "restoring";
 
   // A file lock belongs to the whole JVM, so a second store in this JVM needs a guard of its own.
   private static final Map<Path, DataDirectory> HELD = new HashMap<>();
@@ -64,10 +65,20 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Creates the directory if needed and locks it.
    *
-   * @throws DataDirectoryException if another process holds it, or it has another format
+   * @throws DataDirectoryException if another process holds it, it has another format, or a restore
+   *     into it was interrupted
    * @throws UncheckedIOException if it cannot be created or written
    */
   public static DataDirectory open(Path directory) {
+    return open(directory, true);
+  }
+
+  /** The same without looking at what is in it. */
+  static DataDirectory openToRestore(Path directory) {
+    return open(directory, false);
+  }
+
+  private static DataDirectory open(Path directory, boolean isChecked) {
     synchronized (HELD) {
       try {
         if (!Files.isDirectory(directory)) { // else it may have other things in it
@@ -79,7 +90,9 @@ public final class DataDirectory implements AutoCloseable {
           throw DataDirectoryException.locked(path, ownPid());
         }
         DataDirectory held = lock(path);
-        held.checkFormat();
+        if (isChecked) {
+          held.checkFormat();
+        }
         HELD.put(path, held);
         return held;
       } catch (IOException e) {
@@ -166,8 +179,12 @@ public final class DataDirectory implements AutoCloseable {
     return lock;
   }
 
-  /** Refuses data of another format; releases the lock then. */
+  /** Refuses incomplete data, and data of another format; releases the lock then. */
   private void checkFormat() throws IOException {
+    if (Files.exists(path.resolve(RESTORING))) {
+      unlock();
+      throw DataDirectoryException.partlyRestored(path);
+    }
     Optional<String> format = format();
     if (hasData() && !format.equals(Optional.of(Integer.toString(FORMAT)))) {
       unlock();
@@ -177,12 +194,12 @@ public final class DataDirectory implements AutoCloseable {
               .map(
                   text ->
                       text.matches("\\d{1,9}") ? "format " + text : "a damaged file named format")
-              .orElse("data of a development version or of an interrupted restore in it"));
+              .orElse("data of a development version in it"));
     }
   }
 
   private Optional<String> format() throws IOException {
-    Path file = path.resolve(FORMAT_FILE);
+    Path file = formatFile();
     return Files.exists(file)
         ? Optional.of(
             Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // reads all bytes
@@ -212,7 +229,7 @@ public final class DataDirectory implements AutoCloseable {
   /** The same for data that has come from a backup; before that, no node starts with it. */
   void declareFormat(Storage storage) throws IOException {
     makeNameDurable(storage);
-    try (Storage.File file = storage.create(path.resolve(FORMAT_FILE))) {
+    try (Storage.File file = storage.create(formatFile())) {
       file.writeFully(StandardCharsets.US_ASCII.encode(FORMAT + "\n"), 0);
       file.force();
     }
@@ -255,6 +272,10 @@ public final class DataDirectory implements AutoCloseable {
   /** The absolute path without symbolic links. */
   public Path path() {
     return path;
+  }
+
+  Path formatFile() {
+    return path.resolve("format");
   }
 
   Path journal() {

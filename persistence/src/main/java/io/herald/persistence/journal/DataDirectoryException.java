@@ -3,8 +3,8 @@ package io.herald.persistence.journal;
 import java.nio.file.Path;
 
 /**
- * The data directory is used by another process, or has another format. The message is one line
- * that tells the operator what to do.
+ * The data directory is used by another process, is incomplete, or has another format. The message
+ * is one line that tells the operator what to do.
  */
 public final class DataDirectoryException extends IllegalStateException {
   private static final long serialVersionUID = 1L;
@@ -16,6 +16,13 @@ public final class DataDirectoryException extends IllegalStateException {
   static DataDirectoryException locked(Path directory, String owner) {
     return new DataDirectoryException(
         "data directory " + directory + " is used by another process (pid " + owner + ")");
+  }
+
+  static DataDirectoryException partlyRestored(Path directory) {
+    return new DataDirectoryException(
+        "data directory "
+            + directory
+            + " is incomplete: herald restore was interrupted. Run it again");
   }
 
   /**

@@ -71,35 +71,56 @@ public final class Restore {
   }
 
   /**
-   * Makes a data directory from a backup. If that fails, the directory is left empty.
+   * Makes a data directory from a backup. If that fails, the directory is left empty. If the
+   * process is killed, no node starts with the directory, and the restore can be repeated.
    *
    * @param directory is created if it does not exist
    * @throws IOException with a sentence for the operator if it has something in it, or the backup
    *     is damaged or not complete
    */
   public static void run(InputStream backup, Path directory, Progress progress) throws IOException {
-    if (Files.exists(directory) && !content(directory).isEmpty()) {
-      throw new IOException(
-          directory + " is not empty: name a new directory, or move what is in it away");
-    }
-    try (DataDirectory data = DataDirectory.open(directory)) {
+    checkUnused(directory); // before a lock file is left in it
+    try (DataDirectory data = DataDirectory.openToRestore(directory)) {
+      checkUnused(directory); // another restore may have completed meanwhile
+      Path mark = data.path().resolve(DataDirectory.RESTORING);
       try {
+        Files.write(mark, new byte[0]);
+        DISK.syncDirectory(data.path());
+        deleteData(data);
         new Restore(data.path()).run(backup, progress);
-        DISK.syncDirectory(data.path()); // or a node could find the format and no messages
         data.declareFormat(DISK);
         DISK.syncDirectory(data.path());
+        Files.delete(mark);
+        DISK.syncDirectory(data.path());
       } catch (IOException | RuntimeException failure) {
-        for (Path each : content(directory)) {
-          PrivateDirectory.delete(each);
-        }
+        deleteData(data);
+        Files.deleteIfExists(mark);
+        Files.delete(data.path().resolve(DataDirectory.LOCK));
         throw failure;
       }
     }
   }
 
-  private static List<Path> content(Path directory) throws IOException {
+  /** Accepts what an interrupted restore has left, because no node has used that. */
+  private static void checkUnused(Path directory) throws IOException {
+    if (Files.notExists(directory) || Files.exists(directory.resolve(DataDirectory.RESTORING))) {
+      return;
+    }
     try (Stream<Path> files = Files.list(directory)) {
-      return files.filter(file -> !file.endsWith(LOST_FOUND)).toList();
+      if (files.anyMatch(
+          file -> !file.endsWith(LOST_FOUND) && !file.endsWith(DataDirectory.LOCK))) {
+        throw new IOException(
+            directory + " is not empty: name a new directory, or move what is in it away");
+      }
+    }
+  }
+
+  /** Deletes only what a restore writes. */
+  private static void deleteData(DataDirectory data) throws IOException {
+    for (Path each : List.of(data.journal(), data.snapshots(), data.formatFile())) {
+      if (Files.exists(each)) {
+        PrivateDirectory.delete(each);
+      }
     }
   }
 

@@ -104,6 +104,34 @@ class BackupTest {
     }
   }
 
+  /** An Error skips the cleanup, as kill -9 does. */
+  @Test
+  void anInterruptedRestoreIsRefusedByNodesAndCanBeRepeated() throws Exception {
+    byte[] saved;
+    try (RawStore store = open("data", Durability.PROCESS)) {
+      write(store, "topic|t", 1, EVENTS);
+      try (Backup backup = backup(store)) {
+        saved = backup.readAllBytes();
+      }
+    }
+    Path restored = directory.resolve("restored");
+    Restore.Progress kill =
+        (bytes, total) -> {
+          throw new AssertionError("killed");
+        };
+    assertThatThrownBy(() -> Restore.run(new ByteArrayInputStream(saved), restored, kill))
+        .hasMessage("killed");
+    assertThatThrownBy(() -> DataDirectory.open(restored))
+        .hasMessageContaining("herald restore was interrupted");
+
+    restore(saved, "restored");
+
+    try (RawStore store = open("restored", Durability.PROCESS)) {
+      assertThat(store.read("topic|t", 1)).hasSize(EVENTS);
+    }
+    assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("is not empty");
+  }
+
   /** Other than after a crash, a segment that its manifest does not know would be in the way. */
   @Test
   void aManifestIsSavedWithExactlyItsSegments() throws Exception {

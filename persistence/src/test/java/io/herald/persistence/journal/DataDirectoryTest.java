@@ -148,7 +148,7 @@ final class DataDirectoryTest {
   void aDirectoryOfBeforeThereWereFormatsIsRefused() throws Exception {
     Path path = written();
     Files.delete(path.resolve("format"));
-    assertRefused(path, "data of a development version or of an interrupted restore in it");
+    assertRefused(path, "data of a development version in it");
   }
 
   @Test
