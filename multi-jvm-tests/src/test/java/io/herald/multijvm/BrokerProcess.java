@@ -43,6 +43,11 @@ public final class BrokerProcess implements AutoCloseable {
         : HeraldLauncher.launch(options, dataPath);
   }
 
+  /** Starts Herald without waiting until it is ready; the options must name a data directory. */
+  public static ChildProcess spawn(LaunchOptions options) throws Exception {
+    return HeraldLauncher.spawn(options, options.dataPath());
+  }
+
   /** True when a real nsqd is under test. */
   public static boolean isNsqd() {
     return NsqdLauncher.binary().isPresent();

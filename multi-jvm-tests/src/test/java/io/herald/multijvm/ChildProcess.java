@@ -54,7 +54,12 @@ public final class ChildProcess {
     return process.pid();
   }
 
-  boolean isAlive() {
+  /** The file that has its output. */
+  public Path log() {
+    return log;
+  }
+
+  public boolean isAlive() {
     return process.isAlive();
   }
 

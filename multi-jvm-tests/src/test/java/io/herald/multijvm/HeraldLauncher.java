@@ -18,8 +18,7 @@ final class HeraldLauncher {
   private HeraldLauncher() {}
 
   static BrokerProcess launch(LaunchOptions options, Path dataPath) throws Exception {
-    ChildProcess child =
-        ChildProcess.start(command(options, dataPath), WorkDirectory.newLog("herald"));
+    ChildProcess child = spawn(options, dataPath);
     try {
       child.awaitLine(READY, START_LIMIT);
     } catch (Exception | AssertionError isNotReady) {
@@ -35,6 +34,10 @@ final class HeraldLauncher {
             address(output, "lookup HTTP"),
             address(output, "console"));
     return new BrokerProcess(child, List.of(), addresses, dataPath, options.dataPath() == null);
+  }
+
+  static ChildProcess spawn(LaunchOptions options, Path dataPath) throws Exception {
+    return ChildProcess.start(command(options, dataPath), WorkDirectory.newLog("herald"));
   }
 
   /**

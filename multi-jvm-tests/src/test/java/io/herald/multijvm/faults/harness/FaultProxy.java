@@ -1,5 +1,6 @@
 package io.herald.multijvm.faults.harness;
 
+import io.herald.testkit.Await;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -23,6 +24,7 @@ public final class FaultProxy implements Closeable {
 
   private final InetSocketAddress target;
   private final ServerSocket listener;
+  private final Thread acceptor;
   private final Set<ProxiedConnection> connections = ConcurrentHashMap.newKeySet();
   private volatile ProxyRules rules = ProxyRules.OPEN;
   private volatile boolean isRefusing;
@@ -37,9 +39,9 @@ public final class FaultProxy implements Closeable {
     this.target = target;
     this.listener = new ServerSocket();
     listener.bind(address, BACKLOG);
-    Thread thread = new Thread(this::accept, "proxy-" + listener.getLocalPort());
-    thread.setDaemon(true);
-    thread.start();
+    this.acceptor = new Thread(this::accept, "proxy-" + listener.getLocalPort());
+    acceptor.setDaemon(true);
+    acceptor.start();
   }
 
   public InetSocketAddress address() {
@@ -107,6 +109,8 @@ public final class FaultProxy implements Closeable {
   @Override
   public void close() throws IOException {
     listener.close();
+    // The port stays bound until the blocked accept() has returned.
+    Await.until("the proxy stops accepting", () -> !acceptor.isAlive());
     cut();
   }
 }
