@@ -69,6 +69,18 @@ class ClusterEndpointsTest {
     assertThat(without.members()).last().extracting(MemberAnswer::status).isEqualTo("away");
   }
 
+  @Test
+  void aLostNodeIsListedOnlyWhileItHoldsReplicas() {
+    var lost =
+        new MemberAnswer("", "d:1", "lost", List.of(), false, "", "", "", "", "", 0, 0, List.of());
+    var cluster =
+        new ClusterAnswer("", "", "", List.of(keeper("a:1"), keeper("b:1"), keeper("c:1"), lost));
+
+    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1", "d:1")).completeCopies()).hasValue(2);
+    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1")).completeCopies()).hasValue(3);
+    assertThat(cluster.withAway(List.of()).members()).contains(lost);
+  }
+
   private MemberAnswer keeper(String address) {
     return new MemberAnswer(
         "",

@@ -21,12 +21,23 @@ public record ClusterAnswer(
     members = List.copyOf(members);
   }
 
-  /** Adds the nodes that hold replicas but have left the cluster for a planned stop. */
+  /**
+   * Adds the nodes that hold replicas but have left the cluster for a planned stop, and omits lost
+   * nodes that hold none, such as a removed node that was powered off.
+   *
+   * @param replicaNodes empty if the store is not replicated, or if they are unknown
+   */
   public ClusterAnswer withAway(List<String> replicaNodes) {
+    if (replicaNodes.isEmpty()) {
+      return this;
+    }
+    Stream<MemberAnswer> relevant =
+        members.stream()
+            .filter(node -> !node.status().equals("lost") || replicaNodes.contains(node.address()));
     List<String> present = members.stream().map(MemberAnswer::address).toList();
     Stream<MemberAnswer> away =
         replicaNodes.stream().filter(node -> !present.contains(node)).map(MemberAnswer::away);
-    return new ClusterAnswer(cluster, self, leader, Stream.concat(members.stream(), away).toList());
+    return new ClusterAnswer(cluster, self, leader, Stream.concat(relevant, away).toList());
   }
 
   /**
