@@ -346,11 +346,11 @@ final class Membership {
 
   /** Deletes this node's copy, which is no member any more. */
   void leave() throws IOException {
+    step = Admission.Step.PASS; // first, or the replica would be reported as lagging meanwhile
     if (isJoined()) {
       stopGroup();
     }
     RaftFiles.deleteAll(files);
-    step = Admission.Step.PASS;
     for (String id : ReplicaMachine.allIds(store, isMine)) {
       store.purgeHere(id).join();
     }
