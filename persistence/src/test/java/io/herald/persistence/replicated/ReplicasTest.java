@@ -511,6 +511,7 @@ class ReplicasTest extends ThreeMachines {
     Replicas replicas = machines[follower].replicas();
     Await.until("it is in sync", () -> isInSync(follower) && replicas.laggingBecause().isEmpty());
 
+    awaitEvents(machines[follower], "one"); // or the next write would be queued, and not block
     machines[follower].disk().stall();
     store(leader, 2, "two");
     Await.until("it lags", LIMIT, replicas::laggingBecause, Optional::isPresent);
