@@ -134,9 +134,10 @@ class ClusterPortsTest {
     }
     try (Socket socket = sockets.createSocket(InetAddress.getLoopbackAddress(), ports.get(0) + 1)) {
       socket.setSoTimeout(Await.limitMillis());
-      socket
-          .getOutputStream()
-          .write("\0\0\0\0\5\n\3a:1\1\0\0\0\0".getBytes(UTF_8)); // HELLO, STATUS
+      String addresses = "a:1 127.0.0.1:" + ports.get(0);
+      String hello = "\n" + (char) addresses.length() + addresses;
+      String frames = "\0\0\0\0" + (char) hello.length() + hello + "\1\0\0\0\0"; // HELLO, STATUS
+      socket.getOutputStream().write(frames.getBytes(UTF_8));
       return socket.getInputStream().read() == 0;
     } catch (IOException refused) {
       return false;
