@@ -67,8 +67,8 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
   private record Query(Kind kind, String id, List<Long> numbers, List<Position> positions) {}
 
   /** Answers another node; with nothing if it has to ask again later. */
-  static ByteBuffer answer(ByteBuffer question, ReplicaMachine machine) throws IOException {
-    Query asked = Json.read(question, Query.class);
+  static ByteBuffer answer(ByteBuffer query, ReplicaMachine machine) throws IOException {
+    Query asked = Json.read(query, Query.class);
     String id = asked.id();
     List<Long> numbers = asked.numbers();
     try {
