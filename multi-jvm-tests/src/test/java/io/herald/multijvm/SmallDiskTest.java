@@ -112,7 +112,11 @@ class SmallDiskTest {
           topic = "orders" + tried.incrementAndGet();
           return http.post("/topic/create?topic=" + topic).status() == 200
               && http.post("/channel/create?channel=c&topic=" + topic).status() == 200
-              && http.get("/stats?format=json&topic=" + topic).json().at("/topics").size() == 1;
+              && http.get("/stats?format=json&local=true&topic=" + topic)
+                      .json()
+                      .at("/topics")
+                      .size()
+                  == 1;
         });
   }
 
