@@ -28,6 +28,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -133,6 +134,7 @@ public final class Producer implements AutoCloseable {
   private final LongAdder confirmed = new LongAdder();
   private final LongAdder failed = new LongAdder();
   private final LongAdder repeated = new LongAdder();
+  private final AtomicLong ended = new AtomicLong(); // accepted messages that have an outcome
   private final Set<String> unordered = ConcurrentHashMap.newKeySet(); // topics already warned of
   private final ScheduledExecutorService clock =
       Executors.newSingleThreadScheduledExecutor(
@@ -150,8 +152,9 @@ public final class Producer implements AutoCloseable {
   private long pendingBytes;
   private long answeredBytes; // of messages whose callbacks have not run
   private long batches;
+  private long accepted; // messages
   private int turn;
-  private boolean isClosed;
+  private volatile boolean isClosed; // read without the lock by end()
 
   private Producer(Builder builder) {
     settings = builder.settings.checked();
@@ -387,6 +390,7 @@ public final class Producer implements AutoCloseable {
         return CompletableFuture.failedFuture(new RejectedExecutionException(refusal));
       }
       pendingBytes += message.bytes();
+      accepted++;
       broker = route(message);
       isWrittenHere =
           broker != null && broker.bytes <= (isAwaited ? LITTLE_BYTES : WRITTEN_AT_ONCE_BYTES);
@@ -476,6 +480,10 @@ public final class Producer implements AutoCloseable {
       }
     }
     callbacks.run(answer);
+    ended.addAndGet(answer.size());
+    if (isClosed) {
+      addAnswered(0); // wakes the threads that wait in close()
+    }
   }
 
   private void addAnswered(long bytes) {
@@ -1203,7 +1211,9 @@ public final class Producer implements AutoCloseable {
     lock.lock();
     try {
       long left = deadline - System.nanoTime();
-      while (taken() > 0 && left > 0) {
+      // A message's memory is released before its outcome is recorded, so memory alone is not
+      // enough.
+      while ((taken() > 0 || ended.get() < accepted) && left > 0) {
         left = isRoomier.awaitNanos(left);
       }
     } catch (InterruptedException e) {
@@ -1231,7 +1241,6 @@ public final class Producer implements AutoCloseable {
       avoided.values().forEach(each -> each.waiting.forEach(batch -> left.addAll(batch.messages)));
       avoided.clear();
       pendingBytes = 0;
-      isRoomier.signalAll(); // another thread may be closing, too
     } finally {
       lock.unlock();
     }
