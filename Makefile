@@ -1,4 +1,4 @@
-.PHONY: fast lint check run bench house path pictures site
+.PHONY: fast lint check run bench house path pictures site notice
 
 # The rules: every test without actors, sockets or waiting. Only in the modules with uncommitted
 # changes, if these have such tests; make fast IN= takes all modules nevertheless.
@@ -44,6 +44,10 @@ path:
 # Pictures of the console for the documentation, from a node with some traffic; takes six minutes
 pictures:
 	./mvnw -q -pl multi-jvm-tests -am test-compile exec:java@take-pictures
+
+# Regenerates NOTICE after a dependency was added or removed
+notice:
+	./mvnw -q -Plaunch,notice -pl apps -am compile
 
 # The documentation as a site with search, in target/site. Needs: apt-get install mkdocs
 site:

@@ -80,11 +80,11 @@
     <netty.version>4.2.18.Final</netty.version>
     <jackson.version>2.21.10</jackson.version>
     <slf4j.version>2.0.17</slf4j.version>
-    <logback.version>1.5.18</logback.version>
+    <logback.version>1.6.8</logback.version>
     <picocli.version>4.7.7</picocli.version>
     <tomlj.version>1.1.1</tomlj.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <bouncycastle.version>1.81</bouncycastle.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
     <re2j.version>1.8</re2j.version>
     <zstd-jni.version>1.5.7-9</zstd-jni.version>
     <nimbus-jose-jwt.version>10.11.1</nimbus-jose-jwt.version>
@@ -92,7 +92,8 @@
     <lit-html.version>3.2.1</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
     <prometheus.version>1.10.0</prometheus.version>
-    <kafka.version>4.1.1</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
+    <lz4.version>1.14.1</lz4.version>
     <opentelemetry.version>1.66.0</opentelemetry.version>
     <!-- Of the newest Spring Boot 3. Micrometer's is the one that belongs to it. -->
     <spring-boot.version>3.5.16</spring-boot.version>
@@ -299,6 +300,12 @@
         <artifactId>kafka-clients</artifactId>
         <version>${kafka.version}</version>
       </dependency>
+      <!-- For kafka-clients: the maintained fork of org.lz4:lz4-java. -->
+      <dependency>
+        <groupId>at.yawk.lz4</groupId>
+        <artifactId>lz4-java</artifactId>
+        <version>${lz4.version}</version>
+      </dependency>
       <dependency>
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
@@ -311,8 +318,10 @@
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>
-        <artifactId>bcpkix-jdk18on</artifactId>
+        <artifactId>bc-jdk18on-bom</artifactId>
         <version>${bouncycastle.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>com.google.re2j</groupId>
@@ -575,6 +584,11 @@
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
           <version>3.5.0</version>
+        </plugin>
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>license-maven-plugin</artifactId>
+          <version>2.7.1</version>
         </plugin>
         <plugin>
           <groupId>org.cyclonedx</groupId>

@@ -139,6 +139,48 @@
   </build>
 
   <profiles>
+    <!-- For make notice: writes NOTICE from the dependencies that are shipped. -->
+    <profile>
+      <id>notice</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>license-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>generate-notice</id>
+                <phase>compile</phase>
+                <goals>
+                  <goal>add-third-party</goal>
+                </goals>
+                <configuration>
+                  <fileTemplate>${project.basedir}/src/release/NOTICE.ftl</fileTemplate>
+                  <outputDirectory>${project.basedir}/..</outputDirectory>
+                  <thirdPartyFilename>NOTICE</thirdPartyFilename>
+                  <includedScopes>compile,runtime</includedScopes>
+                  <excludedScopes>test,provided,system</excludedScopes>
+                  <excludedGroups>io\.herald</excludedGroups>
+                  <failOnMissing>true</failOnMissing>
+                  <force>true</force>
+                  <!-- The name to print first, then the spellings found in POMs. -->
+                  <licenseMerges>
+                    <licenseMerge>Apache-2.0|Apache 2|Apache License 2.0|Apache License, Version 2.0|The Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0</licenseMerge>
+                    <licenseMerge>BUSL-1.1, now Apache-2.0 (see above)|BUSL-1.1</licenseMerge>
+                    <licenseMerge>BSD-2-Clause|BSD 2-Clause License</licenseMerge>
+                    <licenseMerge>BSD-3-Clause|Go License</licenseMerge>
+                    <licenseMerge>CC0-1.0|Public Domain, per Creative Commons CC0</licenseMerge>
+                    <licenseMerge>EPL-2.0|EPL 2.0</licenseMerge>
+                    <licenseMerge>GPL-2.0 with Classpath Exception|GPL2 w/ CPE</licenseMerge>
+                    <licenseMerge>MIT|The MIT License|Bouncy Castle Licence</licenseMerge>
+                  </licenseMerges>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- For ./herald release: a list of what is in it, and the library with which it shrinks jars. -->
     <profile>
       <id>release</id>

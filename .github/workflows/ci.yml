@@ -11,6 +11,9 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: '17'
+          # The last one is the default; the other is the version that the packages ship.
+          java-version: |
+            25
+            17
           cache: maven
-      - run: .ci/run
+      - run: SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run

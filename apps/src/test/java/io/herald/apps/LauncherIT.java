@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.client.Producer;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.JavaCommand;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -18,8 +19,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,7 +29,6 @@ class LauncherIT {
       Path.of(System.getProperty("herald.launcher", "../herald")).toAbsolutePath().normalize();
 
   private static final Path JAVAS = Path.of("/usr/lib/jvm");
-  private static final Pattern VERSION = Pattern.compile("JAVA_VERSION=\"(\\d+)");
 
   @TempDir private Path directory;
 
@@ -246,13 +244,9 @@ class LauncherIT {
     if (Files.isDirectory(JAVAS)) {
       try (DirectoryStream<Path> homes = Files.newDirectoryStream(JAVAS)) {
         for (Path home : homes) {
-          Path release = home.resolve("release");
-          if (!Files.isSymbolicLink(home) && Files.isReadable(release)) {
-            Matcher version = VERSION.matcher(Files.readString(release));
-            if (version.find()
-                && Integer.parseInt(version.group(1)) > Runtime.version().feature()) {
-              newer.add(home);
-            }
+          if (!Files.isSymbolicLink(home)
+              && JavaCommand.featureVersion(home) > Runtime.version().feature()) {
+            newer.add(home);
           }
         }
       }

@@ -63,7 +63,8 @@ final class ClassArchive {
     List<Path> jars = jars();
     String classPath =
         jars.stream().map(Path::toString).collect(Collectors.joining(File.pathSeparator));
-    Path archive = WorkDirectory.target().resolve(name + "-" + fingerprint(jars) + ".jsa");
+    int java = JavaCommand.featureVersion(JavaCommand.HERALD_HOME);
+    Path archive = WorkDirectory.target().resolve(name + java + "-" + fingerprint(jars) + ".jsa");
     if (!Files.exists(archive)) {
       make(archive, classPath, settings);
     }
@@ -115,7 +116,7 @@ final class ClassArchive {
   private static void make(Path archive, String classPath, List<String> settings) throws Exception {
     Path data = WorkDirectory.create();
     Path made = data.resolveSibling(data.getFileName() + ".jsa");
-    List<String> command = JavaCommand.shortLived();
+    List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-XX:+UseG1GC", "-XX:ArchiveClassesAtExit=" + made));
     command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
     command.addAll(settings);

@@ -46,7 +46,7 @@ final class HeraldLauncher {
    */
   private static List<String> command(LaunchOptions options, Path dataPath) throws Exception {
     List<String> command = new ArrayList<>(options.wrapper());
-    command.addAll(JavaCommand.shortLived());
+    command.addAll(JavaCommand.forHerald());
     command.add("-Xmx" + options.maxHeapMebibytes() + "m");
     command.add("-XX:+UseG1GC");
     command.add("-XX:+ExitOnOutOfMemoryError");

@@ -20,7 +20,7 @@ public final class HeraldTool {
 
   /** Runs one with further options of Java. */
   static Result result(List<String> options, String... arguments) throws Exception {
-    List<String> command = JavaCommand.shortLived();
+    List<String> command = JavaCommand.forHerald();
     command.addAll(options);
     command.add("-XX:+UseSerialGC");
     command.addAll(ClassArchive.options());

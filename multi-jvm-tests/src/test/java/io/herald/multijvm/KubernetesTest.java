@@ -135,7 +135,7 @@ class KubernetesTest {
     String ownHosts = "mount --bind \"$0\" /etc/hosts && exec \"$@\"";
     command.addAll(List.of("sh", "-c", ownHosts, hosts.toString(), "env"));
     variables.forEach((key, value) -> command.add(key + "=" + value));
-    command.addAll(JavaCommand.shortLived());
+    command.addAll(JavaCommand.forHerald());
     command.addAll(List.of("-Xmx256m", "--add-opens", "java.base/java.nio=ALL-UNNAMED"));
     command.addAll(ClassArchive.options());
     command.add("io.herald.apps.Main");

@@ -19,7 +19,7 @@ final class PipeProcess implements AutoCloseable {
 
   /** Starts it anew, after {@link #kill9}. */
   void restart() throws Exception {
-    List<String> command = JavaCommand.shortLived();
+    List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC"));
     command.addAll(ClassArchive.options());
     command.addAll(List.of("io.herald.apps.Main", "pipe"));
