@@ -77,8 +77,12 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   /** Subscribes a connection, and replies to it, also if the channel has stopped. */
   public record Subscribe(int partition, Subscriber consumer) implements Command {}
 
-  /** Removes a closed connection and requeues its messages in flight. */
-  public record Unsubscribe(long consumer) implements Command, NodeMessage {}
+  /**
+   * Removes a closed connection and requeues its messages in flight.
+   *
+   * @param isInterrupted Herald ended it, so these messages do not count as failed
+   */
+  public record Unsubscribe(long consumer, boolean isInterrupted) implements Command, NodeMessage {}
 
   /**
    * Passes on a consumer's commands about its messages: FIN, REQ, TOUCH and RDY.
@@ -477,7 +481,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     if (command instanceof Subscribe subscribe) {
       onSubscribe(subscribe.consumer());
     } else if (command instanceof Unsubscribe unsubscribe) {
-      ledger.removeConsumer(unsubscribe.consumer());
+      if (!unsubscribe.isInterrupted()) {
+        ledger.removeConsumer(unsubscribe.consumer());
+      }
       remove(unsubscribe.consumer());
       closeIfDeserted();
     } else if (command instanceof ConsumerGone gone) {

@@ -91,6 +91,7 @@ final class ConnectionSession {
 
   private boolean isOtherProtocol;
 
+  private boolean isDrained; // because the node stops
   private boolean hasReceivedCommand; // a complete one
 
   /** Whether a command was completed since {@link #reservation} was last updated. */
@@ -211,7 +212,7 @@ final class ConnectionSession {
       authentication.ended();
     }
     if (subscription != null) {
-      subscription.ended();
+      subscription.ended(isDrained);
     }
   }
 
@@ -566,6 +567,7 @@ final class ConnectionSession {
   }
 
   private void drain() {
+    isDrained = true;
     if (phase == SessionPhase.SUBSCRIBED) {
       stopConsuming();
       sendSettlements();

@@ -239,7 +239,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> onStopped() {
-    links.values().forEach(link -> link.channel.tell(new Channel.Unsubscribe(id)));
+    // An HTTP client cannot disconnect from its messages; it can only let them time out.
+    links.values().forEach(link -> link.channel.tell(new Channel.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
     answer.completeExceptionally(new BrokerException(Reason.EXITING, "the node is stopping"));

@@ -354,10 +354,10 @@ public final class Subscription {
     link.writtenBytes = 0;
   }
 
-  void ended() {
+  void ended(boolean isInterrupted) {
     for (Link link : links) {
       if (link != null && link.channel != null) {
-        link.channel.tell(new Channel.Unsubscribe(consumer.id()));
+        link.channel.tell(new Channel.Unsubscribe(consumer.id(), isInterrupted));
       }
     }
   }

@@ -336,6 +336,8 @@ class SubscriptionTest {
     client.session.received(Drain.INSTANCE);
     assertThat(client.frames()).containsExactly("CLOSE_WAIT");
     assertThat(client.session.isClosing()).isFalse();
+    client.session.ended();
+    expectUnsubscribes(true);
   }
 
   @Test
@@ -344,11 +346,15 @@ class SubscriptionTest {
     client.session.received(Disconnect.INSTANCE);
     assertThat(client.session.isClosing()).isTrue();
     client.session.ended();
+    expectUnsubscribes(false);
+  }
+
+  private void expectUnsubscribes(boolean isInterrupted) {
     for (TestProbe<Channel.Command> channel : channels) {
       channel.fishForMessage(
           PATIENCE,
           message ->
-              message instanceof Channel.Unsubscribe
+              message instanceof Channel.Unsubscribe left && left.isInterrupted() == isInterrupted
                   ? FishingOutcomes.complete()
                   : FishingOutcomes.continueAndIgnore());
     }

@@ -56,6 +56,20 @@ class DeadLetterPublisherTest {
     }
   }
 
+  @Test
+  void aConsumerWhoseNodeStopsUsesUpNoAttempt() {
+    try (PartitionWorld world =
+        PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
+      world.start(false, "c");
+      TestConsumer first = world.subscribe("c", 60_000).ready(1);
+      first.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, once()));
+      world.publish("innocent");
+      first.next();
+      first.interrupt();
+      assertThat(world.subscribe("c", 60_000).ready(1).next().body()).isEqualTo("innocent");
+    }
+  }
+
   private static ChannelSettings once() {
     return ChannelSettings.of(Map.of("max-attempts", "1"));
   }

@@ -105,7 +105,12 @@ public final class TestConsumer {
   }
 
   public void leave() {
-    channel.tell(new Channel.Unsubscribe(consumer.id()));
+    channel.tell(new Channel.Unsubscribe(consumer.id(), false));
+  }
+
+  /** Leaves as a consumer whose node stops. */
+  public void interrupt() {
+    channel.tell(new Channel.Unsubscribe(consumer.id(), true));
   }
 
   /** The next message, whatever it is. */
