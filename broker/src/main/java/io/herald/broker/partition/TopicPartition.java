@@ -210,6 +210,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     INSTANCE
   }
 
+  private enum FullTimeout implements Command {
+    INSTANCE
+  }
+
   private enum WriteCollected implements Command {
     INSTANCE
   }
@@ -223,9 +227,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     DELETING
   }
 
-  /** After so long, appends to a full partition do not wait for a further step that frees space. */
-  private static final long FULL_WAIT_MILLIS = 2_000;
+  /** The longest that appends wait for a full partition to free space; below append-deadline. */
+  private static final Duration FULL_WAIT = Duration.ofSeconds(8);
 
+  private final TimerScheduler<Command> timers;
   private final PartitionLog log;
   private final PartitionChannels channels;
   private final CarryOver carryOver;
@@ -242,7 +247,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private boolean isReady;
   private boolean isCollecting;
   private boolean isWaitingForRoom;
-  private long fullSinceMillis; // 0 unless appends wait for a full partition to free space
+  private boolean waitsForSpace; // appends wait for a full partition to free space
   private Phase phase = Phase.ACTIVE;
   private ActorRef<Done> replyWhenEnded; // null while active
 
@@ -256,6 +261,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       ActorRef<Topic.Command> topic) {
     super(context);
     context.setLoggerName(TopicPartition.class);
+    this.timers = timers;
     this.id = id;
     this.isEphemeral = id.topic().isEphemeral();
     this.ownership = ownership;
@@ -315,7 +321,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   public Behavior<Command> onMessage(Command command) {
     try {
       execute(command);
-      resumeIfFreed();
+      resumeIfFreed(false);
       publishStats();
       return this;
     } catch (RuntimeException failure) {
@@ -364,6 +370,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       requests.handle(ask);
     } else if (command instanceof Resumed resumed) {
       resumed.next().run();
+    } else if (command == FullTimeout.INSTANCE) {
+      resumeIfFreed(true);
     } else if (command == Housekeeping.INSTANCE) {
       onHousekeeping();
     } else if (command instanceof OfferFinished offer) {
@@ -395,10 +403,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
             ? log.refusal()
             : directory.refusal(); // the node itself may still store dead letters
     refusal = refusal == null ? log.sizeRefusal(append) : refusal;
-    if (refusal == null && fullSinceMillis == 0) {
+    if (refusal == null && !waitsForSpace) {
       refusal = refusalWhenFull();
       if (refusal != null && isFreeingSpace()) {
-        fullSinceMillis = NodeClock.millis();
+        waitsForSpace = true;
+        timers.startSingleTimer(FullTimeout.INSTANCE, FULL_WAIT);
         refusal = null;
       }
     }
@@ -428,18 +437,18 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   /** Writes or refuses the appends that have waited while a full partition freed space. */
-  private void resumeIfFreed() {
-    if (fullSinceMillis == 0 || isFreeingSpace() || phase != Phase.ACTIVE) {
+  private void resumeIfFreed(boolean isTimeout) {
+    if (!waitsForSpace || phase != Phase.ACTIVE || (isFreeingSpace() && !isTimeout)) {
       return;
     }
-    long now = NodeClock.millis();
     String refusal = refusalWhenFull();
-    if (refusal != null && isFreeingSpace() && now - fullSinceMillis < FULL_WAIT_MILLIS) {
+    if (refusal != null && isFreeingSpace() && !isTimeout) {
       return;
     }
-    fullSinceMillis = 0;
+    waitsForSpace = false;
+    timers.cancel(FullTimeout.INSTANCE);
     if (refusal != null) {
-      stats.add(REFUSED, appends.rejectNew(refusal, now));
+      stats.add(REFUSED, appends.rejectNew(refusal, NodeClock.millis()));
     }
     writeNext();
   }
@@ -459,7 +468,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
       handOverIfIdle();
-    } else if (!appends.isEmpty() && log.isWritable() && fullSinceMillis == 0 && hasRoom()) {
+    } else if (!appends.isEmpty() && log.isWritable() && !waitsForSpace && hasRoom()) {
       MessageBatch batch = appends.nextBatch(log.tail(), NodeClock.nanos());
       SegmentState stored = batch == null ? null : log.write(batch);
       if (stored != null) {
