@@ -29,6 +29,9 @@ import org.slf4j.event.Level;
  * io.herald.persistence.journal.EventWriter}, with one event per batch. The partition sends one
  * {@link Write} at a time, so this actor never stashes messages. Its state consists of a few
  * numbers and an index. Snapshots of it keep recovery short, regardless of the size of the segment.
+ *
+ * <p>After a failure it reports once and waits to be stopped; its parent starts a new one. {@link
+ * io.herald.broker.keeper.EventKeeper} explains why a restart in place is not safe.
  */
 final class LogSegment
     extends EventSourcedBehavior<LogSegment.Write, MessagesAppended, SegmentState> {
@@ -36,22 +39,23 @@ final class LogSegment
   /** Stores batches, either all or none. */
   record Write(List<MessagesAppended> events) {}
 
-  private static final BackoffSupervisorStrategy BACKOFF =
-      SupervisorStrategy.restartWithBackoff(Duration.ofMillis(200), Duration.ofSeconds(5), 0.2)
-          .withLogLevel(
-              Level.DEBUG); // Akka would log a stack trace for each actor; see StoreTrouble
+  /** Without a backoff, Akka would log a stack trace for each actor; see {@link StoreTrouble}. */
+  private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
+      SupervisorStrategy.restartWithBackoff(Duration.ofDays(1), Duration.ofDays(1), 0)
+          .withLogLevel(Level.DEBUG);
 
   private final ActorContext<Write> context;
   private final PersistencePlugins plugins;
   private final ActorRef<TopicPartition.Command> partition;
-  private boolean writing; // fields survive a restart with backoff
+  private boolean isRecovered;
+  private boolean hasFailed;
 
   private LogSegment(
       ActorContext<Write> context,
       String persistenceId,
       PersistencePlugins plugins,
       ActorRef<TopicPartition.Command> partition) {
-    super(PersistenceId.ofUniqueId(persistenceId), BACKOFF);
+    super(PersistenceId.ofUniqueId(persistenceId), WAIT_FOR_STOP);
     this.context = context;
     this.plugins = plugins;
     this.partition = partition;
@@ -61,7 +65,10 @@ final class LogSegment
       String persistenceId,
       PersistencePlugins plugins,
       ActorRef<TopicPartition.Command> partition) {
-    return Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
+    Behavior<Write> segment =
+        Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
+    // Akka's own supervisor ignores other failures, such as a rejected event.
+    return Behaviors.supervise(segment).onFailure(WAIT_FOR_STOP);
   }
 
   @Override
@@ -97,8 +104,8 @@ final class LogSegment
   @Override
   public SignalHandler<SegmentState> signalHandler() {
     return newSignalHandlerBuilder()
-        .onSignal(PreRestart.instance(), state -> failed())
-        .onSignal(RecoveryFailed.class, (state, signal) -> recoveryFailed(signal))
+        .onSignal(PreRestart.instance(), state -> failed("the journal has failed"))
+        .onSignal(RecoveryFailed.class, (state, signal) -> failed(signal.getFailure().getMessage()))
         .onSignal(
             SnapshotFailed.class,
             (state, signal) -> snapshotFailed(persistenceId().id(), signal.getFailure()))
@@ -108,30 +115,23 @@ final class LogSegment
 
   @Override
   public CommandHandler<Write, MessagesAppended, SegmentState> commandHandler() {
-    return (state, write) -> {
-      writing = true;
-      return Effect()
-          .persist(write.events())
-          .thenRun(
-              changed -> {
-                writing = false;
-                partition.tell(new TopicPartition.SegmentWritten(changed));
-              });
-    };
+    return (state, write) ->
+        Effect()
+            .persist(write.events())
+            .thenRun(changed -> partition.tell(new TopicPartition.SegmentWritten(changed)));
   }
 
-  private void failed() {
-    if (writing) {
-      writing = false;
-      StoreTrouble.tell(persistenceId().id(), "could not be written");
-      partition.tell(new TopicPartition.SegmentWriteFailed("the journal has failed"));
+  private void failed(String reason) {
+    if (hasFailed) {
+      return;
     }
-  }
-
-  private void recoveryFailed(RecoveryFailed signal) {
-    String reason = signal.getFailure().getMessage();
-    StoreTrouble.tell(persistenceId().id(), "cannot be read: " + reason);
-    partition.tell(new TopicPartition.SegmentUnreadable(reason));
+    hasFailed = true;
+    if (isRecovered) {
+      partition.tell(new TopicPartition.SegmentWriteFailed(reason));
+    } else {
+      StoreTrouble.tell(persistenceId().id(), "cannot be read: " + reason);
+      partition.tell(new TopicPartition.SegmentUnreadable(reason));
+    }
   }
 
   /** Not critical; only the next recovery takes longer. */
@@ -140,7 +140,7 @@ final class LogSegment
   }
 
   private void recovered(SegmentState state) {
-    failed();
+    isRecovered = true;
     partition.tell(new TopicPartition.SegmentRecovered(state, lastSequenceNumber(context)));
   }
 }

@@ -214,10 +214,7 @@ final class PartitionChannels {
   private void open(
       ChannelName name, List<PartitionOffset> from, long next, Consumer<StatusReply<Done>> done) {
     if (isEnding) {
-      done.accept(
-          StatusReply.error(
-              new BrokerException(
-                  Reason.NOT_AVAILABLE, "partition " + id.index() + " is being moved or deleted")));
+      done.accept(StatusReply.error(ending()));
       return;
     }
     PartitionChannel known = channels.get(name);
@@ -268,6 +265,12 @@ final class PartitionChannels {
     }
   }
 
+  /** The error for requests that need a channel, if the partition is ending; otherwise null. */
+  BrokerException ending() {
+    String reason = "partition " + id.index() + " is being moved or deleted";
+    return isEnding ? new BrokerException(Reason.NOT_AVAILABLE, reason) : null;
+  }
+
   void openAll(Set<ChannelName> names, Consumer<StatusReply<Done>> done) {
     if (names.isEmpty()) {
       done.accept(StatusReply.ack());
@@ -291,7 +294,9 @@ final class PartitionChannels {
 
   private void opened(ChannelName name, long startOffset, long replayedTo) {
     PartitionChannel opening = channels.get(name);
-    if (!isEnding) { // else the channel would never be closed
+    if (isEnding) { // a channel that started now would never be closed
+      opening.closing(() -> {});
+    } else {
       hold(); // a first channel may begin behind the messages that have waited for it
       run(name, startOffset, replayedTo);
     }
@@ -427,8 +432,8 @@ final class PartitionChannels {
 
   void close(ChannelName name, Consumer<StatusReply<Done>> done) {
     PartitionChannel channel = channels.get(name);
-    if (channel == null) {
-      done.accept(StatusReply.error(BrokerException.noChannel()));
+    if (channel == null || isEnding) {
+      done.accept(StatusReply.error(isEnding ? ending() : BrokerException.noChannel()));
       return;
     }
     channel.afterwards(() -> close(name, done), () -> close(name, channel, done));
@@ -674,7 +679,7 @@ final class PartitionChannels {
   }
 
   boolean areStopped() {
-    return channels.values().stream().noneMatch(PartitionChannel::hasActor);
+    return channels.values().stream().noneMatch(each -> each.hasActor() || each.isOpening());
   }
 
   /**
@@ -752,6 +757,10 @@ final class PartitionChannels {
 
     boolean isRunning() {
       return phase == Phase.RUNNING;
+    }
+
+    boolean isOpening() {
+      return phase == Phase.OPENING;
     }
 
     /** Starts closing; {@code closed} runs when it is closed or closing was cancelled. */

@@ -41,6 +41,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -60,7 +61,8 @@ final class PartitionLog {
   /** The error for publishers while the store does not respond. */
   static final String UNREADABLE = "the message log cannot be read, the store does not answer";
 
-  private static final Duration RECOVERY_DELAY = Duration.ofMillis(200);
+  private static final long BACKOFF_MIN_MILLIS = 200;
+  private static final long BACKOFF_MAX_MILLIS = 5_000;
 
   /**
    * With three copies, a snapshot follows after so many events, however small. Publishers wait
@@ -119,6 +121,7 @@ final class PartitionLog {
    */
   private boolean isOpenSegmentOurs;
 
+  private long backoffMillis = BACKOFF_MIN_MILLIS;
   private boolean rollFailed;
   private boolean wroteSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
@@ -260,10 +263,28 @@ final class PartitionLog {
 
   void segmentUnreadable() {
     isUnreadable = true;
+    recoverLater();
+  }
+
+  /** Replaces the segment's actor after a failure, with exponential backoff and jitter. */
+  private void recoverLater() {
+    stopSegmentActor();
+    String failed = segmentId;
+    Runnable recover =
+        () -> {
+          if (failed != null && failed.equals(segmentId) && segmentActor == null) {
+            startSegmentActor();
+          }
+        };
+    long millis = backoffMillis + ThreadLocalRandom.current().nextLong(backoffMillis / 5);
+    backoffMillis = Math.min(2 * backoffMillis, BACKOFF_MAX_MILLIS);
+    context.scheduleOnce(
+        Duration.ofMillis(millis), context.getSelf(), new TopicPartition.Resumed(recover));
   }
 
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
+    backoffMillis = BACKOFF_MIN_MILLIS;
     lastSequenceNr = reply.lastSequenceNr();
     snapshotSequenceNr = 0;
     if (writer != null) {
@@ -484,17 +505,8 @@ final class PartitionLog {
 
   /** The batch could not be stored. {@link SegmentRecovered} follows when writing may work. */
   void writeFailed(String reason) {
-    if (writer != null) { // otherwise the segment's actor recovers by itself
-      String failed = segmentId;
-      StoreTrouble.tell(failed, "could not be written: " + reason);
-      Runnable recover =
-          () -> {
-            if (failed.equals(segmentId)) {
-              startSegmentActor();
-            }
-          };
-      context.scheduleOnce(RECOVERY_DELAY, context.getSelf(), new TopicPartition.Resumed(recover));
-    }
+    StoreTrouble.tell(id.segmentPersistenceId(segmentNumber), "could not be written: " + reason);
+    recoverLater();
     writing = null;
     isDown = true; // until the segment has recovered
     isOpenSegmentOurs = false; // an abandoned write may still arrive

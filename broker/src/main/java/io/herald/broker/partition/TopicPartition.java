@@ -761,19 +761,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public void ask(ChannelTask task, Asker asker) {
       PartitionChannels.PartitionChannel channel = channels.find(task.channel());
-      if (channel == null) {
-        asker.refuse(BrokerException.noChannel());
-        return;
+      BrokerException ending = channels.ending();
+      if (channel == null || ending != null) {
+        asker.refuse(ending != null ? ending : BrokerException.noChannel());
+      } else {
+        channel.afterwards(
+            () -> ask(task, asker), () -> channel.tell(new Channel.Ask(task, asker)));
       }
-      channel.afterwards(
-          () -> ask(task, asker),
-          () -> {
-            if (channel.hasActor()) {
-              channel.tell(new Channel.Ask(task, asker));
-            } else {
-              asker.refuse(Reason.NOT_AVAILABLE, "partition " + id.index() + " is moving");
-            }
-          });
     }
 
     @Override

@@ -52,6 +52,8 @@ import java.util.function.Function;
  *                                  └───────────┘ more partitions
  * </pre>
  *
+ * <p>Commands wait unless the topic is open, so none reaches a partition that is still starting.
+ *
  * <p>Its {@link Host} determines where its partitions run and who uses it. With the embedded store,
  * partitions are its children and {@link Topics} is its only user. In a cluster with a shared
  * store, partitions and users can be on any node.
@@ -573,16 +575,29 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (expand.partitions() == partitions) {
       expand.replyTo().tell(StatusReply.ack());
     } else {
+      phase = Phase.STARTING; // from now on, or a deletion would meet partitions that are starting
       kept.persist(
           List.of(new TopicEvent.PartitionsAdded(expand.partitions())),
           () -> {
             expanding.add(expand);
-            start();
-            if (!host.isLocal()) {
-              ANNOUNCE_AGAIN_AFTER.forEach(after -> tellSelf(after, Announce.INSTANCE));
-            }
+            startAdded();
           },
-          () -> expand.refuse(BrokerException.unknown(NOT_CONFIRMED)));
+          () -> {
+            expand.refuse(BrokerException.unknown(NOT_CONFIRMED));
+            startWhatIsStored();
+          });
+    }
+  }
+
+  /** A failed write may have added the partitions; an empty write after it yields the state. */
+  private void startWhatIsStored() {
+    kept.persist(List.of(), this::startAdded, this::startWhatIsStored);
+  }
+
+  private void startAdded() {
+    start();
+    if (!host.isLocal()) {
+      ANNOUNCE_AGAIN_AFTER.forEach(after -> tellSelf(after, Announce.INSTANCE));
     }
   }
 

@@ -297,6 +297,12 @@ class FailingJournalTest {
     c.expectNothing();
   }
 
+  @Test
+  void aSegmentIsWrittenAgainAfterTheJournalHasRejectedAnEvent() {
+    PartitionWorld world = world(Limits.WIDE);
+    refusesOneAppend(world, () -> journal.rejectNextPersisted(world.id.segmentPersistenceId(1)));
+  }
+
   /** They would wait without a word for as long as Cassandra is away. */
   @Test
   void publishersAreRefusedWhileTheStoreDoesNotAnswer() {

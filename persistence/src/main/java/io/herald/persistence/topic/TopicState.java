@@ -90,6 +90,9 @@ public record TopicState(
       return withConfig(config.withTopic(config.topic().with(configured.values().byName())));
     }
     if (event instanceof ChannelConfigured configured) {
+      if (!channels.contains(configured.channel())) { // its deletion was being written
+        return withConfig(config);
+      }
       return withConfig(
           config.withChannel(
               configured.channel(),

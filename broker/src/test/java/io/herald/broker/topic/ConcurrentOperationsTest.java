@@ -1,0 +1,243 @@
+package io.herald.broker.topic;
+
+import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.Done;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.channel.HeaderFilter;
+import io.herald.broker.channel.Subscriber;
+import io.herald.broker.inspect.CheckBooks;
+import io.herald.broker.inspect.CheckBooks.ChannelBooks;
+import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.partition.PartitionWorld;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change;
+import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.TopicRequest;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekChannel;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.stats.ClientIdentity;
+import io.herald.broker.stats.ClientStats;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Volume;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Every operation on a topic and its channels, in random bursts that do not wait for answers, with
+ * real topics, partitions, channels and store. {@link TopicsModelTest} simulates these instead.
+ * Every caller gets an answer, nothing crashes, and all partitions agree afterwards. {@code
+ * -Dherald.model.seed=N} repeats the operations, but not the scheduling of threads.
+ */
+class ConcurrentOperationsTest {
+  private static final int BURSTS = Volume.of(150, 5_000);
+  private static final TopicName TOPIC = new TopicName("orders");
+  private static final List<ChannelName> CHANNELS =
+      List.of(new ChannelName("a"), new ChannelName("b"), new ChannelName("c#ephemeral"));
+
+  private enum Operation {
+    CREATE,
+    DELETE,
+    EXPAND,
+    DECLARE,
+    PAUSE,
+    EMPTY,
+    CONFIGURE,
+    PUBLISH,
+    DESCRIBE,
+    CREATE_CHANNEL,
+    CREATE_CHANNEL_IN_HISTORY,
+    DELETE_CHANNEL,
+    PAUSE_CHANNEL,
+    EMPTY_CHANNEL,
+    CONFIGURE_CHANNEL,
+    SEEK,
+    SUBSCRIBE
+  }
+
+  private PartitionWorld world;
+  private ActorRef<Topics.Command> topics;
+  private long consumers;
+
+  @BeforeEach
+  void start(@TempDir Path directory) {
+    // Tiny segments, so that operations also meet segments that are being sealed and deleted.
+    world = PartitionWorld.embedded(directory, "unused", new Limits(64, 1 << 20, Duration.ZERO, 0));
+    world.kit.spawn(LostLetters.create());
+    topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
+  }
+
+  @AfterEach
+  void stop() {
+    world.close();
+  }
+
+  @Test
+  void aTopicIsDeletedWhileItIsExpanded() {
+    create();
+    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 8, to.narrow()));
+    var deleted = send(to -> new Topics.DeleteTopic(TOPIC, to.narrow()));
+    assertThat(expanded.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
+    assertThat(deleted.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
+    assertThat(check()).hasSize(1);
+  }
+
+  @Test
+  void aSmallerExpansionDoesNotUndoALargerOne() {
+    create();
+    var larger = send(to -> new Topics.ExpandTopic(TOPIC, 4, to.narrow()));
+    var smaller = send(to -> new Topics.ExpandTopic(TOPIC, 2, to.narrow()));
+    assertThat(larger.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
+    assertThat(smaller.receiveMessage(PATIENCE).toString()).contains("cannot shrink");
+    assertThat(check()).hasSize(4);
+  }
+
+  @Test
+  void everyCallerIsAnsweredAndTheTopicStaysUsable() {
+    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    SplittableRandom random = new SplittableRandom(seed);
+    for (int burst = 0; burst < BURSTS; burst++) {
+      List<Operation> operations = new ArrayList<>();
+      try {
+        burst(random, operations);
+      } catch (RuntimeException | AssertionError e) {
+        throw new AssertionError(
+            "-Dherald.model.seed=%d, burst %d: %s".formatted(seed, burst, operations), e);
+      }
+    }
+  }
+
+  private void burst(SplittableRandom random, List<Operation> operations) {
+    List<PartitionOffset> ends = ends();
+    List<TestProbe<Object>> callers = new ArrayList<>();
+    for (int left = random.nextInt(2, 9); left > 0; left--) {
+      Operation operation = Operation.values()[random.nextInt(Operation.values().length)];
+      operations.add(operation);
+      callers.add(send(to -> command(operation, random, ends, to)));
+    }
+    if (random.nextInt(4) == 0) {
+      operations.add(Operation.DELETE);
+      callers.add(send(to -> command(Operation.DELETE, random, ends, to)));
+    }
+    for (TestProbe<Object> caller : callers) {
+      // Callers that a topic forgets are told of a timeout after 50 s.
+      String answer = caller.receiveMessage(PATIENCE).toString();
+      assertThat(answer).doesNotContain("failed", "internal error", "did not answer", "in time");
+    }
+    check();
+    callers.forEach(TestProbe::stop); // consumers leave while the next burst begins
+  }
+
+  private Topics.Command command(
+      Operation operation,
+      SplittableRandom random,
+      List<PartitionOffset> ends,
+      ActorRef<Object> to) {
+    ChannelName channel = CHANNELS.get(random.nextInt(CHANNELS.size()));
+    Map<String, String> ttl = Map.of("ttl", random.nextInt(1, 9) + "h");
+    Map<String, String> rate = Map.of("rate-limit", random.nextInt(1, 9) + "000");
+    Function<TopicRequest, Topics.Command> ask =
+        request -> new Topics.Ask(TOPIC, request, to.narrow());
+    return switch (operation) {
+      case CREATE -> new Topics.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
+      case DELETE -> new Topics.DeleteTopic(TOPIC, to.narrow());
+      case EXPAND -> new Topics.ExpandTopic(TOPIC, random.nextInt(2, 5), to.narrow());
+      case DECLARE -> ask.apply(Change.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));
+      case PAUSE -> ask.apply(new Change.PauseTopic(random.nextBoolean()));
+      case EMPTY -> ask.apply(new Change.EmptyTopic());
+      case CONFIGURE -> ask.apply(new Change.ConfigChange(Optional.empty(), ttl));
+      case PUBLISH -> {
+        var layout = Publisher.layOut(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
+        yield new Topics.Publish(TOPIC, "", -1, layout, to.narrow());
+      }
+      case DESCRIBE -> ask.apply(new DescribePartition());
+      case CREATE_CHANNEL -> ask.apply(new Change.CreateChannel(channel, List.of()));
+      case CREATE_CHANNEL_IN_HISTORY -> ask.apply(new Change.CreateChannel(channel, ends));
+      case DELETE_CHANNEL -> ask.apply(new Change.DeleteChannel(channel));
+      case PAUSE_CHANNEL -> ask.apply(new Change.PauseChannel(channel, random.nextBoolean()));
+      case EMPTY_CHANNEL -> ask.apply(new Change.EmptyChannel(channel));
+      case CONFIGURE_CHANNEL -> ask.apply(new Change.ConfigChange(Optional.of(channel), rate));
+      case SEEK -> ask.apply(new SeekChannel(channel, -1, ends, false));
+      case SUBSCRIBE -> new Topics.Subscribe(TOPIC, channel, subscriber(to));
+    };
+  }
+
+  private Subscriber subscriber(ActorRef<Object> connection) {
+    ClientStats stats = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
+    return new Subscriber(
+        ++consumers,
+        connection.narrow(),
+        stats,
+        1000,
+        Headers.Layout.NONE,
+        HeaderFilter.NONE,
+        false);
+  }
+
+  private TestProbe<Object> send(Function<ActorRef<Object>, Topics.Command> command) {
+    TestProbe<Object> caller = world.kit.createTestProbe();
+    topics.tell(command.apply(caller.ref()));
+    return caller;
+  }
+
+  private void create() {
+    TestProbe<StatusReply<Done>> caller = world.admin;
+    topics.tell(new Topics.CreateTopic(TOPIC, TopicSpec.of(1), caller.ref()));
+    world.expectDone();
+  }
+
+  private PartitionAnswers ask(TopicRequest request) {
+    TestProbe<StatusReply<PartitionAnswers>> caller = world.kit.createTestProbe();
+    topics.tell(new Topics.Ask(TOPIC, request, caller.ref()));
+    PartitionAnswers answers = caller.receiveMessage(PATIENCE).getValue();
+    caller.stop();
+    return answers;
+  }
+
+  private List<PartitionOffset> ends() {
+    create();
+    return ask(new FindPosition(SeekTarget.END, -1))
+        .as(FindPosition.Position.class)
+        .entrySet()
+        .stream()
+        .map(each -> new PartitionOffset(each.getKey(), each.getValue().end()))
+        .toList();
+  }
+
+  /** The topic can be used, and its partitions have the same durable channels. */
+  private List<List<ChannelName>> check() {
+    create();
+    List<List<ChannelName>> channels =
+        ask(new CheckBooks()).as(PartitionBooks.class).values().stream()
+            .map(
+                partition ->
+                    partition.channels().stream()
+                        .map(ChannelBooks::channel)
+                        .filter(name -> !name.isEphemeral())
+                        .toList())
+            .toList();
+    assertThat(channels).containsOnly(channels.get(0));
+    return channels;
+  }
+}
