@@ -27,6 +27,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Host;
 import io.herald.config.LoadedSettings;
+import io.herald.config.NodeClock;
 import io.herald.config.OpenFileLimit;
 import io.herald.config.Settings;
 import io.herald.http.NodeInfo;
@@ -126,6 +127,7 @@ final class Node {
             ? Optional.of(ServerTls.start(settings.tls()))
             : Optional.empty();
     directory = DataDirectory.open(settings.node().dataPath());
+    NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
     loops = new EventLoops(settings.broker().loops(), settings.broker().transport());
     ActorSystemSetup tlsBetweenNodes = keys.map(ClusterTls::setup).orElse(ActorSystemSetup.empty());

@@ -44,6 +44,7 @@ import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
+import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.lookup.actor.NodeActors;
@@ -55,7 +56,6 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.net.SocketAddress;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -122,7 +122,7 @@ public final class LocalBroker implements Broker {
     this.system = system;
     this.loops = loops;
     this.settings = settings;
-    this.stats = new BrokerStats(Instant.now(), settings.broker().memQueueSize());
+    this.stats = new BrokerStats(NodeClock.instant(), settings.broker().memQueueSize());
     this.store = store;
     this.authServers =
         settings.auth().isEnabled()
@@ -192,11 +192,12 @@ public final class LocalBroker implements Broker {
    */
   private void startSampling() {
     stats.storedHistory(StoredHistory.open(settings.node().dataPath().resolve("history")));
+    NodeClock.save(settings.node().clockFile());
     long interval = HistorySampler.INTERVAL.toMillis();
     system
         .scheduler()
         .scheduleAtFixedRate(
-            Duration.ofMillis(interval - System.currentTimeMillis() % interval),
+            Duration.ofMillis(interval - NodeClock.millis() % interval),
             HistorySampler.INTERVAL,
             this::sample,
             system.dispatchers().lookup(DispatcherSelector.fromConfig(StoredHistory.DISPATCHER)));
@@ -204,10 +205,11 @@ public final class LocalBroker implements Broker {
 
   /** Waits for stored topics, so that graphs do not begin with an empty node. */
   private void sample() {
+    NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
       stats
           .sampler()
-          .sample(System.nanoTime(), Instant.now())
+          .sample(System.nanoTime(), NodeClock.instant())
           .ifPresent(step -> stats.storedHistory().orElseThrow().add(step));
     }
   }

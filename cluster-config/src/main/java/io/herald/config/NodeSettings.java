@@ -30,6 +30,11 @@ public record NodeSettings(String nodeName, Path dataPath, LogLevel logLevel, St
       Setting.ofNsqd("log-prefix", TEXT, "[herald] ")
           .meaning("Text at the start of each log line.");
 
+  /** Where {@link NodeClock} stores the time. */
+  public Path clockFile() {
+    return dataPath.resolve("clock");
+  }
+
   private static String defaultName() {
     String host = Host.name();
     return NAME.matcher(host).matches() ? host : "herald";

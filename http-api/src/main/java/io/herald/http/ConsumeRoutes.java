@@ -14,6 +14,7 @@ import io.herald.broker.request.Change.SettleMessages;
 import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.config.NodeClock;
 import io.herald.http.answer.HttpError;
 import io.herald.http.answer.MessageAnswer;
 import io.herald.http.route.Exchange;
@@ -139,7 +140,7 @@ record ConsumeRoutes(Broker broker) {
         new ClientStats(
             exchange.remoteAddress(),
             new ClientIdentity(peer, peer, shown, 0, "", ""),
-            Instant.now());
+            NodeClock.instant());
     client.phase(SessionPhase.SUBSCRIBED);
     return client;
   }

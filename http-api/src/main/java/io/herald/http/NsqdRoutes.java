@@ -24,6 +24,7 @@ import io.herald.broker.stats.StoredHistory;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
+import io.herald.config.NodeClock;
 import io.herald.http.access.Caller;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HeraldJson;
@@ -43,7 +44,6 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -207,7 +207,7 @@ public final class NsqdRoutes implements HttpSite {
             done ->
                 isJson
                     ? Answer.json(StatsView.StatsJson.write(view, health()))
-                    : Answer.text(StatsView.StatsText.write(view, health(), Instant.now())),
+                    : Answer.text(StatsView.StatsText.write(view, health(), NodeClock.instant())),
             runtime.executor());
   }
 
@@ -247,8 +247,9 @@ public final class NsqdRoutes implements HttpSite {
             : topics.stream().map(topic -> new StoredHistory.Name(topic, channel)).toList();
     StoredHistory history = broker.stats().storedHistory().orElseThrow();
     return query.isTrue("others")
-        ? history.ofOthers(span, Set.copyOf(query.all("without")), names, points, Instant.now())
-        : history.ofThisNode(span, names, points, Instant.now());
+        ? history.ofOthers(
+            span, Set.copyOf(query.all("without")), names, points, NodeClock.instant())
+        : history.ofThisNode(span, names, points, NodeClock.instant());
   }
 
   private CompletionStage<Done> createTopic(Exchange exchange) {

@@ -1,13 +1,13 @@
 package io.herald.http;
 
 import io.herald.broker.seek.SeekTarget;
+import io.herald.config.NodeClock;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.TimeText;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.time.ZonedDateTime;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -95,7 +95,7 @@ final class SeekParameter {
 
   private static Optional<Instant> time(String text) {
     try {
-      return Optional.of(TimeText.parse(text, ZonedDateTime.now(ZoneId.systemDefault())))
+      return Optional.of(TimeText.parse(text, NodeClock.instant().atZone(ZoneId.systemDefault())))
           .filter(time -> !time.isBefore(Instant.EPOCH) && !time.isAfter(LAST));
     } catch (IllegalArgumentException none) {
       return Optional.empty();

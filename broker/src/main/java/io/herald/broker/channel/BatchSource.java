@@ -3,7 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
-import io.herald.broker.loop.NodeClock;
+import io.herald.config.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;

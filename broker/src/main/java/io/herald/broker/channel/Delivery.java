@@ -14,7 +14,6 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.LatencyWindow;
@@ -23,6 +22,7 @@ import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Unwanted;
 import io.herald.config.ClientMemory;
+import io.herald.config.NodeClock;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
@@ -71,6 +71,7 @@ final class Delivery {
   private final OldestMessage oldest;
   final BatchSource batches;
   private final MessageFetch redeliveries;
+  private final long startedMillis = NodeClock.millis();
   private final ExpiryClock expiry = new ExpiryClock();
   private final Map<Long, Outbox> outboxes = new HashMap<>();
   private final Set<Outbox> toSend = new LinkedHashSet<>();
@@ -82,7 +83,9 @@ final class Delivery {
   private final RateLimit messagesPerSecond = new RateLimit();
   private final RateLimit bytesPerSecond = new RateLimit();
   private int failuresMax = NO_LIMIT;
+  private long ttlMillis; // 0 = messages never expire
   private boolean isSkipping;
+  private boolean isTtlApplied;
   private boolean isHeld;
   private long countedBytes; // see ClientMemory.recount
   private boolean finishesUnwanted;
@@ -249,8 +252,22 @@ final class Delivery {
 
   /** Sets the maximum age of delivered messages; zero = unlimited. */
   void ttl(Duration ttl) {
-    ledger.ttl(ttl.toMillis());
+    ttlMillis = ttl.toMillis();
     expiry.ttl(ttl);
+  }
+
+  /** Lets messages expire unless the clock is in doubt; called after the time has been read. */
+  private void applyTtl() {
+    if (ttlMillis > 0 || isTtlApplied) {
+      isTtlApplied = ttlMillis > 0 && NodeClock.mayExpire(ttlMillis);
+      ledger.ttl(isTtlApplied ? ttlMillis : 0);
+    }
+  }
+
+  /** A time of a batch. One that a wrong clock has dated ahead counts from the channel's start. */
+  private long capped(long millis, MessageBatch batch, long now) {
+    long published = batch.publishedMillis();
+    return NodeClock.isFuture(published, now) ? millis - published + startedMillis : millis;
   }
 
   /**
@@ -352,6 +369,7 @@ final class Delivery {
 
   /** Offers redeliveries and unread messages to the ledger, and requests the next batch. */
   private void offerWaiting(long now) {
+    applyTtl();
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
@@ -364,7 +382,7 @@ final class Delivery {
     for (MessageBatch batch = batches.next(); batch != null; batch = batches.next()) {
       int count = (int) (Math.min(batch.endOffset(), batches.readableTo()) - ledger.readOffset());
       if (offer(batch, count, now) < count) {
-        expiry.firstUnread(batch.publishedMillis(), now);
+        expiry.firstUnread(capped(batch.publishedMillis(), batch, now), now);
         break;
       }
       expiry.unreadMoved();
@@ -431,7 +449,7 @@ final class Delivery {
             ledger.readOffset(),
             count,
             batch.deferrals(),
-            batch.publishedMillis(),
+            capped(batch.publishedMillis(), batch, now),
             now,
             this::deliver);
     if (deliveredCount > 0 && batch.baseOffset() >= replayedTo) {
@@ -476,6 +494,7 @@ final class Delivery {
       times.note(batch);
       filtered = batch;
       long now = NodeClock.millis();
+      applyTtl();
       boolean isForIt = batch.metadata().isFor(name);
       if (!ledger.admit(offset, isForIt, batch.deferrals().dueMillisOf(offset), now)) {
         return;
@@ -484,7 +503,7 @@ final class Delivery {
       Redelivery outcome =
           ledger.redeliver(
               offset,
-              batch.bornMillis(offset),
+              capped(batch.bornMillis(offset), batch, now),
               now,
               (consumer, delivered, attempts) ->
                   addToOutbox(consumer, frame(batch, position, attempts), offset, batch));

@@ -2,9 +2,9 @@ package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.ReadReply;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
+import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;

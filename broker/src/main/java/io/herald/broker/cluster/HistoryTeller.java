@@ -7,13 +7,15 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.stats.HistoryStep;
 import io.herald.broker.stats.StoredHistory;
 import io.herald.broker.wire.NodeMessage;
+import io.herald.config.NodeClock;
 import io.herald.lookup.actor.NodeActors;
 import java.util.List;
 import java.util.function.Supplier;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends this node's statistics to the other nodes every 10 s, and stores theirs. So the history of
- * a node is available while it is down.
+ * a node is available while it is down. The messages also reveal {@link ClockSkew}.
  */
 public final class HistoryTeller {
   private static final String NAME = "herald-history";
@@ -27,8 +29,11 @@ public final class HistoryTeller {
    * The statistics of a node.
    *
    * @param node the name of its history
+   * @param address of the node, for the log
+   * @param sentMillis the time of its clock, since 1970
    */
-  record Told(String node, HistoryStep step) implements NodeMessage {}
+  record Told(String node, HistoryStep step, String address, long sentMillis)
+      implements NodeMessage {}
 
   /**
    * Starts sending and receiving; call once per actor system.
@@ -37,10 +42,12 @@ public final class HistoryTeller {
    */
   public static void start(
       ActorSystem<?> system, StoredHistory history, Supplier<List<Address>> others) {
+    ClockSkew skew = new ClockSkew(LoggerFactory.getLogger(ClockSkew.class)::warn);
     system.systemActorOf(
         NodeActors.lasting(
             Behaviors.<Told>receiveMessage(
                 sample -> {
+                  skew.heard(sample.address(), sample.sentMillis());
                   history.add(sample.node(), sample.step());
                   return Behaviors.same();
                 })),
@@ -48,7 +55,12 @@ public final class HistoryTeller {
         Props.empty().withDispatcherFromConfig(StoredHistory.DISPATCHER));
     history.sendTo(
         step -> {
-          Told sample = new Told(history.self(), step.busiest(NAMES_MAX));
+          Told sample =
+              new Told(
+                  history.self(),
+                  step.busiest(NAMES_MAX),
+                  system.address().hostPort(),
+                  NodeClock.millis());
           others.get().forEach(node -> NodeActors.on(system, node.toString(), NAME).tell(sample));
         });
   }

@@ -18,6 +18,7 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.ClientMemory;
+import io.herald.config.NodeClock;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
@@ -25,7 +26,6 @@ import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.concurrent.TimeoutException;
 import scala.Tuple2;
 import scala.runtime.BoxedUnit;
@@ -116,7 +116,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
           new ClientStats(
               NetUtil.toSocketAddressString(remote),
               ClientIdentity.unknown(remoteIp),
-              Instant.now());
+              NodeClock.instant());
       context.stats().add(id, stats);
       context.connections().add(id, self);
       session =

@@ -3,7 +3,6 @@ package io.herald.broker.connection;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.OutboundQueue.Ticket;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.stats.ClientStats;
@@ -175,7 +174,7 @@ final class Publishing {
     int first = collector.count;
     collector.headers.add(command.headers(), first);
     if (command.kind() == Publish.Kind.DPUB) {
-      collector.deferNext(NodeClock.millis() + command.delayMillis());
+      collector.deferNext(command.delayMillis());
     }
     command.forEachBody(collector);
     answer(command, collector, first);
@@ -492,7 +491,7 @@ final class Publishing {
     int count;
     int bodyBytes;
     private long[] deferredIndexes = new long[0];
-    private long[] dues = new long[0];
+    private long[] delays = new long[0];
     private int deferredCount;
     private final Headers.Builder headers = new Headers.Builder();
 
@@ -521,14 +520,14 @@ final class Publishing {
       bodyBytes += length;
     }
 
-    void deferNext(long dueMillis) {
-      if (deferredCount == dues.length) {
+    void deferNext(long delayMillis) {
+      if (deferredCount == delays.length) {
         int room = Math.max(8, 2 * deferredCount);
         deferredIndexes = Arrays.copyOf(deferredIndexes, room);
-        dues = Arrays.copyOf(dues, room);
+        delays = Arrays.copyOf(delays, room);
       }
       deferredIndexes[deferredCount] = count;
-      dues[deferredCount] = dueMillis;
+      delays[deferredCount] = delayMillis;
       deferredCount++;
     }
 
@@ -536,7 +535,7 @@ final class Publishing {
       return deferredCount == 0
           ? Deferrals.NONE
           : new Deferrals(
-              Arrays.copyOf(deferredIndexes, deferredCount), Arrays.copyOf(dues, deferredCount));
+              Arrays.copyOf(deferredIndexes, deferredCount), Arrays.copyOf(delays, deferredCount));
     }
 
     byte[] layOutFrames() {

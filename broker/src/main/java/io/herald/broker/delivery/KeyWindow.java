@@ -4,6 +4,7 @@ import io.herald.protocol.message.PublishKey;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.LongPredicate;
 
 /**
  * The publish keys that a partition remembers, each with the offset of its first message. A key is
@@ -17,11 +18,18 @@ public final class KeyWindow {
 
   private final long windowMillis; // how long keys are remembered; 0 = they are ignored
   private final int keysMax; // at least 1
+  private final LongPredicate mayExpire;
   private final Map<PublishKey, First> firsts = new LinkedHashMap<>(); // oldest first
 
   private record First(long offset, long millis) {}
 
   public KeyWindow(long windowMillis, int keysMax) {
+    this(windowMillis, keysMax, age -> true);
+  }
+
+  /** A window that forgets keys by age only while {@code mayExpire} accepts that age. */
+  public KeyWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
+    this.mayExpire = mayExpire;
     this.windowMillis = windowMillis;
     this.keysMax = keysMax;
   }
@@ -32,7 +40,7 @@ public final class KeyWindow {
 
   /** Keys from before this time are forgotten at {@code nowMillis}. */
   public long fromMillis(long nowMillis) {
-    return nowMillis - windowMillis;
+    return mayExpire.test(windowMillis) ? nowMillis - windowMillis : 0;
   }
 
   public int keysMax() {

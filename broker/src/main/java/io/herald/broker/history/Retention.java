@@ -51,11 +51,11 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
    * @param finishedTo all channels have finished all messages below this offset
    */
   public List<Segment> expired(
-      ManifestState manifest, long finishedTo, long openBytes, long nowMillis) {
+      ManifestState manifest, long finishedTo, long openBytes, SegmentAges ages) {
     long bytes = manifest.sealedBytes() + openBytes;
     List<Segment> expired = new ArrayList<>();
     for (Segment segment : manifest.segments()) {
-      if (segment.endOffset() > finishedTo || !isDue(segment, manifest, bytes, nowMillis)) {
+      if (segment.endOffset() > finishedTo || !isDue(segment, manifest, bytes, ages)) {
         break;
       }
       expired.add(segment);
@@ -68,11 +68,11 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
    * The oldest segments that would be deleted if all channels had finished them, and all that have
    * been carried over. Those probably stay, so they do not count as freed space.
    */
-  public List<Segment> overdue(ManifestState manifest, long openBytes, long nowMillis) {
+  public List<Segment> overdue(ManifestState manifest, long openBytes, SegmentAges ages) {
     long bytes = manifest.sealedBytes() + openBytes;
     List<Segment> overdue = new ArrayList<>();
     for (Segment segment : manifest.segments()) {
-      if (!segment.isCarriedOver() && !isDue(segment, manifest, bytes, nowMillis)) {
+      if (!segment.isCarriedOver() && !isDue(segment, manifest, bytes, ages)) {
         break;
       }
       overdue.add(segment);
@@ -81,9 +81,9 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
     return overdue;
   }
 
-  private boolean isDue(Segment segment, ManifestState manifest, long bytes, long nowMillis) {
+  private boolean isDue(Segment segment, ManifestState manifest, long bytes, SegmentAges ages) {
     return !segment.isOpen()
-        && (segment.sealedAtMillis() + ageMillis <= nowMillis
+        && (ages.isOlder(segment, ageMillis)
             || (bytesMax > 0 && bytes >= bytesMax)
             || isFull(bytes)
             || segment.endOffset() <= manifest.droppedTo());

@@ -1,11 +1,11 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Repeatable;
+import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageId;
 import java.util.List;
 

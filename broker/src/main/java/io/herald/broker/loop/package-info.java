@@ -1,2 +1,2 @@
-/** Netty event loops that are also the executors of Akka dispatchers, and the broker's clock. */
+/** Netty event loops that are also the executors of Akka dispatchers. */
 package io.herald.broker.loop;

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.delivery.KeyWindow;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.config.NodeClock;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
@@ -33,6 +34,7 @@ final class AppendQueue {
   private final int batchBytesMax; // unless a single append is larger
   private final KeyWindow keys;
   private final Deque<Append> waiting = new ArrayDeque<>();
+  private long earliestMillis = Long.MAX_VALUE; // the start, or when the clock stepped back
   private Batch writing = new Batch();
   private long waitingSinceNanos; // the first of those waiting
   private long writingSinceNanos; // the first of those being written has waited since
@@ -70,10 +72,13 @@ final class AppendQueue {
         : keys.find(append.metadata().key().get(), nowMillis);
   }
 
-  void recovered(KeyLog stored) {
+  /** Replaces the known keys; those that a wrong clock has dated ahead count from the start. */
+  void recovered(KeyLog stored, long nowMillis) {
+    earliestMillis = Math.min(earliestMillis, nowMillis);
     keys.clear();
     for (int n = 0; n < stored.size(); n++) {
-      keys.remember(stored.key(n), stored.offset(n), stored.millis(n));
+      boolean isFuture = NodeClock.isFuture(stored.millis(n), nowMillis);
+      keys.remember(stored.key(n), stored.offset(n), isFuture ? earliestMillis : stored.millis(n));
     }
   }
 
@@ -246,7 +251,8 @@ final class AppendQueue {
      * @param keptFrom publish keys of messages below this offset are forgotten
      */
     MessageBatch stamped(int partition, long baseOffset, long timestampNanos, long keptFrom) {
-      return MessageBatch.stamped(partition, baseOffset, count, joined(), deferrals, timestampNanos)
+      Deferrals due = deferrals.startingAt(timestampNanos / NANOS_PER_MILLI);
+      return MessageBatch.stamped(partition, baseOffset, count, joined(), due, timestampNanos)
           .with(
               new BatchMetadata(
                   publishers.build(),

@@ -69,7 +69,7 @@ final class CarryOver {
   private final PartitionChannels channels;
   private final HistoryReader history;
   private boolean isBusy;
-  private long nextWhenFullMillis;
+  private long nextWhenFullMillis = Long.MIN_VALUE; // monotonic
 
   CarryOver(PartitionLog log, PartitionChannels channels, HistoryReader history) {
     this.context = log.context;
@@ -89,7 +89,7 @@ final class CarryOver {
         log.cleaner().overdue(channels.finishedTo()),
         freed -> {
           if (freed > 0) {
-            nextWhenFullMillis = 0;
+            nextWhenFullMillis = Long.MIN_VALUE;
             context.getSelf().tell(new TopicPartition.Resumed(this::housekeep));
           }
         });

@@ -7,11 +7,11 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.herald.broker.stats.DiskStats;
+import io.herald.broker.stats.LogLimit;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -121,7 +121,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private boolean isClosing;
   private boolean isTakenOver;
   private boolean isMoveLate;
-  private Instant deletionLogged = Instant.MIN;
+  private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
 
   private DiskKeeper(
       ActorContext<Command> context,
@@ -297,9 +297,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void logDeletion() {
-    Instant now = Instant.now();
-    if (now.isAfter(deletionLogged.plus(LOG_INTERVAL))) {
-      deletionLogged = now;
+    if (deletionLines.ending(System.nanoTime()) != null) {
       Level disk = reserve.fullest();
       getContext()
           .getLog()

@@ -5,8 +5,8 @@ import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreTrouble;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.topic.TopicContext;
+import io.herald.config.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -51,7 +51,7 @@ final class LogCleaner {
   private Retention retention;
   private long droppingTo;
   private long blockedBelow; // segments below are being replaced
-  private long fullCheckedMillis;
+  private long nextFullCheckMillis = Long.MIN_VALUE; // monotonic
 
   LogCleaner(PartitionLog log) {
     this.context = log.context;
@@ -88,9 +88,9 @@ final class LogCleaner {
 
   /** Tries to free space in a full partition; returns why it still refuses messages, or null. */
   String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
-    long now = NodeClock.millis();
-    if (now - fullCheckedMillis >= FULL_CHECK_MILLIS && !log.isDown()) {
-      fullCheckedMillis = now;
+    long now = NodeClock.monotonicMillis();
+    if (now >= nextFullCheckMillis && !log.isDown()) {
+      nextFullCheckMillis = now + FULL_CHECK_MILLIS;
       clean(finishedTo.getAsLong(), dropped);
     }
     Retention.Limit limit = retention.limit();
@@ -110,26 +110,25 @@ final class LogCleaner {
     if (isEphemeral || log.isDown()) {
       return;
     }
-    long now = NodeClock.millis();
-    if (log.openBytes() > 0 && log.isWritable() && isOpenSegmentInTheWay(finishedTo, now)) {
+    if (log.openBytes() > 0 && log.isWritable() && isOpenSegmentInTheWay(finishedTo)) {
       log.roll(); // it can be deleted after it has been closed
-      fullCheckedMillis = 0;
+      nextFullCheckMillis = Long.MIN_VALUE;
     }
-    deleteExpired(finishedTo, now);
+    deleteExpired(finishedTo);
     dropOldest(finishedTo, dropped);
   }
 
-  private boolean isOpenSegmentInTheWay(long finishedTo, long now) {
+  private boolean isOpenSegmentInTheWay(long finishedTo) {
     boolean isFull = retention.isFull(log.storedBytes());
-    boolean isOld = log.lastWrittenMillis() + retention.ageMillis() <= now;
+    boolean isOld = log.idleMillis() >= retention.ageMillis();
     boolean isTooLarge =
         retention.limit().dropsOldest() && log.openBytes() >= log.segmentBytesMax();
     return (finishedTo >= log.tail() && (isFull || isOld)) || (isFull && isTooLarge);
   }
 
-  private void deleteExpired(long finishedTo, long nowMillis) {
+  private void deleteExpired(long finishedTo) {
     for (Segment expired :
-        retention.expired(manifest.state(), finishedTo, log.openBytes(), nowMillis)) {
+        retention.expired(manifest.state(), finishedTo, log.openBytes(), log.ages())) {
       var unused = delete(expired);
     }
   }
@@ -194,8 +193,7 @@ final class LogCleaner {
 
   /** Those of {@link Retention#overdue} that unfinished messages keep from being deleted. */
   List<Segment> overdue(long finishedTo) {
-    return unfinished(
-        retention.overdue(manifest.state(), log.openBytes(), NodeClock.millis()), finishedTo);
+    return unfinished(retention.overdue(manifest.state(), log.openBytes(), log.ages()), finishedTo);
   }
 
   /**
@@ -269,7 +267,7 @@ final class LogCleaner {
   /** The segment's data has been deleted, or that has failed. */
   private void segmentPurged(long number, boolean isPurged) {
     if (isPurged) {
-      fullCheckedMillis = 0;
+      nextFullCheckMillis = Long.MIN_VALUE;
       Runnable done = () -> purging.remove(number);
       manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), done, done);
     } else {

@@ -11,7 +11,6 @@ import io.herald.broker.channel.ChannelSpec;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.keeper.LeaseLostException;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
@@ -25,6 +24,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.config.ChannelSettings;
+import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.lease.Ownership;
@@ -458,6 +458,12 @@ final class PartitionChannels {
       return;
     }
     channel.hasStopped();
+    if (channel.isOpening()) { // see restartAll
+      long floor = Math.max(channel.startOffset, channel.progress.get());
+      opened(name, isVolatile(name) ? floor : channel.startOffset, 0);
+      channels.get(name).unused.used(NodeClock.millis()); // unused-since may be wrong
+      return;
+    }
     if (!channel.isClosing()) {
       if (!isEnding) {
         throw new IllegalStateException("channel " + name + " failed"); // the partition restarts
@@ -535,12 +541,12 @@ final class PartitionChannels {
    * Releases held messages that are older than the topic's ttl, which a topic without channels
    * would otherwise keep forever. Existing channels receive them and let them expire.
    */
-  void expireHeld(long nowMillis) {
+  void expireHeld() {
     long ttlMillis = TopicSettings.of(config.topic().byName()).ttl().toMillis();
     if (!isHeld() || ttlMillis == 0 || isEnding) {
       return;
     }
-    long upTo = log.outlivedTo(ttlMillis, nowMillis);
+    long upTo = log.outlivedTo(ttlMillis);
     if (upTo > heldFrom) {
       holdFrom(upTo, () -> {});
     }
@@ -564,7 +570,8 @@ final class PartitionChannels {
   private void expireUnused(ChannelName name, PartitionChannel channel, long nowMillis) {
     ChannelSettings settings = ChannelSettings.of(config.of(name).byName());
     ChannelStats seen = stats.channel(name);
-    UnusedChannel.Step step = channel.unused.next(settings, seen.clientCount() > 0, nowMillis);
+    UnusedChannel.Step step =
+        channel.unused.next(settings, seen.clientCount() > 0, nowMillis, NodeClock::mayExpire);
     warnOfExpiry(name, settings, seen.partition(id.index()), step, nowMillis);
     switch (step) {
       case NONE -> {}
@@ -665,6 +672,19 @@ final class PartitionChannels {
           .warn("partition {} is full: dropped {} messages that no channel had received", id, gone);
     }
     channels.values().forEach(channel -> channel.tell(new Channel.Drop(upTo)));
+  }
+
+  /**
+   * Restarts the channels from their cursors after a step of the clock, which has invalidated every
+   * deadline in their memory. Consumers subscribe again, as they do after a move.
+   */
+  void restartAll() {
+    for (PartitionChannel channel : channels.values()) {
+      if (channel.isRunning() && !isEnding) {
+        channel.phase = PartitionChannel.Phase.OPENING;
+        channel.tell(new Channel.Move(context.getSystem().ignoreRef()));
+      }
+    }
   }
 
   void stopAll() {

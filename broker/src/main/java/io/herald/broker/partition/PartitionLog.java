@@ -10,10 +10,10 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
+import io.herald.broker.history.SegmentAges;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreTrouble;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.partition.TopicPartition.SegmentRecovered;
 import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
@@ -21,6 +21,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.stats.LogLimit;
 import io.herald.broker.topic.TopicContext;
+import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.journal.EventWriter;
@@ -127,7 +128,7 @@ final class PartitionLog {
   private long writesFrom; // messages before this were written by an earlier run of the partition
   private long latestDueMillis; // of the messages written since
   private final Deque<Deferrals> deferrals = new ArrayDeque<>(); // of them, unless all are due
-  private long lastWrittenMillis = NodeClock.millis();
+  private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
       ActorContext<TopicPartition.Command> context,
@@ -409,8 +410,14 @@ final class PartitionLog {
     return segmentState.bytes();
   }
 
-  long lastWrittenMillis() {
-    return lastWrittenMillis;
+  /** The time since the last write, or since the partition was started. */
+  long idleMillis() {
+    return NodeClock.monotonicMillis() - lastWrittenMillis;
+  }
+
+  SegmentAges ages() {
+    return new SegmentAges(
+        manifest.state(), NodeClock.millis(), idleMillis(), NodeClock::mayExpire);
   }
 
   LogCleaner cleaner() {
@@ -527,7 +534,7 @@ final class PartitionLog {
       latestDueMillis = Math.max(latestDueMillis, batch.deferrals().latestDueMillis());
     }
     cache.add(batch);
-    lastWrittenMillis = NodeClock.millis();
+    lastWrittenMillis = NodeClock.monotonicMillis();
     if (!isEphemeral && state.bytes() >= segmentBytesMax) {
       roll();
     }
@@ -579,7 +586,7 @@ final class PartitionLog {
     List<ManifestEvent> events = new ArrayList<>();
     events.add(
         new ManifestEvent.SegmentSealed(
-            tail, segmentState.bytes(), lastWrittenMillis, segmentState.index()));
+            tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
     events.add(new ManifestEvent.SegmentOpened(manifest.state().nextSegment(), tail));
     KeyLog keys = keys();
     if (keys.size() > 0 || manifest.state().keys().size() > 0) {
@@ -643,15 +650,14 @@ final class PartitionLog {
    * and assumes the longest delay that --max-defer-timeout allows now. So after a restart with a
    * lower value, messages with a longer delay can expire before they are due.
    */
-  long outlivedTo(long ttlMillis, long nowMillis) {
+  long outlivedTo(long ttlMillis) {
+    SegmentAges ages = ages();
     long upTo = 0;
     for (Segment each : manifest.state().segments()) {
-      long written = each.isOpen() ? lastWrittenMillis : each.sealedAtMillis();
-      long due =
-          each.baseOffset() >= writesFrom
-              ? latestDueMillis
-              : written + shared.broker().maxDeferTimeout().toMillis();
-      if (Math.max(written, due) + ttlMillis > nowMillis) {
+      long written = ages.writtenMillis(each);
+      long dueMax = written + shared.broker().maxDeferTimeout().toMillis();
+      long due = each.baseOffset() >= writesFrom ? Math.min(latestDueMillis, dueMax) : dueMax;
+      if (!ages.hasPassed(Math.max(written, due), ttlMillis)) {
         break;
       }
       upTo = each.isOpen() ? tail : each.endOffset();

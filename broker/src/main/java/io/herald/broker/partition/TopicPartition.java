@@ -24,7 +24,6 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.LeaseLostException;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -41,6 +40,7 @@ import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.wire.NodeMessage;
+import io.herald.config.NodeClock;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -80,7 +80,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * @param frames complete frames without id and timestamp; must not be modified afterwards
    * @param count number of messages, at least 1
    * @param bodyBytes total size of the message bodies
-   * @param deferrals delays by position, starting at 0
+   * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times:
+   *     these are set by the clock of the partition's node
    * @param metadata publisher, publish key and audience
    */
   public record Append(
@@ -206,7 +207,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Continues a request that was waiting. */
   record Resumed(Runnable next) implements Command {}
 
-  private enum Housekeeping implements Command {
+  enum Housekeeping implements Command {
     INSTANCE
   }
 
@@ -248,6 +249,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private boolean isCollecting;
   private boolean isWaitingForRoom;
   private boolean waitsForSpace; // appends wait for a full partition to free space
+  private int clockSteps = NodeClock.steps();
   private Phase phase = Phase.ACTIVE;
   private ActorRef<Done> replyWhenEnded; // null while active
 
@@ -272,7 +274,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     this.times = shared.stats().times();
     KeyWindow keys =
         new KeyWindow(
-            shared.broker().publishKeyWindow().toMillis(), shared.broker().publishKeysMax());
+            shared.broker().publishKeyWindow().toMillis(),
+            shared.broker().publishKeysMax(),
+            NodeClock::mayExpire);
     this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
@@ -426,7 +430,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private String refusalWhenFull() {
     String refusal = log.refusalWhenFull(channels::finishedTo, channels::drop);
     if (refusal != null && isReady && phase == Phase.ACTIVE) {
-      carryOver.whenFull(NodeClock.millis());
+      carryOver.whenFull(NodeClock.monotonicMillis());
     }
     return refusal;
   }
@@ -519,7 +523,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onSegmentRecovered(SegmentRecovered segment) {
     log.segmentRecovered(segment);
-    appends.recovered(log.keys());
+    appends.recovered(log.keys(), NodeClock.millis());
     if (!isReady) {
       isReady = true;
       if (log.isShared()) { // a single node starts at zero, as nsqd does
@@ -545,8 +549,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onHousekeeping() {
-    channels.expireHeld(NodeClock.millis());
-    channels.expireUnused(NodeClock.millis());
+    long now = NodeClock.millis();
+    if (isReady && clockSteps != NodeClock.steps()) {
+      clockSteps = NodeClock.steps();
+      appends.recovered(log.keys(), now);
+      channels.restartAll();
+    }
+    channels.expireHeld();
+    channels.expireUnused(now);
     log.housekeep(channels.finishedTo(), channels::drop);
     if (isReady && phase == Phase.ACTIVE) {
       carryOver.housekeep();

@@ -1,7 +1,9 @@
 package io.herald.broker.partition;
 
 import io.herald.config.ChannelSettings;
+import io.herald.config.NodeClock;
 import java.time.Duration;
+import java.util.function.LongPredicate;
 
 /**
  * Decides when a channel is deleted that has had no consumer for longer than its setting {@code
@@ -36,17 +38,21 @@ final class UnusedChannel {
     usedAt = now;
   }
 
-  Step next(ChannelSettings settings, boolean hasConsumer, long now) {
+  /** The next step; {@code mayExpire} is {@link NodeClock#mayExpire}. */
+  Step next(ChannelSettings settings, boolean hasConsumer, long now, LongPredicate mayExpire) {
     long unusedSince = settings.unusedSince().toEpochMilli();
     long limit = settings.expireUnused().toMillis();
     boolean isMarked = unusedSince > 0;
-    if (limit == 0 || hasConsumer || (isMarked && usedAt >= unusedSince)) {
+    boolean isOutdated = usedAt >= unusedSince || NodeClock.isFuture(unusedSince, now);
+    if (limit == 0 || hasConsumer || (isMarked && isOutdated)) {
       return isMarked ? Step.UNMARK : Step.NONE;
     } else if (!isMarked) {
       return Step.MARK;
     }
     boolean couldReturn = now - startedAt >= Math.min(limit / 2, RETURN_MILLIS);
-    return now >= unusedSince + limit && couldReturn ? Step.DELETE : Step.NONE;
+    return now >= unusedSince + limit && couldReturn && mayExpire.test(limit)
+        ? Step.DELETE
+        : Step.NONE;
   }
 
   /** When a channel will be deleted, if that is soon; else 0. */

@@ -3,6 +3,7 @@ package io.herald.broker.stats;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
+import io.herald.config.NodeClock;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -235,10 +236,13 @@ public final class StoredHistory {
 
   /** Deletes files whose last step is too old, including those of removed nodes. */
   private void deleteOld() throws IOException {
+    if (NodeClock.isInDoubt()) {
+      return;
+    }
     for (Path node : list(directory)) {
       for (Span span : Span.values()) {
         Duration length = Duration.ofSeconds((long) span.stepSeconds * span.steps);
-        Instant oldest = Instant.now().minus(length);
+        Instant oldest = NodeClock.instant().minus(length);
         for (Path old : files(node, span)) {
           if (Files.getLastModifiedTime(old).toInstant().isBefore(oldest)) {
             Files.delete(old);

@@ -9,7 +9,6 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.request.BrokerException;
@@ -104,10 +103,10 @@ public final class Publisher {
       return Deferrals.NONE;
     }
     long[] indexes = new long[count];
-    long[] dues = new long[count];
+    long[] delays = new long[count];
     Arrays.setAll(indexes, index -> index);
-    Arrays.fill(dues, NodeClock.millis() + deferMillis);
-    return new Deferrals(indexes, dues);
+    Arrays.fill(delays, deferMillis);
+    return new Deferrals(indexes, delays);
   }
 
   /**

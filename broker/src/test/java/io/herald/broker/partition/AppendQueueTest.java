@@ -90,12 +90,12 @@ class AppendQueueTest {
   }
 
   @Test
-  void deferralsMoveWithTheirMessages() {
+  void delaysMoveWithTheirMessagesAndBeginAtTheTimeOfTheBatch() {
     append(2, 1);
     append(1, -1);
     append(2, 0);
-    assertThat(next(100, 1).deferrals())
-        .isEqualTo(new Deferrals(new long[] {101, 103}, new long[] {99, 99}));
+    assertThat(queue.nextBatch(100, 5_000_000_000L).deferrals())
+        .isEqualTo(new Deferrals(new long[] {101, 103}, new long[] {5_099, 5_099}));
   }
 
   @Test

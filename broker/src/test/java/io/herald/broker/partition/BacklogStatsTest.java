@@ -85,7 +85,7 @@ class BacklogStatsTest {
     long due = System.currentTimeMillis() + 300;
     world.expectAppended(world.append(due, List.of("later")));
     assertThat(oldest()).isZero();
-    awaitOldest(due * MILLI, due * MILLI + 1);
+    awaitOldest(due * MILLI, Long.MAX_VALUE);
   }
 
   @Test

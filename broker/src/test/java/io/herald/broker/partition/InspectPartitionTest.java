@@ -204,9 +204,9 @@ class InspectPartitionTest {
     world.publisher.receiveMessage(PATIENCE);
     long offset = history().firstOffset();
     MessageTrace seen = trace(offset);
-    assertThat(seen.message().dueMillis()).isEqualTo(due);
+    assertThat(seen.message().dueMillis()).isGreaterThanOrEqualTo(due);
     assertThat(seen.channels().get(0).state()).isEqualTo(State.DEFERRED);
-    assertThat(seen.channels().get(0).untilMillis()).isEqualTo(due);
+    assertThat(seen.channels().get(0).untilMillis()).isEqualTo(seen.message().dueMillis());
     assertThat(seen.channels().get(0).attempts()).isZero();
   }
 
@@ -216,8 +216,8 @@ class InspectPartitionTest {
     world.open("c");
     long due = System.currentTimeMillis() + LONG;
     world.publish("now"); // nobody consumes it, so the others stay unread
-    world.expectAppended(world.append(due + 2, List.of("latest")));
-    world.expectAppended(world.append(due + 1, List.of("later", "later, too")));
+    world.expectAppended(world.append(due + LONG, List.of("latest")));
+    world.expectAppended(world.append(due, List.of("later", "later, too")));
     world.publish("next", "last");
     assertThat(bodies(PeekState.READY, 10)).containsExactly("now", "next", "last");
     assertThat(bodies(PeekState.READY, 2)).containsExactly("now", "next");
@@ -225,7 +225,7 @@ class InspectPartitionTest {
     assertThat(bodies(PeekState.DEFERRED, 1)).containsExactly("later");
     long latest = history().firstOffset() + 1;
     assertThat(inC(latest).state()).isEqualTo(State.DEFERRED);
-    assertThat(inC(latest).untilMillis()).isEqualTo(due + 2);
+    assertThat(inC(latest).untilMillis()).isGreaterThanOrEqualTo(due + LONG);
 
     assertThat(world.ask(new CancelMessage(MessageId.of(0, latest), C)))
         .isInstanceOf(PartitionReply.Answered.class);

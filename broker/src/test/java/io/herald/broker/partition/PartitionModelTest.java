@@ -168,7 +168,7 @@ class PartitionModelTest {
     Deferrals deferrals =
         random.nextInt(6) > 0
             ? Deferrals.NONE
-            : new Deferrals(new long[] {count - 1L}, new long[] {now + random.nextInt(10_000)});
+            : new Deferrals(new long[] {count - 1L}, new long[] {random.nextInt(10_000)});
     Append append =
         new Append(++lastToken, frames, count, count, deferrals, metadata, publisher.getRef());
     unanswered.put(append.token(), append);
@@ -233,12 +233,12 @@ class PartitionModelTest {
 
   private void roll() {
     store.roll(now);
-    queue.recovered(store.keys(now));
+    queue.recovered(store.keys(now), now);
   }
 
   private void recoverQueue() {
     queue = new AppendQueue(0, 20 * FRAME, new KeyWindow(windowMillis, KEYS_MAX));
-    queue.recovered(store.keys(now));
+    queue.recovered(store.keys(now), now);
   }
 
   // ---- retention, as the partition does it
@@ -261,7 +261,8 @@ class PartitionModelTest {
     ManifestState manifest = store.manifest();
     long open = store.segment().bytes();
     long finishedTo = channels.stream().mapToLong(PlayedChannel::storedFloor).min().orElseThrow();
-    for (Segment segment : rule.expired(manifest, finishedTo, open, now)) {
+    for (Segment segment :
+        rule.expired(manifest, finishedTo, open, RetentionTest.ages(manifest, now))) {
       for (PlayedChannel channel : channels) {
         assertThat(channel.hasStoredAllBelow(segment.endOffset()))
             .as("%s still needs %s", channel.name, segment)

@@ -13,6 +13,7 @@ import akka.stream.javadsl.Sink;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionReply;
@@ -25,6 +26,7 @@ import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicListener;
+import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
 import io.herald.persistence.PersistencePlugins;
@@ -48,6 +50,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -237,6 +240,26 @@ public final class PartitionWorld implements AutoCloseable {
     return topic.expectMessageClass(Topic.Ask.class, PATIENCE).request();
   }
 
+  /** All that the partition has asked its topic for since the last call. */
+  List<TopicRequest> askedOfTopic() {
+    topic.ref().tell(Topic.Wake.INSTANCE);
+    List<TopicRequest> asked = new ArrayList<>();
+    for (var told = topic.receiveMessage(PATIENCE);
+        told != Topic.Wake.INSTANCE;
+        told = topic.receiveMessage(PATIENCE)) {
+      if (told instanceof Topic.Ask ask) {
+        asked.add(ask.request());
+      }
+    }
+    return asked;
+  }
+
+  /** Runs the partition's periodic work now, and waits until its channels run. */
+  void housekeep() {
+    tell(TopicPartition.Housekeeping.INSTANCE);
+    assertThat(ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
+  }
+
   /** What the partition answers. */
   public PartitionReply ask(PartitionRequest request) {
     TestProbe<PartitionReply> asker = kit.createTestProbe();
@@ -255,7 +278,10 @@ public final class PartitionWorld implements AutoCloseable {
     return reply;
   }
 
-  /** Sends an append of these bodies; {@code dueMillis} above 0 defers all of them. */
+  /**
+   * Sends an append of these bodies; {@code dueMillis} above 0 defers them until then or a little
+   * later.
+   */
   public long append(long dueMillis, List<String> bodies) {
     return append(dueMillis, bodies, PublishMetadata.UNKNOWN);
   }
@@ -265,15 +291,16 @@ public final class PartitionWorld implements AutoCloseable {
     int bytes = bodies.stream().mapToInt(String::length).sum();
     byte[] frames = new byte[bodies.size() * MessageFrame.HEADER_BYTES + bytes];
     long[] offsets = new long[bodies.size()];
-    long[] dues = new long[bodies.size()];
+    long delay = Math.max(0, dueMillis - NodeClock.millis());
+    long[] delays = new long[bodies.size()];
     int at = 0;
     for (int n = 0; n < offsets.length; n++) {
       byte[] body = bodies.get(n).getBytes(StandardCharsets.US_ASCII);
       at = MessageFrame.layOut(frames, at, body, 0, body.length);
       offsets[n] = n;
-      dues[n] = dueMillis;
+      delays[n] = delay;
     }
-    Deferrals deferrals = dueMillis > 0 ? new Deferrals(offsets, dues) : Deferrals.NONE;
+    Deferrals deferrals = dueMillis > 0 ? new Deferrals(offsets, delays) : Deferrals.NONE;
     long token = ++lastToken;
     tell(
         new TopicPartition.Append(

@@ -218,7 +218,7 @@ class PublishOnceModelTest {
 
   private void roll() {
     store.roll(now);
-    queue.recovered(store.keys(now));
+    queue.recovered(store.keys(now), now);
   }
 
   private void crash() {
@@ -232,6 +232,6 @@ class PublishOnceModelTest {
     store.recover();
     KeyWindow window = new KeyWindow(windowMillis, keysMax);
     queue = new AppendQueue(0, 20 * (MessageFrame.HEADER_BYTES + 1), window);
-    queue.recovered(store.keys(now));
+    queue.recovered(store.keys(now), now);
   }
 }

@@ -157,7 +157,8 @@ class RetentionModelTest {
 
   /** As the partition does it; it may crash after each step and begins anew with the next one. */
   private void clean() {
-    for (Segment gone : rule.expired(manifest, finishedTo(), openBytes, now)) {
+    for (Segment gone :
+        rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))) {
       assertThat(gone.isOpen()).isFalse();
       for (NaiveChannel channel : channels) {
         assertThat(channel.floor(tail)).isGreaterThanOrEqualTo(gone.endOffset());
@@ -179,7 +180,7 @@ class RetentionModelTest {
     toldTo = manifest.droppedTo(); // at once, or by the next start
     channels.forEach(channel -> channel.drop(toldTo));
     if (random.nextInt(20) > 0) {
-      rule.expired(manifest, finishedTo(), openBytes, now)
+      rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))
           .forEach(gone -> manifest = manifest.apply(new SegmentDeleted(gone.number())));
       checkLimit();
     }

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.history.Retention;
+import io.herald.broker.history.SegmentAges;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -40,8 +41,12 @@ class RetentionTest {
     return new Retention(1_000_000, 0, new Retention.Limit("limit-bytes", limitBytes, true));
   }
 
+  static SegmentAges ages(ManifestState manifest, long nowMillis) {
+    return new SegmentAges(manifest, nowMillis, 0, age -> true);
+  }
+
   private static List<Long> expired(Retention retention, long finishedTo, long nowMillis) {
-    return retention.expired(MANIFEST, finishedTo, 50, nowMillis).stream()
+    return retention.expired(MANIFEST, finishedTo, 50, ages(MANIFEST, nowMillis)).stream()
         .map(Segment::number)
         .toList();
   }
@@ -97,9 +102,9 @@ class RetentionTest {
   void whatWasDroppedGoesAsSoonAsEveryChannelIsBehindIt() {
     ManifestState dropped = MANIFEST.apply(new ManifestEvent.MessagesDropped(100));
     Retention none = retention(1_000_000, 0, 0);
-    assertThat(none.expired(dropped, 99, 50, 30)).isEmpty();
-    assertThat(none.expired(dropped, 100, 50, 30)).hasSize(1);
-    assertThat(none.expired(dropped, 200, 50, 30)).hasSize(1);
+    assertThat(none.expired(dropped, 99, 50, ages(dropped, 30))).isEmpty();
+    assertThat(none.expired(dropped, 100, 50, ages(dropped, 30))).hasSize(1);
+    assertThat(none.expired(dropped, 200, 50, ages(dropped, 30))).hasSize(1);
   }
 
   @Test

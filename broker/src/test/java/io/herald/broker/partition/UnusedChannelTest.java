@@ -39,7 +39,7 @@ class UnusedChannelTest {
 
   /** Does what the rule says, as the topic would. */
   private Step step(boolean hasConsumer, long now) {
-    Step step = channel.next(settings(), hasConsumer, now);
+    Step step = channel.next(settings(), hasConsumer, now, age -> true);
     if (step == Step.MARK) {
       stored.put("unused-since", Instant.ofEpochMilli(now).toString());
     } else if (step == Step.UNMARK) {

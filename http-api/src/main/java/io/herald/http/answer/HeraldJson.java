@@ -14,12 +14,12 @@ import com.fasterxml.jackson.databind.cfg.EnumFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
 import io.herald.broker.wire.Shapes;
+import io.herald.config.NodeClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 
 /**
  * Reads and writes JSON. A record component {@code isInFlight} becomes the field {@code in_flight}.
@@ -67,11 +67,11 @@ public final class HeraldJson {
   }
 
   private static long millis(Age age) {
-    return Math.max(0, Duration.between(age.since(), Instant.now()).toMillis());
+    return Math.max(0, Duration.between(age.since(), NodeClock.instant()).toMillis());
   }
 
   private static Age age(long millis) {
-    return new Age(Instant.now().minusMillis(millis));
+    return new Age(NodeClock.instant().minusMillis(millis));
   }
 
   private static final class Names extends SnakeCaseStrategy {

@@ -3,12 +3,12 @@ package io.herald.http.metrics;
 import static io.herald.broker.stats.Count.*;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.herald.broker.loop.NodeClock;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
+import io.herald.config.NodeClock;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import java.util.ArrayDeque;

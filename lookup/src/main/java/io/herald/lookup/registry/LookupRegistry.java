@@ -10,6 +10,7 @@ import akka.cluster.MemberStatus;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.typed.Cluster;
+import io.herald.config.NodeClock;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import io.herald.protocol.name.ChannelName;
@@ -240,7 +241,7 @@ public final class LookupRegistry implements Directory {
 
   @Override
   public Optional<TopicAnswer> lookup(String topic) {
-    return view().lookup(topic, Instant.now());
+    return view().lookup(topic, NodeClock.instant());
   }
 
   /**
@@ -251,14 +252,15 @@ public final class LookupRegistry implements Directory {
    * @param withStandby whether to name at least two nodes in any case
    */
   public CompletionStage<Optional<TopicAnswer>> whereToConsume(String topic, boolean withStandby) {
-    List<NodeId> owners = isStoreShared() ? view().owners(topic, Instant.now()) : List.of();
+    List<NodeId> owners = isStoreShared() ? view().owners(topic, NodeClock.instant()) : List.of();
     Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
     return CompletableFuture.allOf(
             owners.stream()
                 .map(owner -> probe(owner, () -> refusing.add(owner)))
                 .toArray(CompletableFuture<?>[]::new))
         .thenApply(
-            probed -> view().whereToConsume(topic, Instant.now(), refusing, withStandby ? 2 : 1));
+            probed ->
+                view().whereToConsume(topic, NodeClock.instant(), refusing, withStandby ? 2 : 1));
   }
 
   private CompletableFuture<?> probe(NodeId node, Runnable onRefusing) {
@@ -295,7 +297,7 @@ public final class LookupRegistry implements Directory {
    */
   public boolean isRemovedFromThisNode(TopicName topic) {
     ProducerId own = ProducerId.broker(shared.self());
-    return isStoreShared() && view().hasTombstone(topic.value(), own, Instant.now());
+    return isStoreShared() && view().hasTombstone(topic.value(), own, NodeClock.instant());
   }
 
   /**
@@ -304,7 +306,7 @@ public final class LookupRegistry implements Directory {
    */
   public boolean isJustDeleted(Registration registration) {
     return isStoreShared()
-        && view().isRemovedSince(registration, Instant.now().minus(REPEATED_DELETION));
+        && view().isRemovedSince(registration, NodeClock.instant().minus(REPEATED_DELETION));
   }
 
   /**
@@ -312,7 +314,7 @@ public final class LookupRegistry implements Directory {
    * down, unreachable or stopping.
    */
   public Optional<TopicAnswer> whereToPublish(String topic) {
-    return view().whereToPublish(topic, Instant.now());
+    return view().whereToPublish(topic, NodeClock.instant());
   }
 
   @Override
@@ -335,22 +337,22 @@ public final class LookupRegistry implements Directory {
 
   @Override
   public List<NodeAnswer> nodes() {
-    return view().nodes(Instant.now());
+    return view().nodes(NodeClock.instant());
   }
 
   /** {@code GET /nodes?access=w}: those that accept publishes now. */
   public List<NodeAnswer> nodesToPublish() {
-    return view().nodesToPublish(Instant.now());
+    return view().nodesToPublish(NodeClock.instant());
   }
 
   @Override
   public List<ProducerInfo> producers() {
-    return view().producers(Instant.now());
+    return view().producers(NodeClock.instant());
   }
 
   /** {@code GET /debug}: producers by {@code category:key:subkey}. */
   public NavigableMap<String, List<DebugAnswer>> debug() {
-    return view().debug(Instant.now());
+    return view().debug(NodeClock.instant());
   }
 
   /** {@code POST /topic/create}; false if the registry is full. */

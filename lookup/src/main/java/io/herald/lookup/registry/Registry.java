@@ -14,6 +14,7 @@ import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Subscribe;
+import io.herald.config.NodeClock;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import java.io.IOException;
 import java.time.Duration;
@@ -139,7 +140,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
             : new Replica(setup.self(), rules.rowsMax(), earlier, earlier.latest() + 1);
     this.ticksPerTidying =
         Math.max(1, rules.settleAfter().dividedBy(TICK.multipliedBy(TIDYINGS_PER_SETTLING)));
-    this.membership = new RegistryMembers(setup.self(), Instant.now());
+    this.membership = new RegistryMembers(setup.self(), NodeClock.instant());
     if (setup.isGossiped()) {
       ActorRef<Replicator.Command> replicator =
           DistributedData.get(context.getSystem()).replicator();
@@ -199,7 +200,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onApply(Apply apply) {
-    Instant now = Instant.now();
+    Instant now = NodeClock.instant();
     List<Boolean> found = new ArrayList<>(apply.changes().size());
     for (RegistryChange change : apply.changes()) {
       found.add(replica.apply(change, now));
@@ -215,7 +216,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private void onHeard(long serial) {
     if (replica.parts().producer(new ProducerId(setup.self(), serial)) != null) {
-      heard.put(serial, Instant.now());
+      heard.put(serial, NodeClock.instant());
       heardIsNew = true;
     }
   }
@@ -240,7 +241,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onMembersAre(MembersAre members) {
-    if (membership.replace(members.present(), members.serving(), Instant.now())) {
+    if (membership.replace(members.present(), members.serving(), NodeClock.instant())) {
       replica.members(membership.nodes().members());
       flushSoon();
     }
@@ -269,7 +270,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onMembershipChanged(ClusterEvent.ClusterDomainEvent event) {
-    if (membership.apply(event, Instant.now())) {
+    if (membership.apply(event, NodeClock.instant())) {
       replica.members(membership.nodes().members());
       flushSoon();
     }
@@ -286,7 +287,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private void onFlush() {
     flushIsDue = false;
     publish();
-    Instant now = Instant.now();
+    Instant now = NodeClock.instant();
     replica
         .takeWritten()
         .forEach((index, part) -> writer.ifPresent(to -> to.replicate(index, part, now)));
@@ -312,7 +313,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onTick() {
-    Instant now = Instant.now();
+    Instant now = NodeClock.instant();
     heard.forEach((serial, last) -> replicateLiveness(serial, last, now));
     if (++ticks % ticksPerTidying == 0) {
       tidy(now);

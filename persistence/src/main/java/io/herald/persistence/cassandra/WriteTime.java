@@ -2,12 +2,13 @@ package io.herald.persistence.cassandra;
 
 import com.datastax.oss.driver.api.core.context.DriverContext;
 import com.datastax.oss.driver.api.core.time.TimestampGenerator;
+import io.herald.config.NodeClock;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Stamps writes with this machine's time in microseconds, each later than the one before. The
+ * Stamps writes with the {@link NodeClock} in microseconds, each later than the one before. The
  * driver's own generator loads a library for native calls, which costs a start 0.2 s of CPU time.
  */
 public final class WriteTime implements TimestampGenerator {
@@ -18,7 +19,7 @@ public final class WriteTime implements TimestampGenerator {
 
   @Override
   public long next() {
-    long micros = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
+    long micros = ChronoUnit.MICROS.between(Instant.EPOCH, NodeClock.instant());
     return last.updateAndGet(previous -> Math.max(previous + 1, micros));
   }
 

@@ -1,5 +1,6 @@
 package io.herald.persistence.lease;
 
+import io.herald.config.NodeClock;
 import io.herald.persistence.journal.DaemonThread;
 import java.time.Duration;
 import java.util.concurrent.ScheduledFuture;
@@ -22,7 +23,7 @@ public final class LeaseThread implements LeaseTime, AutoCloseable {
 
   @Override
   public long wallMillis() {
-    return System.currentTimeMillis();
+    return NodeClock.millis();
   }
 
   @Override

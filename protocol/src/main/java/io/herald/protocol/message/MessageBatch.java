@@ -199,6 +199,14 @@ public record MessageBatch(
       return new Deferrals(moved, dueMillis);
     }
 
+    /** The same deferrals with {@code millis} added to each time, which makes delays due times. */
+    public Deferrals startingAt(long millis) {
+      if (offsets.length == 0) {
+        return this;
+      }
+      return new Deferrals(offsets, Arrays.stream(dueMillis).map(each -> each + millis).toArray());
+    }
+
     /** These deferrals and {@code later} ones, whose offsets are all larger. */
     public Deferrals and(Deferrals later) {
       if (later.offsets.length == 0) {

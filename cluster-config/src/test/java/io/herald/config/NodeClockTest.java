@@ -1,4 +1,4 @@
-package io.herald.broker.loop;
+package io.herald.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
@@ -29,7 +29,7 @@ class NodeClockTest {
       system -= SECOND / 2000; // as far as clocks are slowed down to adjust them
       assertThat(clock.now()).isEqualTo(system);
     }
-    system += 10 * MINUTE;
+    system += SECOND;
     pass(MILLI);
     assertThat(clock.now()).isEqualTo(system);
   }
@@ -80,6 +80,8 @@ class NodeClockTest {
   void itFollowsWhenTheClockWasFarAhead() {
     system -= 61 * MINUTE;
     pass(MILLI);
+    clock.now();
+    pass(MINUTE);
     assertThat(clock.now()).isEqualTo(system);
     pass(SECOND);
     assertThat(clock.now()).isEqualTo(system);

@@ -1,0 +1,189 @@
+package io.herald.broker.partition;
+
+import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change.ApplyConfig;
+import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.stats.Count;
+import io.herald.config.NodeClock;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A partition with everything that depends on time, under a system clock that is wrong. */
+@Isolated("replaces the clock of the process")
+class WrongClockTest {
+  private static final Duration AGE = Duration.ofHours(5); // of retention, ttl and expire-unused
+  private static final Duration YEAR = Duration.ofDays(365);
+  private static final ChannelName UNUSED = new ChannelName("unused");
+  private static final long LONG = Duration.ofDays(1).toMillis();
+
+  private SimulatedClock clock;
+  private Path clockFile;
+  private PartitionWorld world;
+  private Instant unusedSince;
+
+  @BeforeEach
+  void start(@TempDir Path directory) {
+    clock = new SimulatedClock();
+    clockFile = directory.resolve("clock");
+    world =
+        PartitionWorld.embedded(
+            directory.resolve("data"),
+            "orders",
+            new Limits(1, 1 << 20, AGE, 0), // a segment for each message
+            "--publish-key-window=1h");
+    unusedSince = NodeClock.instant();
+    startPartition();
+  }
+
+  @AfterEach
+  void stop() {
+    world.close();
+    clock.close();
+  }
+
+  private void startPartition() {
+    world.start(false, "c", "unused");
+    configure("5h");
+  }
+
+  private void configure(String expireUnused) {
+    SettingValues unused =
+        SettingValues.of(
+            Map.of("expire-unused", expireUnused, "unused-since", unusedSince.toString()));
+    world.apply(
+        new ApplyConfig(
+            Set.of(),
+            new TopicConfig(SettingValues.of(Map.of("ttl", "5h")), Map.of(UNUSED, unused))));
+  }
+
+  private void restart(Duration error) {
+    world.drain();
+    world.stop();
+    NodeClock.save(clockFile);
+    clock.error(error);
+    clock.restart(clockFile);
+    startPartition();
+  }
+
+  /** Lets time pass, and the partition act on it. */
+  private void pass(Duration time) {
+    clock.pass(time);
+    world.housekeep();
+  }
+
+  private long stored() {
+    return world.shared.stats().partition(world.id.topic(), 0).value(Count.STORED);
+  }
+
+  private boolean isRepeat(String key) {
+    PublishMetadata once = PublishMetadata.UNKNOWN.once(PublishKey.of(key));
+    return world.expectAppended(world.append(0, List.of(key), once)).isRepeat();
+  }
+
+  @ParameterizedTest(name = "{0} days off for {1} s, from a restart on: {2}")
+  @CsvSource({
+    "365, 10, false",
+    "365, 10, true",
+    "-365, 10, false",
+    "-365, 10, true",
+    "7, 10, true",
+    "365, 120, false",
+    "365, 120, true"
+  })
+  void nothingIsDeletedAndNothingStopsForGood(int days, int seconds, boolean isRestarted) {
+    pass(Duration.ofHours(2));
+    assertThat(isRepeat("before")).isFalse();
+    if (isRestarted) {
+      restart(Duration.ofDays(days));
+    } else {
+      clock.error(Duration.ofDays(days));
+    }
+    pass(Duration.ofSeconds(seconds));
+    assertThat(isRepeat("before")).isTrue();
+    assertThat(isRepeat("during")).isFalse();
+    pass(Duration.ZERO);
+    clock.error(Duration.ZERO);
+    pass(Duration.ofMinutes(2));
+    pass(Duration.ofHours(2));
+    world.publish("after");
+    assertThat(world.askedOfTopic()).doesNotContain(new DeleteChannel(UNUSED));
+    assertThat(world.subscribe("c", LONG).ready(9).consume(3))
+        .containsExactly("before", "during", "after");
+    assertThat(stored()).isEqualTo(3);
+
+    pass(AGE.plusHours(1));
+    assertThat(isRepeat("during")).as("the key has expired").isFalse();
+    configure("6h"); // wakes the channel without consumers, whose timer does not see time pass
+    Await.until("ttl and retention have deleted the old messages", this::stored, left -> left == 1);
+  }
+
+  @Test
+  void aChannelExpiresAfterARestartWithTheRightClock() {
+    pass(AGE.minusHours(2));
+    restart(Duration.ZERO);
+    pass(Duration.ofHours(2));
+    assertThat(world.askedOfTopic()).contains(new DeleteChannel(UNUSED));
+  }
+
+  @Test
+  void aChannelThatIsUnusedSinceNextYearIsMarkedAgain() {
+    unusedSince = unusedSince.plus(YEAR);
+    configure("5h");
+    pass(Duration.ZERO);
+    assertThat(world.askedOfTopic())
+        .contains(new ConfigChange(Optional.of(UNUSED), Map.of("unused-since", "")));
+  }
+
+  @Test
+  void aShortJumpDeliversNothingEarly() {
+    TestConsumer consumer = world.subscribe("c", LONG).ready(9);
+    world.expectAppended(world.append(NodeClock.millis() + 300_000, List.of("deferred")));
+    world.publish("in flight");
+    assertThat(consumer.next().body()).isEqualTo("in flight");
+    clock.error(YEAR);
+    pass(Duration.ofSeconds(10));
+    world.publish("next");
+    assertThat(consumer.next().body()).isEqualTo("next");
+    consumer.expectNothing();
+  }
+
+  @Test
+  void aMessageInFlightDoesNotWaitAYearForItsTimeout() {
+    clock.error(YEAR);
+    pass(Duration.ofMinutes(2));
+    world.open("e#ephemeral");
+    List<String> names = List.of("c", "e#ephemeral");
+    List<TestConsumer> consumers = names.stream().map(n -> world.subscribe(n, LONG)).toList();
+    world.publish("in flight");
+    consumers.forEach(consumer -> consumer.ready(1).next());
+    clock.error(Duration.ZERO);
+    pass(Duration.ofMinutes(2));
+    consumers.forEach(each -> each.connection.expectMessageClass(ChannelMoved.class, PATIENCE));
+    for (String name : names) {
+      assertThat(world.subscribe(name, LONG).ready(1).consume(1)).containsExactly("in flight");
+    }
+  }
+}
