@@ -17,6 +17,8 @@ import java.util.Map;
  * @param headers names and texts beside the body
  * @param body the bytes
  * @param receipt receives the outcome
+ * @param isWrapped whether a step has put a body that was no JSON object into a field of one; steps
+ *     that remove fields cannot see what that text contains
  */
 @SuppressWarnings("ArrayRecordComponent") // two items are never compared
 public record Item(
@@ -26,7 +28,19 @@ public record Item(
     int attempts,
     Map<String, String> headers,
     byte[] body,
-    Receipt receipt) {
+    Receipt receipt,
+    boolean isWrapped) {
+
+  public Item(
+      String topic,
+      String id,
+      long timestampNanos,
+      int attempts,
+      Map<String, String> headers,
+      byte[] body,
+      Receipt receipt) {
+    this(topic, id, timestampNanos, attempts, headers, body, receipt, false);
+  }
 
   public Item(
       String topic, String id, long timestampNanos, int attempts, byte[] body, Receipt receipt) {
@@ -34,15 +48,20 @@ public record Item(
   }
 
   public Item withBody(byte[] changed) {
-    return new Item(topic, id, timestampNanos, attempts, headers, changed, receipt);
+    return new Item(topic, id, timestampNanos, attempts, headers, changed, receipt, isWrapped);
+  }
+
+  /** A copy whose body is a JSON object around the former body. */
+  public Item wrappedIn(byte[] object) {
+    return new Item(topic, id, timestampNanos, attempts, headers, object, receipt, true);
   }
 
   public Item withHeaders(Map<String, String> changed) {
-    return new Item(topic, id, timestampNanos, attempts, changed, body, receipt);
+    return new Item(topic, id, timestampNanos, attempts, changed, body, receipt, isWrapped);
   }
 
   public Item withTopic(String changed) {
-    return new Item(changed, id, timestampNanos, attempts, headers, body, receipt);
+    return new Item(changed, id, timestampNanos, attempts, headers, body, receipt, isWrapped);
   }
 
   public String text() {

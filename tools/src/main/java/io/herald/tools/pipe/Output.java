@@ -43,8 +43,9 @@ public interface Output {
    *
    * @param items what has piled up, in order; at least one, at most {@link #batchMax}
    * @return completes when they are durable (fsynced, acknowledged or indexed), with the refused
-   *     ones. Fails if the destination is unreachable; then all items are retried after a growing
-   *     pause.
+   *     ones. Fails with an {@link IOException} if the destination is unreachable; then all items
+   *     are retried after a growing pause. Any other failure is blamed on an item ({@link
+   *     MessageFault}): the pipe writes smaller batches until it has found it, and rejects it.
    */
   CompletionStage<List<Refusal>> write(List<Item> items);
 

@@ -46,6 +46,9 @@ public final class Pipe implements AutoCloseable {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final Duration LONGEST_DELAY = Duration.ofMinutes(15);
 
+  /** Inputs limit the bytes that they read, but not what decompression makes of them. */
+  private static final long BATCH_BYTES = 8 << 20;
+
   /** Items that a step delays go on in portions of so much time. */
   private static final long PORTION_NANOS = Duration.ofMillis(50).toNanos();
 
@@ -158,8 +161,7 @@ public final class Pipe implements AutoCloseable {
         .mapAsync(1, this::whenDue)
         .filter(items -> !items.isEmpty())
         .mapConcat(this::inBatches)
-        .batchWeighted(
-            output.batchMax(), items -> (long) items.size(), ArrayList<Item>::new, Pipe::joined)
+        .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
         .mapAsyncUnordered(output.parallelism(), items -> write(items, FIRST_PAUSE))
         .runWith(Sink.ignore(), system)
         .whenComplete(this::end);
@@ -182,19 +184,22 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
+  /** Runs the steps on items up to {@link #BATCH_BYTES} of results; the others wait in the feed. */
   private List<Portion> passed(List<Item> items) {
-    received.add(items.size());
     reachedNanos.compareAndSet(0, items.get(0).timestampNanos());
     long now = System.nanoTime();
     if (steps.isEmpty()) {
+      received.add(items.size());
       return List.of(new Portion(items, now));
     }
     List<Portion> portions = new ArrayList<>(1);
     List<Item> together = new ArrayList<>(items.size());
+    long bytes = 0;
     long first = 0;
     long last = 0;
-    for (Item item : items) {
-      Optional<Item> passed = pass(item);
+    int count = 0;
+    while (count < items.size() && bytes < BATCH_BYTES) {
+      Optional<Item> passed = pass(items.get(count++));
       if (passed.isEmpty()) {
         continue;
       }
@@ -206,6 +211,11 @@ public final class Pipe implements AutoCloseable {
       first = together.isEmpty() ? delay : first;
       last = Math.max(last, delay);
       together.add(passed.get());
+      bytes += passed.get().body().length;
+    }
+    received.add(count);
+    if (count < items.size()) {
+      feed.offer(Integer.MIN_VALUE, items.subList(count, items.size())); // before all others
     }
     portions.add(new Portion(together, now + last));
     return portions;
@@ -234,20 +244,25 @@ public final class Pipe implements AutoCloseable {
 
   private Optional<Item> pass(Item item) {
     Optional<Item> changed = Optional.of(item);
-    try {
-      for (Step step : steps) {
+    for (Step step : steps) {
+      try {
         changed = step.apply(changed.get());
-        if (changed.isEmpty()) {
-          dropped.increment();
-          item.receipt().stored();
-          return changed;
-        }
+      } catch (Step.ImpossibleException e) {
+        giveUp(item, e.getMessage());
+        return Optional.empty();
+      } catch (LinkageError e) {
+        throw e; // it would reject every message
+      } catch (RuntimeException | Error e) {
+        giveUp(item, MessageFault.reason(step, e));
+        return Optional.empty();
       }
-      return changed;
-    } catch (Step.ImpossibleException e) {
-      giveUp(item, e.getMessage());
-      return Optional.empty();
+      if (changed.isEmpty()) {
+        dropped.increment();
+        item.receipt().stored();
+        break;
+      }
     }
+    return changed;
   }
 
   private List<List<Item>> inBatches(List<Item> items) {
@@ -262,6 +277,15 @@ public final class Pipe implements AutoCloseable {
     return batches;
   }
 
+  /** A batch is full when it has the output's number of items, or {@link #BATCH_BYTES}. */
+  private long weight(List<Item> items) {
+    long bytes = 0;
+    for (Item item : items) {
+      bytes += item.body().length;
+    }
+    return Math.max(items.size(), bytes * output.batchMax() / BATCH_BYTES);
+  }
+
   private static List<Item> joined(List<Item> items, List<Item> more) {
     items.addAll(more);
     return items;
@@ -269,14 +293,32 @@ public final class Pipe implements AutoCloseable {
 
   private CompletionStage<Done> write(List<Item> items, Duration pause) {
     standstill.asked(System.nanoTime());
-    return output
-        .write(items)
+    return written(items)
         .handle(
             (refusals, failure) -> {
               standstill.answered(System.nanoTime());
               return settled(items, refusals, failure, pause);
             })
         .thenCompose(next -> next);
+  }
+
+  private CompletionStage<List<Output.Refusal>> written(List<Item> items) {
+    try {
+      return output.write(items);
+    } catch (RuntimeException | Error e) {
+      return CompletableFuture.failedStage(e);
+    }
+  }
+
+  /** Finds the items that an output fails on by bisection, and rejects only those. */
+  private CompletionStage<Done> isolate(List<Item> items, Throwable failure, Duration pause) {
+    if (items.size() == 1) {
+      String reason = MessageFault.reason(output, failure);
+      return settled(items, List.of(new Output.Refusal(items.get(0), reason, true)), null, pause);
+    }
+    int middle = items.size() / 2;
+    return write(items.subList(0, middle), pause)
+        .thenCompose(done -> write(items.subList(middle, items.size()), pause));
   }
 
   /**
@@ -297,6 +339,9 @@ public final class Pipe implements AutoCloseable {
       Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
       if (reason instanceof Output.GoneException) {
         return CompletableFuture.failedStage(reason);
+      }
+      if (MessageFault.is(reason)) {
+        return isolate(items, reason, pause);
       }
       refused.add(items.size());
       if (warn(explained(reason) + "; retrying")) {

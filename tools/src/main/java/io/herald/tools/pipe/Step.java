@@ -27,7 +27,7 @@ public interface Step {
    *
    * @return the item, a changed copy, or nothing if it is to be dropped
    * @throws ImpossibleException if it cannot be changed; it is treated like one that the output
-   *     rejects for good
+   *     rejects for good, and so is an item that causes any other exception
    */
   Optional<Item> apply(Item item) throws ImpossibleException;
 

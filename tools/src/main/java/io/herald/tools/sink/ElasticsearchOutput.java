@@ -158,6 +158,9 @@ public final class ElasticsearchOutput implements Output {
     } else if (user != null) {
       authorization = "Basic " + Base64.getEncoder().encodeToString(secret(user).getBytes(UTF_8));
     }
+    require( // else each request would fail, and its messages be rejected
+        authorization == null || authorization.chars().allMatch(c -> c >= ' ' && c <= '~'),
+        "--api-key must be one line of ASCII");
   }
 
   @Override

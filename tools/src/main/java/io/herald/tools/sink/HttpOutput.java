@@ -40,6 +40,9 @@ public final class HttpOutput implements Output {
   private static final String BODY = "%s";
   private static final int OK = 200;
 
+  /** Servers accept no longer URLs, and some close the connection instead of answering 414. */
+  private static final int GET_BYTES_MAX = 1 << 20;
+
   /**
    * Statuses that blame the message, so a retry cannot help: malformed, too large, of a wrong type.
    */
@@ -179,6 +182,7 @@ public final class HttpOutput implements Output {
     require(contentType.equals(BINARY) || !posts.isEmpty(), "--content-type only used with --post");
     require(!contentType.isEmpty(), "--content-type requires a value when used");
     headers.forEach(HttpOutput::header);
+    require(HEADER_TEXT.matcher(contentType).matches(), "--content-type must be one line of ASCII");
     posts.forEach(HttpTargets::check);
     gets.forEach(url -> HttpTargets.check(url.replace(BODY, "").replace("%%", "%")));
   }
@@ -231,6 +235,10 @@ public final class HttpOutput implements Output {
     Item item = items.get(0);
     if (sample < 1 && ThreadLocalRandom.current().nextDouble() > sample) {
       return CompletableFuture.completedStage(List.of());
+    }
+    if (!gets.isEmpty() && item.body().length > GET_BYTES_MAX) {
+      return CompletableFuture.completedStage(
+          List.of(new Refusal(item, "is too large for a URL; use --post", true)));
     }
     long start = System.nanoTime();
     return send(item, start)

@@ -20,8 +20,10 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.InterruptException;
+import org.apache.kafka.common.errors.InvalidTimestampException;
 import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.RecordBatchTooLargeException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
@@ -117,11 +119,13 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   private List<Future<RecordMetadata>> send(List<Item> items) throws IOException {
+    // All rows first, so that nothing is sent twice if the pipe has to look for an invalid item.
+    List<ProducerRecord<byte[], byte[]>> rows = items.stream().map(this::row).toList();
     List<Future<RecordMetadata>> answers = new ArrayList<>(items.size());
     Map<String, Future<RecordMetadata>> unknown = new HashMap<>();
     try {
-      for (Item item : items) {
-        ProducerRecord<byte[], byte[]> row = row(item);
+      producer = producer == null ? newProducer() : producer;
+      for (ProducerRecord<byte[], byte[]> row : rows) {
         Future<RecordMetadata> answer = unknown.get(row.topic());
         if (answer == null) {
           answer = producer.send(row);
@@ -131,9 +135,11 @@ public final class KafkaOutput extends BlockingOutput {
         }
         answers.add(answer);
       }
-    } catch (KafkaException e) { // it is of no use any more, as after a failed authorization
-      producer.close(Duration.ZERO);
-      producer = newProducer();
+    } catch (KafkaException | IllegalStateException e) {
+      if (producer != null) { // it is of no use any more, as after a failed authorization
+        producer.close(Duration.ZERO);
+        producer = null;
+      }
       throw new IOException(reason(e), e);
     }
     return answers;
@@ -173,6 +179,8 @@ public final class KafkaOutput extends BlockingOutput {
   private static boolean isFinal(Throwable failure) {
     return failure instanceof RecordTooLargeException
         || failure instanceof RecordBatchTooLargeException
+        || failure instanceof InvalidRecordException
+        || failure instanceof InvalidTimestampException
         || failure instanceof InvalidTopicException;
   }
 

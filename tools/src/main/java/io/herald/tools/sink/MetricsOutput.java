@@ -45,6 +45,9 @@ public final class MetricsOutput implements Output {
   private static final String NONE = "none";
   private static final String OTHER = "other";
 
+  /** Longer label values are truncated: each is kept in memory, and must fit into a datagram. */
+  private static final int LABEL_LENGTH_MAX = 256;
+
   @Option(
       names = "--count",
       paramLabel = "NAME",
@@ -183,7 +186,8 @@ public final class MetricsOutput implements Output {
     String[] values = new String[labelPaths.size()];
     for (int i = 0; i < values.length; i++) {
       String text = labelPaths.get(i).text(object);
-      values[i] = text == null ? NONE : text;
+      values[i] =
+          text == null ? NONE : text.substring(0, Math.min(text.length(), LABEL_LENGTH_MAX));
     }
     List<String> key = Arrays.asList(values);
     if (!series.contains(key)) {

@@ -74,7 +74,6 @@ final class FollowedFile {
   private LineJoiner joiner; // null if each line is a message
   private long readTo;
   private long lastReadNanos;
-  private long tooLong;
 
   private final ArrayDeque<Line> unstored = new ArrayDeque<>(); // guarded by itself
   private long storedTo; // guarded by unstored
@@ -402,7 +401,6 @@ final class FollowedFile {
     encoding = LineEncoding.of(target.encoding(), first);
     int unit = encoding.lineFeed().length;
     buffers.clear();
-    tooLong = 0;
     texts = buffer(1, 0);
     boolean isOfContainer = ContainerLog.Line.isIn(first);
     LineBuffer raw =
@@ -515,10 +513,7 @@ final class FollowedFile {
 
   /** The number of lines longer than allowed since the last call. */
   long takeTooLong() {
-    long all = buffers.stream().mapToLong(LineBuffer::tooLong).sum();
-    long found = all - tooLong;
-    tooLong = all;
-    return found;
+    return buffers.stream().mapToLong(LineBuffer::takeTooLong).sum();
   }
 
   /** Completes the head from the bytes that were read, because the file may have changed since. */

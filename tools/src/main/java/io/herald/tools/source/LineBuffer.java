@@ -69,7 +69,10 @@ final class LineBuffer {
     return line;
   }
 
-  long tooLong() {
-    return tooLong;
+  /** The number of lines longer than allowed since the last call. */
+  long takeTooLong() {
+    long found = tooLong;
+    tooLong = 0;
+    return found;
   }
 }

@@ -52,10 +52,22 @@ final class LineIntake {
     return window.awaitRoom();
   }
 
+  /** An item whose body is {@code line}, which is also what the rejects get. */
   Item item(String topic, byte[] line) {
     long number = count.incrementAndGet();
     String id = run + "-" + Long.toHexString(number);
     return new Item(topic, id, now(), 1, line, new Line(number, line));
+  }
+
+  /** Rejects a line that cannot become an item. */
+  void reject(byte[] line, String reason) {
+    reject(count.incrementAndGet(), line, reason);
+  }
+
+  private void reject(long number, byte[] line, String reason) {
+    if (!rejects.keep("line " + number + " of " + name, line, reason)) {
+      feed.fail(new IOException("not all lines of " + name + " could be stored: " + reason));
+    }
   }
 
   /** Moves the items to the feed, and leaves the list empty. */
@@ -83,9 +95,7 @@ final class LineIntake {
 
     @Override
     public void impossible(String reason) {
-      if (!rejects.keep("line " + number + " of " + name, line, reason)) {
-        feed.fail(new IOException("not all lines of " + name + " could be stored: " + reason));
-      }
+      reject(number, line, reason);
       stored();
     }
   }

@@ -52,7 +52,7 @@ final class LineOptions {
   @Option(
       names = "--rejects",
       paramLabel = "FILE",
-      description = "File for lines that the output rejects for good.")
+      description = "File for lines that a step or the output rejects for good.")
   private Path rejects;
 
   int rank() {

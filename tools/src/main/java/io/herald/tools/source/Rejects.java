@@ -6,26 +6,38 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes lines that the output rejects for good to a file. */
+/**
+ * Writes lines that a step or the output rejects for good to a file. They still have the fields
+ * that steps were to remove or encrypt, so only its owner may read a new file.
+ */
 final class Rejects implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Rejects.class);
-  private static final int LOGGED_EACH = 1_000;
 
   private final Path file;
   private final FileChannel channel;
   private final LogThrottle warnings = new LogThrottle();
+  private final LogThrottle rejections = new LogThrottle();
   private long count; // guarded by this
 
   /** Opens the file. With null, rejected lines are only counted and logged. */
   Rejects(Path file) throws IOException {
     this.file = file;
-    this.channel =
-        file == null
-            ? null
-            : FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    this.channel = file == null ? null : open(file);
+  }
+
+  private static FileChannel open(Path file) throws IOException {
+    Set<StandardOpenOption> options = Set.of(StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    return file.getFileSystem().supportedFileAttributeViews().contains("posix")
+        ? FileChannel.open(
+            file,
+            options,
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))
+        : FileChannel.open(file, options);
   }
 
   boolean areWanted() {
@@ -35,9 +47,9 @@ final class Rejects implements AutoCloseable {
   /** Writes a line, which {@code what} names in the log; returns whether it is kept. */
   synchronized boolean keep(String what, byte[] line, String reason) {
     boolean isKept = channel != null && isWritten(line);
-    if (count % LOGGED_EACH == 0) {
+    if (rejections.isDue()) {
       LOG.warn(
-          "the output rejected {} for good: {}; {}{}",
+          "rejected {} for good: {}; {}{}",
           what,
           reason,
           isKept
@@ -72,6 +84,9 @@ final class Rejects implements AutoCloseable {
 
   @Override
   public synchronized void close() throws IOException {
+    if (count > 1) { // not each of them was logged
+      LOG.warn("{} lines were rejected in all", count);
+    }
     if (channel != null) {
       channel.force(false);
       channel.close();

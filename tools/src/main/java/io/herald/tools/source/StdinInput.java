@@ -89,6 +89,8 @@ public final class StdinInput implements Input {
       offer(() -> splitter.end(this::addLine));
     } catch (IOException e) {
       feed.fail(new IOException("standard input cannot be read: " + e.getMessage(), e));
+    } catch (RuntimeException | Error e) { // or the pipe would wait forever
+      feed.fail(new IOException("stopped reading standard input: " + e, e));
     } catch (InterruptedException e) {
       LOG.debug("interrupted while reading standard input");
     }
@@ -96,7 +98,7 @@ public final class StdinInput implements Input {
       timer.cancel();
       offer(() -> joiner.end(this::addRecord));
     }
-    long tooLong = buffer.tooLong() + texts.tooLong();
+    long tooLong = buffer.takeTooLong() + texts.takeTooLong();
     if (tooLong > 0) {
       feed.fail(new IOException(tooLong + " lines were longer than --max-line"));
     }

@@ -3,11 +3,12 @@ package io.herald.tools.source;
 import java.util.function.Consumer;
 
 /**
- * Finds messages in a stream of syslog (RFC 6587 and 5425). Both ways may alternate:
+ * Finds messages in a stream of syslog (RFC 6587 and 5425). These ways may alternate:
  *
  * <pre>
  *   LENGTH SP MESSAGE     octet counting: begins with a digit
- *   MESSAGE LF            all others
+ *   MESSAGE LF            most others
+ *   MESSAGE NUL           Python's SysLogHandler, and the C library
  * </pre>
  */
 final class SyslogFrames {
@@ -93,7 +94,7 @@ final class SyslogFrames {
 
   private int line(byte[] bytes, int at, int length) {
     int end = at;
-    while (end < length && bytes[end] != '\n') {
+    while (end < length && bytes[end] != '\n' && bytes[end] != 0) {
       end++;
     }
     buffer.add(bytes, at, end);

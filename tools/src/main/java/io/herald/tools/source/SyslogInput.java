@@ -10,6 +10,7 @@ import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
+import io.herald.tools.pipe.MessageFault;
 import io.herald.tools.pipe.TopicPattern;
 import io.herald.tools.step.JsonBody;
 import java.io.IOException;
@@ -37,6 +38,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -143,6 +145,8 @@ public final class SyslogInput implements Input {
   private final List<InetSocketAddress> addresses = new ArrayList<>();
   private final ZoneId zone = ZoneId.systemDefault();
   private final LogThrottle warnings = new LogThrottle();
+  private final LogThrottle longLineWarnings = new LogThrottle();
+  private final AtomicLong longLines = new AtomicLong();
   private volatile SSLContext trust;
   private LineIntake intake;
 
@@ -246,6 +250,7 @@ public final class SyslogInput implements Input {
           buffer.add(datagram.array(), 0, datagram.position());
           datagram.clear();
           byte[] line = buffer.take();
+          warnOfLongLines(buffer, sender);
           if (line != null) {
             add(items, line, sender);
           }
@@ -321,6 +326,7 @@ public final class SyslogInput implements Input {
       int count;
       while (intake.awaitRoom() && (count = in.read(bytes)) >= 0) {
         frames.add(bytes, count);
+        warnOfLongLines(buffer, sender.getRemoteSocketAddress());
         intake.drain(items);
       }
     } catch (IOException e) {
@@ -330,11 +336,20 @@ public final class SyslogInput implements Input {
     }
     frames.end();
     intake.drain(items);
-    if (buffer.tooLong() > 0) {
-      LOG.warn(
-          "{} lines of {} were longer than --max-line",
-          buffer.tooLong(),
-          sender.getRemoteSocketAddress());
+    warnOfLongLines(buffer, sender.getRemoteSocketAddress());
+  }
+
+  private void warnOfLongLines(LineBuffer buffer, SocketAddress sender) {
+    long found = buffer.takeTooLong();
+    if (found > 0) {
+      long all = longLines.addAndGet(found);
+      if (longLineWarnings.isDue()) {
+        LOG.warn(
+            "{}: a line longer than --max-line was {} ({} so far)",
+            sender,
+            options.fateOfLongLines(),
+            all);
+      }
     }
   }
 
@@ -351,11 +366,19 @@ public final class SyslogInput implements Input {
       items.add(intake.item(topic.toString(), line));
       return;
     }
+    try {
+      items.add(parsed(line, sender));
+    } catch (RuntimeException | StackOverflowError e) {
+      intake.reject(line, MessageFault.reason(this, e));
+    }
+  }
+
+  private Item parsed(byte[] line, SocketAddress sender) {
     SyslogMessage parts =
         SyslogMessage.parse(new String(line, UTF_8), Instant.now(), zone, address(sender));
     Item item =
         intake.item(topic.name(parts::field), format == Format.RAW ? line : JsonBody.bytes(parts));
-    items.add(withHeaders ? item.withHeaders(headers(parts)) : item);
+    return withHeaders ? item.withHeaders(headers(parts)) : item;
   }
 
   private static Map<String, String> headers(SyslogMessage parts) {

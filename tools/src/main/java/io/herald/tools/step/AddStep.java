@@ -61,8 +61,9 @@ public final class AddStep implements Step {
   @Override
   public Optional<Item> apply(Item item) {
     ObjectNode object = JsonBody.find(item);
-    if (object == null) {
-      object = JsonBody.empty().put("message", item.text());
+    boolean isText = object == null;
+    if (isText) {
+      object = JsonBody.empty().put(JsonBody.TEXT_FIELD, item.text());
     }
     if (timeField != null) {
       add(object, timeField, item.at().toString());
@@ -73,7 +74,8 @@ public final class AddStep implements Step {
     for (Map.Entry<String, String> field : fields.entrySet()) {
       add(object, field.getKey(), field.getValue());
     }
-    return Optional.of(item.withBody(JsonBody.bytes(object)));
+    byte[] body = JsonBody.bytes(object);
+    return Optional.of(isText ? item.wrappedIn(body) : item.withBody(body));
   }
 
   private static void add(ObjectNode object, String field, String value) {

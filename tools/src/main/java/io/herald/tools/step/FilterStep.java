@@ -9,8 +9,10 @@ import io.herald.protocol.text.RegexSet;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -42,6 +44,7 @@ public final class FilterStep implements Step {
 
   private final List<Predicate<ObjectNode>> ofObject = new ArrayList<>();
   private final List<Pattern> ofBody = new ArrayList<>();
+  private final Set<String> keys = new HashSet<>(); // of the conditions' fields
 
   @Override
   public void start() {
@@ -51,7 +54,7 @@ public final class FilterStep implements Step {
     matches.forEach(regex -> ofBody.add(pattern(regex)));
     for (String condition : fields) {
       int equals = condition.indexOf('=');
-      JsonPath path = new JsonPath(equals < 0 ? condition : condition.substring(0, equals));
+      JsonPath path = path(equals < 0 ? condition : condition.substring(0, equals));
       String value = condition.substring(equals + 1);
       ofObject.add(
           equals < 0
@@ -61,7 +64,7 @@ public final class FilterStep implements Step {
     for (String condition : fieldMatches) {
       int equals = condition.indexOf('=');
       require(equals > 0, "filter: --field-match " + condition + " is not NAME=REGEX");
-      JsonPath path = new JsonPath(condition.substring(0, equals));
+      JsonPath path = path(condition.substring(0, equals));
       Pattern pattern = pattern(condition.substring(equals + 1));
       ofObject.add(
           object -> {
@@ -69,6 +72,12 @@ public final class FilterStep implements Step {
             return text != null && pattern.matcher(text).find();
           });
     }
+  }
+
+  private JsonPath path(String name) {
+    keys.add(name);
+    keys.addAll(List.of(name.split("\\.", -1)));
+    return new JsonPath(name);
   }
 
   private static Pattern pattern(String regex) {
@@ -80,11 +89,11 @@ public final class FilterStep implements Step {
   }
 
   @Override
-  public Optional<Item> apply(Item item) {
+  public Optional<Item> apply(Item item) throws ImpossibleException {
     return meetsAll(item) == isInverted ? Optional.empty() : Optional.of(item);
   }
 
-  private boolean meetsAll(Item item) {
+  private boolean meetsAll(Item item) throws ImpossibleException {
     if (!ofBody.isEmpty()) {
       String text = item.text(); // of bytes, RE2 misreads what follows one that is no UTF-8
       if (!ofBody.stream().allMatch(pattern -> pattern.matcher(text).find())) {
@@ -94,7 +103,7 @@ public final class FilterStep implements Step {
     if (ofObject.isEmpty()) {
       return true;
     }
-    ObjectNode object = JsonBody.find(item);
+    ObjectNode object = JsonBody.unambiguous(item, keys);
     return object != null && ofObject.stream().allMatch(condition -> condition.test(object));
   }
 }

@@ -1,6 +1,9 @@
 package io.herald.tools.step;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -9,12 +12,34 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step.ImpossibleException;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.regex.Pattern;
 
 /** Reads and writes bodies as JSON objects. Numbers keep all their digits. */
 public final class JsonBody {
+  /** The field for a body that is no JSON object. */
+  static final String TEXT_FIELD = "message";
+
+  /** How an object begins, also behind a byte order mark and in UTF-16. */
+  private static final Pattern OBJECT_START =
+      Pattern.compile("[\\x00-\\x20\\uFEFF\\uFFFD]*+\\{[\\x00-\\x20]*+\"");
+
+  /** A token takes up to 50 bytes of heap, so a large message of tiny objects could fill it. */
+  private static final int TOKENS_MAX = 1 << 20;
+
+  /** Escapes make a text up to six times as long. */
+  private static final int BYTES_MAX = 32 << 20;
+
   private static final ObjectMapper JSON =
-      JsonMapper.builder()
+      JsonMapper.builder(
+              JsonFactory.builder()
+                  .streamReadConstraints(
+                      StreamReadConstraints.builder().maxTokenCount(TOKENS_MAX).build())
+                  .build())
           .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
           .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
@@ -40,23 +65,76 @@ public final class JsonBody {
     }
   }
 
+  /** The object, for steps that remove fields: they must not pass what they cannot see into. */
   static ObjectNode require(Item item) throws ImpossibleException {
-    ObjectNode object = find(item);
+    ObjectNode object = item.isWrapped() ? null : find(item);
     if (object == null) {
       throw new ImpossibleException("the message is not a JSON object");
     }
     return object;
   }
 
+  /**
+   * The object, for steps that pass or drop a message by its fields; null for plain text.
+   *
+   * @param names the keys that the step looks at
+   * @throws ImpossibleException if the message is damaged JSON, or has two values for such a key
+   */
+  static ObjectNode unambiguous(Item item, Set<String> names) throws ImpossibleException {
+    ObjectNode object = find(item);
+    if (object == null || item.isWrapped()) {
+      String text = object == null ? item.text() : object.path(TEXT_FIELD).asText();
+      if (OBJECT_START.matcher(text).lookingAt()) {
+        throw new ImpossibleException("the message is not valid JSON");
+      }
+    } else if (repeatsAny(item.body(), names)) {
+      throw new ImpossibleException("the message has two values for a field of the filter");
+    }
+    return object;
+  }
+
+  private static boolean repeatsAny(byte[] body, Set<String> names) {
+    Set<String> seen = new HashSet<>();
+    try (JsonParser parser = JSON.createParser(body)) {
+      for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+        if (token == JsonToken.FIELD_NAME
+            && names.contains(parser.currentName())
+            && !seen.add(parser.getParsingContext().pathAsPointer().toString())) {
+          return true;
+        }
+      }
+      return false;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   static ObjectNode empty() {
     return JSON.createObjectNode();
   }
 
+  /**
+   * Writes JSON.
+   *
+   * @throws IllegalArgumentException if it has more than 32 MiB
+   */
   public static byte[] bytes(Object object) {
+    ByteArrayOutputStream json =
+        new ByteArrayOutputStream() {
+          @Override
+          public synchronized void write(byte[] bytes, int from, int length) {
+            if (length > BYTES_MAX - count) {
+              throw new IllegalArgumentException("the JSON is larger than 32 MiB");
+            }
+            super.write(bytes, from, length);
+          }
+        };
     try {
-      return JSON.writeValueAsBytes(object);
-    } catch (JsonProcessingException e) {
-      throw new IllegalStateException("cannot write JSON", e);
+      JSON.writeValue(json, object);
+      return json.toByteArray();
+    } catch (IOException e) {
+      // Without its cause: the pipe takes an IOException for an unreachable destination.
+      throw new IllegalArgumentException("cannot write JSON: " + e.getMessage());
     }
   }
 }

@@ -27,10 +27,23 @@ public record JsonPath(String name) {
     return found.isValueNode() ? found.asText() : found.toString();
   }
 
+  /**
+   * Removes the field wherever the name can mean it: nested, with dots in keys, and in each element
+   * of an array on the way.
+   */
   void remove(ObjectNode root) {
-    Place place = place(root, name);
-    if (place != null) {
-      place.parent().remove(place.field());
+    remove(root, name);
+  }
+
+  private static void remove(JsonNode node, String rest) {
+    if (node.isArray()) {
+      node.forEach(element -> remove(element, rest));
+    } else if (node instanceof ObjectNode object) {
+      String below = rest + ".";
+      object.properties().removeIf(f -> f.getKey().equals(rest) || f.getKey().startsWith(below));
+      for (int dot = rest.indexOf('.'); dot >= 0; dot = rest.indexOf('.', dot + 1)) {
+        remove(object.path(rest.substring(0, dot)), rest.substring(dot + 1));
+      }
     }
   }
 

@@ -50,7 +50,7 @@ class LineSplitterTest {
     LineBuffer refusing = new LineBuffer(3, false);
     split(new LineSplitter(LINE_FEED, refusing, 0), "abc\nabcdef\nx\n", 2);
     assertThat(lines).containsExactly("0-4 abc", "4-11 refused", "11-13 x");
-    assertThat(refusing.tooLong()).isEqualTo(1);
+    assertThat(refusing.takeTooLong()).isEqualTo(1);
   }
 
   @Test

@@ -36,6 +36,14 @@ class SyslogFramesTest {
   }
 
   @Test
+  void aNulEndsAMessageAsInPython() {
+    for (int piece = 1; piece < 20; piece++) {
+      assertThat(read("<14>one\0<14>two\n\0<14>three\0", piece, 100))
+          .containsExactly("<14>one", "<14>two", "<14>three");
+    }
+  }
+
+  @Test
   void aLineMayBeginWithANumber() {
     assertThat(read("200: OK\n12345678901 x\n17", 3, 100))
         .containsExactly("200: OK", "12345678901 x", "17");
