@@ -6,9 +6,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -23,6 +26,9 @@ import java.util.regex.Pattern;
  */
 final class ContainerLog implements LineJoiner {
   private static final int SECOND_LENGTH = "2026-12-20T12:00:00".length();
+
+  /** How far the next file is searched for the rest of a line. */
+  private static final int LOOKAHEAD_BYTES = 8 << 20;
 
   /** One of the container's two. */
   private static final class Stream {
@@ -56,12 +62,19 @@ final class ContainerLog implements LineJoiner {
   private final RecordOptions options;
   private final LineBuffer others; // for lines of no container
   private final Map<String, Stream> streams = new TreeMap<>();
+  private final Map<String, Long> joined;
   private Map<String, String> headers = Map.of();
   private String secondText = "?"; // the beginning of times in the same second
   private long second; // of the last line
 
-  /** {@code buffers} cut or refuse lines and records that are too long. */
-  ContainerLog(Supplier<LineBuffer> buffers, RecordOptions options) {
+  /**
+   * Creates a joiner.
+   *
+   * @param buffers cut or refuse lines and records that are too long
+   * @param joined see {@link FilePosition#joined}; may change until the first line
+   */
+  ContainerLog(Supplier<LineBuffer> buffers, RecordOptions options, Map<String, Long> joined) {
+    this.joined = joined;
     this.buffers = buffers;
     this.options = options;
     this.others = buffers.get();
@@ -75,6 +88,12 @@ final class ContainerLog implements LineJoiner {
       records.add(from, Math.min(next, from()), line == null ? null : cut(line));
       return;
     }
+    if (from >= joined.getOrDefault(part.stream(), 0L)) {
+      add(from, next, part, records);
+    }
+  }
+
+  private void add(long from, long next, Line part, LineSplitter.Lines records) {
     readSecond(part.time());
     for (Stream each : streams.values()) { // the file may never be idle
       if (second - each.second > options.patience().toSeconds()) {
@@ -95,6 +114,46 @@ final class ContainerLog implements LineJoiner {
     if (part.isEnd()) {
       endLine(stream, records);
     }
+  }
+
+  /** The streams whose last line is incomplete. */
+  List<String> incomplete() {
+    return streams.values().stream().filter(each -> each.hasPieces).map(each -> each.name).toList();
+  }
+
+  /**
+   * Completes a line that rotation has split, if its last piece is in the next file by now.
+   *
+   * @param end the size of this file
+   * @param nextFile is read from its beginning
+   * @return the offset behind the last piece in the next file; 0 if it is not there
+   */
+  long complete(String stream, long end, InputStream nextFile, LineSplitter.Lines records)
+      throws IOException {
+    List<Line> pieces = new ArrayList<>();
+    long[] found = {0};
+    LineSplitter splitter =
+        new LineSplitter(new byte[] {'\n'}, new LineBuffer(Line.BYTES_MAX, true), 0);
+    LineSplitter.Lines collect =
+        (from, next, line) -> {
+          Line part = found[0] == 0 ? Line.of(line) : null;
+          if (part != null && part.stream().equals(stream)) {
+            pieces.add(part);
+            found[0] = part.isEnd() ? next : 0;
+          }
+        };
+    byte[] bytes = new byte[Line.BYTES_MAX];
+    for (int count = 0; count >= 0 && found[0] == 0 && splitter.at() < LOOKAHEAD_BYTES; ) {
+      count = nextFile.read(bytes);
+      splitter.add(bytes, Math.max(0, count), collect);
+    }
+    if (found[0] > 0) {
+      Stream waiting = streams.get(stream);
+      pieces.forEach(part -> waiting.pieces.add(part.text(), 0, part.text().length));
+      waiting.next = end;
+      endLine(waiting, records);
+    }
+    return found[0];
   }
 
   private byte[] cut(byte[] line) {

@@ -41,6 +41,11 @@ public final class FilesInput implements Input {
   private static final int READ_BYTES = 64 << 10;
   private static final Duration SAVE_EVERY = Duration.ofSeconds(1);
 
+  /** Scans that find nothing take one part in this many of the time, if the stretch allows it. */
+  private static final int SCAN_TO_INTERVAL = 30;
+
+  private static final int SCAN_STRETCH_MAX = 5;
+
   /** Where to begin in files that exist at the first start. */
   enum Start {
     BEGINNING,
@@ -52,6 +57,16 @@ public final class FilesInput implements Input {
       arity = "1..*",
       description = "Files, such as '/var/log/*.log'; ** matches directories, too. Quote patterns.")
   private List<String> patterns;
+
+  @Option(
+      names = "--exclude",
+      paramLabel = "PATTERN",
+      description =
+          "Files to leave out, by name ('debug*') or path ('/var/log/old/**'); repeatable.")
+  private final List<String> excludes = new ArrayList<>();
+
+  @Option(names = "--headers", description = "Give messages the header path, which names the file.")
+  private boolean withHeaders;
 
   @Option(
       names = "--positions",
@@ -78,7 +93,10 @@ public final class FilesInput implements Input {
       names = "--scan-every",
       paramLabel = "DURATION",
       defaultValue = "1s",
-      description = "How often to look for new and renamed files (default: ${DEFAULT-VALUE}).")
+      description = {
+        "How often to look for new, renamed and grown files (default: ${DEFAULT-VALUE}).",
+        "With thousands of idle files, the interval is up to five times as long."
+      })
   private Duration scanEvery;
 
   @Option(
@@ -112,6 +130,7 @@ public final class FilesInput implements Input {
   @Mixin private LineOptions options;
 
   private final CountDownLatch closed = new CountDownLatch(1);
+  private final byte[] bytes = new byte[READ_BYTES];
   private Window window;
   private Rejects rejects;
   private Positions positions;
@@ -122,7 +141,20 @@ public final class FilesInput implements Input {
 
   @Override
   public void check() {
-    patterns.forEach(FollowedFiles.FileGlob::new);
+    var unused = patterns();
+  }
+
+  private FilePatterns patterns() {
+    List<Path> own = new ArrayList<>();
+    if (positionsFile != null) {
+      own.add(positionsFile);
+      own.add(Positions.sibling(positionsFile, Positions.LOCK));
+      own.add(Positions.sibling(positionsFile, Positions.NEXT));
+    }
+    if (options.rejectsFile() != null) {
+      own.add(options.rejectsFile());
+    }
+    return new FilePatterns(patterns, excludes, own);
   }
 
   @Override
@@ -131,11 +163,13 @@ public final class FilesInput implements Input {
     rejects = options.rejects();
     positions = new Positions(positionsFile);
     FollowedFile.Target target =
-        new FollowedFile.Target(window, rejects, positionsFile != null, options, records, encoding);
+        new FollowedFile.Target(
+            window, rejects, positionsFile != null, options, records, encoding, withHeaders);
     boolean startsAtEnd = start == Start.END && positions.areNew();
-    files = new FollowedFiles(patterns, target, topic, startsAtEnd, idle, openMax);
+    files = new FollowedFiles(patterns(), target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {
-      files.restore(positions.read(), positions.writtenAt().minus(scanEvery));
+      files.restore(
+          positions.read(), positions.writtenAt().minus(scanEvery.multipliedBy(SCAN_STRETCH_MAX)));
     }
     thread = new Thread(() -> run(feed), "herald-files");
     thread.setDaemon(true);
@@ -149,8 +183,8 @@ public final class FilesInput implements Input {
       while (!window.isClosed()) {
         long now = System.nanoTime();
         if (now - scanAt >= 0) {
-          files.scan(Instant.now());
-          scanAt = now + scanEvery.toNanos();
+          boolean isCalm = files.scan(Instant.now());
+          scanAt = now + scanInterval(scanEvery.toNanos(), isCalm ? System.nanoTime() - now : 0);
         }
         if (files.hasNews() || now - saveAt >= 0) {
           save();
@@ -172,10 +206,14 @@ public final class FilesInput implements Input {
     }
   }
 
+  /** Stretches the interval if scans that find nothing take long; all in nanoseconds. */
+  private static long scanInterval(long every, long idleScan) {
+    return Math.max(every, Math.min(SCAN_STRETCH_MAX * every, SCAN_TO_INTERVAL * idleScan));
+  }
+
   /** Reads a piece of each file, so that a large one does not block the others. */
   private boolean read(Feed feed) {
     boolean hasRead = false;
-    byte[] bytes = new byte[READ_BYTES];
     for (FollowedFile file : files.open()) {
       if (!window.hasRoom()) {
         return true;
@@ -241,6 +279,8 @@ public final class FilesInput implements Input {
   /** The file of positions: a JSON object on a line for each file, replaced as a whole. */
   private static final class Positions implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final String LOCK = ".lock";
+    private static final String NEXT = ".new";
 
     private final Path file;
     private final FileChannel lock;
@@ -252,12 +292,14 @@ public final class FilesInput implements Input {
       this.lock = file == null ? null : lock(this.file);
     }
 
+    static Path sibling(Path file, String suffix) {
+      return file.resolveSibling(file.getFileName() + suffix);
+    }
+
     private static FileChannel lock(Path file) throws IOException {
       FileChannel channel =
           FileChannel.open(
-              file.resolveSibling(file.getFileName() + ".lock"),
-              StandardOpenOption.CREATE,
-              StandardOpenOption.WRITE);
+              sibling(file, LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
       try {
         if (channel.tryLock() != null) {
           return channel;
@@ -306,7 +348,7 @@ public final class FilesInput implements Input {
       for (FilePosition position : positions) {
         text.append(JSON.writeValueAsString(position)).append('\n');
       }
-      Path next = file.resolveSibling(file.getFileName() + ".new");
+      Path next = sibling(file, NEXT);
       Files.writeString(next, text);
       try (FileChannel channel = FileChannel.open(next, StandardOpenOption.WRITE)) {
         channel.force(true);

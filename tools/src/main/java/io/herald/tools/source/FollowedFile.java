@@ -4,10 +4,10 @@ import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.Charset;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -20,7 +20,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.zip.CRC32;
 
 /**
  * A file that is read while it grows, by one thread. Receipts come on any thread.
@@ -36,6 +38,11 @@ final class FollowedFile {
 
   private static final Pattern WITHOUT_INODE = Pattern.compile("(former|truncated|replaced)-.*");
 
+  /** How much of what was read last is kept, to recognize a copy that ends within it. */
+  private static final int RECENT_BYTES = 16 << 10;
+
+  private static final byte[] EMPTY = {};
+
   /** What all files of an input share: buffers, options and the place for rejected lines. */
   record Target(
       Window window,
@@ -43,22 +50,30 @@ final class FollowedFile {
       boolean savesPositions,
       LineOptions options,
       RecordOptions records,
-      Charset encoding) {}
+      Charset encoding,
+      boolean withHeaders) {}
 
   private final Target target;
   private final String key;
+  private final boolean isFormer;
   private final String id;
   private final Path log;
   private Path path;
   private Path alias; // where a pattern has found it, perhaps through a link
   private String topic;
-  private FileHead head;
-  private byte[] first; // what the head is of; null until it is open
+  private Map<String, String> headers = Map.of();
+  private Fingerprint fingerprint = Fingerprint.NONE;
+  private long gzipTrailer;
+  private final Map<String, Long> joined = new TreeMap<>(); // see FilePosition
+  private FollowedFile successor; // of the same log; null if this is the last
   private long born;
   private Instant seen;
   private long size; // when it was seen last; of a compressed file 0
   private boolean wasSeen; // by this process
   private BasicFileAttributes examined; // null if it may be another text now
+  private boolean hasChanged; // between the last two scans
+  private boolean isFresh; // it may change again without getting another time
+  private boolean isScanned; // since it was last read
   private boolean mayHaveNews = true;
   private boolean isComplete;
   private boolean isBehind = true;
@@ -67,6 +82,11 @@ final class FollowedFile {
 
   private InputStream in; // null while it is closed
   private FileChannel channel; // null if it is closed or compressed
+  private long openedTrailer;
+  private byte[] first = EMPTY; // of the open file
+  private byte[] recent = EMPTY; // the last bytes that were read
+  private long recentEnd;
+  private long textEnd; // all that was read behind it are NULs
   private LineEncoding encoding;
   private LineBuffer texts;
   private LineSplitter splitter;
@@ -81,10 +101,10 @@ final class FollowedFile {
   private FollowedFile(Target target, String key, String id, Path path, Path log, long offset) {
     this.target = target;
     this.key = key;
+    this.isFormer = WITHOUT_INODE.matcher(key).matches();
     this.id = id;
     this.path = path;
     this.log = log;
-    this.head = FileHead.NONE;
     this.readTo = offset;
     this.storedTo = offset;
   }
@@ -93,13 +113,12 @@ final class FollowedFile {
    * A file that was never read.
    *
    * @param log the name by which a pattern knows the log that it belongs to; null if by the file's
-   * @param first what it begins with
    */
-  static FollowedFile create(Target target, Present found, Path log, byte[] first) {
+  static FollowedFile create(Target target, Present found, Path log) throws IOException {
     Path name = log == null ? found.path() : log;
     FollowedFile file =
         new FollowedFile(target, found.key(), LineIntake.randomId(), found.path(), name, 0);
-    file.head = FileHead.of(first);
+    file.fingerprint = Fingerprint.of(found);
     return file;
   }
 
@@ -108,7 +127,9 @@ final class FollowedFile {
     Path log = FilePosition.path(position.log() == null ? position.path() : position.log());
     FollowedFile file =
         new FollowedFile(target, position.key(), position.id(), path, log, position.offset());
-    file.head = new FileHead(position.headBytes(), position.headCrc());
+    file.fingerprint = position.fingerprint();
+    file.gzipTrailer = position.gzipTrailer();
+    file.joined.putAll(position.joined() == null ? Map.of() : position.joined());
     file.isComplete = position.complete();
     file.born = position.born();
     file.seen = Instant.ofEpochMilli(position.seen());
@@ -123,8 +144,36 @@ final class FollowedFile {
 
   private FollowedFile continuedIn(String otherKey, Path copy) {
     FollowedFile file = new FollowedFile(target, otherKey, id, copy, log, position().offset());
-    file.head = head;
+    file.fingerprint = fingerprint;
+    file.joined.putAll(joined);
     return file;
+  }
+
+  /** The same text in a copy that ends at {@code length}, before the last lines that were read. */
+  FollowedFile continuedIn(Present copy, long length) throws IOException {
+    FollowedFile file = new FollowedFile(target, copy.key(), id, copy.path(), log, length);
+    file.fingerprint = Fingerprint.of(FileText.of(copy), length);
+    return file;
+  }
+
+  /**
+   * Recognizes a copy that lacks the last lines that were read, because they were written between
+   * the copying and the truncation.
+   *
+   * @return the length of its text; 0 if it is no such copy
+   */
+  long lengthOfShorterCopy(FileText copy) throws IOException {
+    long from = recentEnd - recent.length;
+    if (recent.length == 0 || (from > 0 && !fingerprint.head().isIn(copy))) {
+      return 0;
+    }
+    byte[] last = copy.read(from, recent.length + 1);
+    boolean isCopy =
+        Fingerprint.lengthWithoutNuls(last) > 0
+            && last.length >= Math.min(from + last.length, Fingerprint.HEAD_BYTES)
+            && from + last.length <= Math.min(readTo, recentEnd)
+            && Arrays.equals(last, 0, last.length, recent, 0, last.length);
+    return isCopy ? from + last.length : 0;
   }
 
   /** The former text, after the file was truncated or another file got its inode. */
@@ -135,6 +184,8 @@ final class FollowedFile {
     file.size = size;
     file.wasSeen = wasSeen;
     file.isComplete = isComplete;
+    file.recent = recent;
+    file.recentEnd = recentEnd;
     synchronized (unstored) {
       file.unstored.addAll(unstored); // their receipts still go to this one
     }
@@ -143,7 +194,7 @@ final class FollowedFile {
 
   /** Whether only the former text is meant, which has no inode any more. */
   boolean isFormer() {
-    return WITHOUT_INODE.matcher(key).matches();
+    return isFormer;
   }
 
   String key() {
@@ -173,12 +224,12 @@ final class FollowedFile {
     boolean hasMoved = !isAt(found.path());
     path = found.path();
     alias = as;
-    examine(found);
+    examine(found, now);
     born = found.born() == 0 ? born : found.born();
     seen = now.truncatedTo(ChronoUnit.HOURS); // or all positions would change with each scan
     misses = 0;
     isGone = false;
-    isComplete &= FileHead.isCompressed(path);
+    isComplete &= FileText.isCompressed(path);
     return hasMoved;
   }
 
@@ -187,39 +238,58 @@ final class FollowedFile {
   }
 
   /** Whether the file still has the text that was read. If not, closes it. */
-  boolean isStill(Present found) throws IOException {
+  boolean isStill(Present found, Instant now) throws IOException {
     if (isOpen() && isReplaced()) {
       stop();
     }
-    BasicFileAttributes now = found.attributes();
+    BasicFileAttributes attributes = found.attributes();
     boolean isUnchanged =
         examined != null
-            && examined.size() == now.size()
-            && examined.lastModifiedTime().equals(now.lastModifiedTime());
-    if (!isOpen() && !isUnchanged && !isTextOf(found)) {
+            && examined.size() == attributes.size()
+            && examined.lastModifiedTime().equals(attributes.lastModifiedTime());
+    hasChanged = !isUnchanged || isFresh;
+    if (!isOpen() && hasChanged && !isTextOf(found)) {
       return false;
     }
     mayHaveNews |= !isUnchanged;
     isBehind |= !isUnchanged;
-    examine(found);
+    examine(found, now);
     return true;
   }
 
-  private void examine(Present found) {
+  private void examine(Present found, Instant now) {
+    if (examined == null || hasChanged) {
+      isFresh = Present.isFresh(found.attributes().lastModifiedTime(), now);
+    }
     wasSeen = true;
+    isScanned = true;
     examined = found.attributes();
-    size = FileHead.isCompressed(found.path()) ? 0 : found.size();
+    size = FileText.isCompressed(found.path()) ? 0 : found.size();
   }
 
   private boolean isTextOf(Present found) throws IOException {
+    boolean isCompressed = FileText.isCompressed(found.path());
     boolean isAsOld = born == 0 || found.born() == 0 || born == found.born();
-    boolean isAsLong = FileHead.isCompressed(found.path()) || found.size() >= readTo;
-    if (!isAsOld || !isAsLong) {
+    if (!isAsOld || (!isCompressed && found.size() < readTo)) {
       return false;
     }
-    byte[] text = FileHead.first(found);
-    boolean isReadable = text.length > 0 || found.size() == 0;
-    return !isReadable || head.isOf(text);
+    if (!Files.isReadable(found.path()) && found.isSameFile()) {
+      return true; // opening it reports the problem
+    }
+    long trailer = isCompressed && isComplete ? FileText.gzipTrailer(found.path()) : 0;
+    if (trailer != 0 && trailer == gzipTrailer) {
+      return true; // saves decompressing all old files at each start
+    }
+    FileText text = FileText.of(found);
+    if (!fingerprint.isIn(text)) {
+      return false;
+    }
+    isComplete &= gzipTrailer == 0; // else more was appended
+    gzipTrailer = isComplete ? trailer : 0;
+    if (!isCompressed && fingerprint.tail().bytes() == 0 && readTo > 0) {
+      fingerprint = Fingerprint.of(text, readTo); // positions of older versions have no tail
+    }
+    return true;
   }
 
   /** Whether the inode is the same and only the device number differs, as after a reboot. */
@@ -232,20 +302,24 @@ final class FollowedFile {
     return RotatedName.isRotated(path.getFileName().toString());
   }
 
-  /** Whether another text begins with the same bytes. */
-  boolean isTextOf(byte[] first) {
-    return !isUnknown() && head.isOf(first);
+  Fingerprint fingerprint() {
+    return fingerprint;
   }
 
   private boolean isUnknown() {
-    return head.bytes() == 0;
+    return fingerprint.isEmpty();
   }
 
   /**
-   * Whether the file was empty and has changed, so that its first lines may have been rotated away.
+   * Whether it was written to since the previous scan. Then it may have been copied, truncated, and
+   * begun anew with all that we know of it, such as a header, or nothing.
    */
-  boolean isSuspect() {
-    return isUnknown() && mayHaveNews;
+  boolean hasChanged() {
+    return hasChanged;
+  }
+
+  void precedes(FollowedFile later) {
+    successor = later;
   }
 
   /**
@@ -256,7 +330,7 @@ final class FollowedFile {
     boolean wasCurrent = !wasSeen && !isRotated();
     return !isComplete
         && !isUnknown()
-        && (wasCurrent || unreadBytes() > 0 || FileHead.isCompressed(path));
+        && (wasCurrent || unreadBytes() > 0 || FileText.isCompressed(path));
   }
 
   long unreadBytes() {
@@ -285,12 +359,19 @@ final class FollowedFile {
   /** Gives the file up, unless it comes back. */
   void gone() {
     isGone = true;
+    recent = EMPTY;
     isComplete = true;
   }
 
-  void skip(long length) {
-    isComplete = FileHead.isCompressed(path);
-    readTo = isComplete ? 0 : length;
+  /** Leaves out what the file has now, but not the space that it has allocated in advance. */
+  void skip(Present found) throws IOException {
+    isComplete = FileText.isCompressed(path);
+    readTo = isComplete ? 0 : found.size();
+    if (fingerprint.length() < readTo - Integer.BYTES && Files.isReadable(path)) {
+      int unit = LineEncoding.of(target.encoding(), EMPTY).lineFeed().length;
+      long text = FileText.of(found).lengthWithoutNuls(readTo);
+      readTo = (text + unit - 1) / unit * unit;
+    }
     storedTo = readTo;
   }
 
@@ -341,7 +422,7 @@ final class FollowedFile {
     if (isOpen() || misses > 0 || isFormer() || isComplete || !mayHaveNews || !isStored()) {
       return false;
     }
-    mayHaveNews = FileHead.isCompressed(path) || size > readTo;
+    mayHaveNews = FileText.isCompressed(path) || size > readTo;
     isBehind &= mayHaveNews;
     return mayHaveNews;
   }
@@ -352,8 +433,9 @@ final class FollowedFile {
    * @throws NoSuchFileException if it was renamed since it was seen last
    */
   void open() throws IOException {
-    if (FileHead.isCompressed(path)) {
-      in = FileHead.open(path);
+    if (FileText.isCompressed(path)) {
+      openedTrailer = FileText.gzipTrailer(path);
+      in = FileText.open(path);
     } else {
       channel = FileChannel.open(path, StandardOpenOption.READ);
       in = Channels.newInputStream(channel);
@@ -369,30 +451,39 @@ final class FollowedFile {
       isBehind = e instanceof NoSuchFileException; // else no other file waits for it
       throw e;
     }
+    if (target.withHeaders()) {
+      headers = Map.of("path", (alias == null ? log : alias).toString());
+    }
     isBehind = true;
     mayHaveNews = false;
     lastReadNanos = System.nanoTime();
   }
 
   private void goTo(long from) throws IOException {
+    long before = Math.max(0, from - RECENT_BYTES);
     if (channel == null) {
-      in.mark(FileHead.BYTES_MAX);
-      first = in.readNBytes(FileHead.BYTES_MAX);
+      in.mark(Fingerprint.HEAD_BYTES);
+      first = in.readNBytes(Fingerprint.HEAD_BYTES);
       in.reset();
-      head = FileHead.of(first);
-      begin(from, first);
-      in.skipNBytes(from);
-      return;
+      in.skipNBytes(before);
+      recent = in.readNBytes((int) (from - before));
+    } else {
+      FileText text = FileText.of(channel);
+      fingerprint = isUnknown() ? Fingerprint.of(text, channel.size()) : fingerprint;
+      first = text.read(0, (int) Math.min(Fingerprint.HEAD_BYTES, fingerprint.length()));
+      recent = text.read(before, (int) (from - before));
+      channel.position(from);
+      if (isReplaced()) {
+        throw new NoSuchFileException(path.toString()); // it was truncated just now
+      }
     }
-    channel.position(from);
-    first = first(0, FileHead.BYTES_MAX);
-    if (!head.isOf(first)) {
-      throw new NoSuchFileException(path.toString()); // it was truncated just now
-    }
-    head = FileHead.of(first);
-    begin(from, first);
-    int end = encoding.lineFeed().length;
-    if (from > 0 && !Arrays.equals(first(from - end, end), encoding.lineFeed())) {
+    recentEnd = from;
+    textEnd = from;
+    fingerprint = fingerprint.with(first, before, recent);
+    begin(from, channel == null ? first : FileText.of(channel).read(0, Fingerprint.HEAD_BYTES));
+    byte[] end = encoding.lineFeed();
+    int last = Math.max(0, recent.length - end.length);
+    if (from > 0 && !Arrays.equals(recent, last, recent.length, end, 0, end.length)) {
       splitter.skipRestOfLine();
     }
   }
@@ -408,7 +499,7 @@ final class FollowedFile {
     splitter = new LineSplitter(encoding.lineFeed(), raw, from);
     joiner =
         isOfContainer
-            ? new ContainerLog(() -> buffer(1, 0), target.records())
+            ? new ContainerLog(() -> buffer(1, 0), target.records(), joined)
             : target.records().joiner(texts);
   }
 
@@ -419,13 +510,18 @@ final class FollowedFile {
   }
 
   /** Whether the open file was truncated or overwritten. */
-  boolean isReplaced() throws IOException {
-    return channel != null
-        && (channel.size() < splitter.at() || !head.isOf(first(0, head.bytes())));
+  private boolean isReplaced() throws IOException {
+    return channel != null && (channel.size() < textEnd || !fingerprint.isIn(FileText.of(channel)));
   }
 
-  boolean hasChanged() throws IOException {
-    return channel != null && channel.size() != splitter.at();
+  /** Whether NULs that were read have become text, as in a file that is allocated in advance. */
+  private boolean areNulsReplaced() throws IOException {
+    if (channel == null || textEnd >= recentEnd) {
+      return false;
+    }
+    int length = (int) Math.min(recentEnd - textEnd, Integer.BYTES);
+    return channel.size() < recentEnd
+        || Fingerprint.lengthWithoutNuls(FileText.of(channel).read(textEnd, length)) > 0;
   }
 
   /**
@@ -437,22 +533,65 @@ final class FollowedFile {
   boolean read(byte[] bytes, List<Item> items) throws IOException {
     boolean wasBehind = isBehind;
     int count = fill(bytes);
-    if (count > 0) {
-      if (splitter.at() == 0) {
+    // This is checked after the read, so that no truncation is missed.
+    if ((count > 0 || textEnd < recentEnd) && isReplaced()) {
+      stop();
+      return false; // the next scan finds what it is now, and perhaps a copy
+    } else if (areNulsReplaced()) {
+      goTo(readTo);
+      return true;
+    } else if (count > 0) {
+      if (splitter.at() == 0 && count >= first.length) {
         begin(0, Arrays.copyOf(bytes, count)); // it may have been empty
       }
-      extendHead(bytes, count);
-      splitter.add(bytes, count, (from, next, line) -> addLine(items, from, next, line));
+      remember(bytes, count);
+      splitter.add(bytes, count, (from, to, line) -> addLine(items, from, to, line));
       lastReadNanos = System.nanoTime();
-    } else if (channel == null) {
-      finish(items);
-      isComplete = true;
-    } else if (hasUnfinishedRecord() && isIdle(target.records().patience())) {
-      joiner.end(records(items));
+      isScanned = false;
+    } else {
+      endOfFile(items);
     }
     readTo = hasUnfinishedRecord() ? joiner.from() : splitter.lineFrom();
     isBehind = count > 0 || hasUnfinishedRecord();
     return count > 0 || (wasBehind && !isBehind);
+  }
+
+  private void endOfFile(List<Item> items) throws IOException {
+    boolean mayBeSplit = joiner instanceof ContainerLog container && join(container, items);
+    if (channel == null) {
+      finish(items);
+      isComplete = true;
+      gzipTrailer = openedTrailer;
+    } else if (hasUnfinishedRecord()
+        && isIdle(target.records().patience())
+        && (isScanned || isMissing() || !mayBeSplit)) { // a scan may find the next file
+      joiner.end(records(items));
+    }
+  }
+
+  /** Completes a container's lines from the next file; returns whether some are incomplete. */
+  private boolean join(ContainerLog container, List<Item> items) {
+    for (String stream : container.incomplete()) {
+      if (successor != null
+          && !successor.isFormer()
+          && (successor.isUnread() || successor.joined.containsKey(stream))) {
+        try (InputStream rest = FileText.open(successor.path)) {
+          Present opened = Present.at(successor.path);
+          boolean isSame = opened != null && opened.key().equals(successor.key);
+          long end = isSame ? container.complete(stream, recentEnd, rest, records(items)) : 0;
+          if (end > 0) {
+            successor.joined.put(stream, end);
+          }
+        } catch (IOException reportedWhenItIsFollowed) {
+          return true;
+        }
+      }
+    }
+    return !container.incomplete().isEmpty();
+  }
+
+  private boolean isUnread() {
+    return readTo == 0 && recentEnd == 0;
   }
 
   /** Reads whole characters only, so that the end of a line is never divided. */
@@ -497,7 +636,9 @@ final class FollowedFile {
   /** Closes the file because its text was replaced. Unread lines may be in a copy. */
   void stop() throws IOException {
     examined = null;
+    byte[] last = recent;
     close();
+    recent = last;
   }
 
   /** Closes the file. Later files of the log need not wait for it; it can be opened again. */
@@ -507,7 +648,8 @@ final class FollowedFile {
       in.close();
       in = null;
       channel = null;
-      first = null;
+      first = EMPTY;
+      recent = EMPTY;
     }
   }
 
@@ -516,21 +658,21 @@ final class FollowedFile {
     return buffers.stream().mapToLong(LineBuffer::takeTooLong).sum();
   }
 
-  /** Completes the head from the bytes that were read, because the file may have changed since. */
-  private void extendHead(byte[] bytes, int count) {
-    int known = (int) Math.min(splitter.at(), FileHead.BYTES_MAX);
-    int length = Math.min(known + count, FileHead.BYTES_MAX);
-    if (channel != null && length > first.length && known <= first.length) {
+  /** Extends the fingerprint by the bytes that were read; the file may have changed since. */
+  private void remember(byte[] bytes, int count) {
+    int length = (int) Math.min(recentEnd + count, Fingerprint.HEAD_BYTES);
+    if (length > first.length && recentEnd <= first.length) {
       first = Arrays.copyOf(first, length);
-      System.arraycopy(bytes, 0, first, known, length - known);
-      head = FileHead.of(first);
+      System.arraycopy(bytes, 0, first, (int) recentEnd, length - (int) recentEnd);
     }
-  }
-
-  private byte[] first(long from, int length) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(length);
-    while (bytes.hasRemaining() && channel.read(bytes, from + bytes.position()) > 0) {}
-    return Arrays.copyOf(bytes.array(), bytes.position());
+    int text = Fingerprint.lengthWithoutNuls(bytes, count);
+    if (text > 0) {
+      textEnd = recentEnd + text;
+      byte[] last = Fingerprint.last(Fingerprint.TAIL_BYTES, recent, bytes, text);
+      fingerprint = fingerprint.with(first, textEnd - last.length, last);
+    }
+    recent = Fingerprint.last(RECENT_BYTES, recent, bytes, count);
+    recentEnd += count;
   }
 
   private void addLine(List<Item> items, long from, long next, byte[] line) {
@@ -558,9 +700,20 @@ final class FollowedFile {
       receipt.done();
       return;
     }
-    String lineId = id + "-" + Long.toHexString(from);
-    Map<String, String> headers = joiner == null ? Map.of() : joiner.headers();
-    items.add(new Item(topic, lineId, LineIntake.now(), 1, headers, line, receipt));
+    // With the checksum, no two lines share an id even if a replaced file was not recognized.
+    CRC32 crc = new CRC32();
+    crc.update(line);
+    String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
+    items.add(new Item(topic, lineId, LineIntake.now(), 1, headers(), line, receipt));
+  }
+
+  private Map<String, String> headers() {
+    if (joiner == null || joiner.headers().isEmpty()) {
+      return headers;
+    }
+    Map<String, String> all = new TreeMap<>(joiner.headers());
+    all.putAll(headers);
+    return all;
   }
 
   FilePosition position() {
@@ -574,13 +727,16 @@ final class FollowedFile {
         key,
         id,
         offset,
-        head.bytes(),
-        head.crc(),
+        fingerprint.head().bytes(),
+        fingerprint.head().crc(),
         isComplete && offset == readTo,
         born,
         seen == null ? 0 : seen.toEpochMilli(),
         FilePosition.text(log),
-        size);
+        size,
+        fingerprint.tail(),
+        gzipTrailer,
+        Map.copyOf(joined));
   }
 
   private final class Line implements Receipt {

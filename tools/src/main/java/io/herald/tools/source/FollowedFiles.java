@@ -1,30 +1,23 @@
 package io.herald.tools.source;
 
+import static java.util.function.Predicate.not;
+
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
-import java.nio.file.FileSystems;
-import java.nio.file.FileVisitOption;
-import java.nio.file.FileVisitResult;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.PathMatcher;
-import java.nio.file.SimpleFileVisitor;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.BiConsumer;
-import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,13 +28,13 @@ import org.slf4j.LoggerFactory;
 final class FollowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(FollowedFiles.class);
 
-  /** Endings of this program's own files, which the patterns may match, too. */
-  private static final List<String> OWN = List.of(".new", ".lock");
+  /** How many problems of a scan are logged one by one. */
+  private static final int WARNINGS_MAX = 10;
 
   /** How often a scan of a directory is repeated because files were renamed meanwhile. */
   private static final int TRIES_MAX = 5;
 
-  private final List<FileGlob> globs;
+  private final FilePatterns patterns;
   private final FollowedFile.Target target;
   private final TopicPattern topic;
   private final boolean startsAtEnd;
@@ -54,8 +47,9 @@ final class FollowedFiles implements AutoCloseable {
    */
   private final Map<String, FollowedLog> logs = new LinkedHashMap<>();
 
-  private final Map<Path, String> complaints = new HashMap<>();
-  private final List<Path> newComplaints = new ArrayList<>();
+  private final List<FollowedLog> active = new ArrayList<>(); // with open files
+  private Set<String> problems = new LinkedHashSet<>(); // of this scan
+  private Set<String> previousProblems = Set.of();
   private final LogThrottle longLineWarnings = new LogThrottle();
   private final LogThrottle heldUpWarnings = new LogThrottle();
   private long longLines;
@@ -68,20 +62,19 @@ final class FollowedFiles implements AutoCloseable {
   /**
    * Creates the reader; the first scan finds the files.
    *
-   * @param patterns as for {@link FileGlob}
    * @param topic has the fields {@code file} and {@code name}
    * @param startsAtEnd whether what the files have at the first scan is left out
    * @param idle files without new lines for this long are closed
    * @param openMax how many may be open; others wait until one has been read to its end
    */
   FollowedFiles(
-      List<String> patterns,
+      FilePatterns patterns,
       FollowedFile.Target target,
       TopicPattern topic,
       boolean startsAtEnd,
       Duration idle,
       int openMax) {
-    this.globs = patterns.stream().map(FileGlob::new).toList();
+    this.patterns = patterns;
     this.target = target;
     this.topic = topic;
     this.startsAtEnd = startsAtEnd;
@@ -94,9 +87,12 @@ final class FollowedFiles implements AutoCloseable {
     previousScan = lastScan;
     for (FilePosition position : positions) {
       Path path = real(FilePosition.path(position.path()));
-      FollowedLog log = log(path);
-      log.files().add(FollowedFile.of(target, position, path));
-      log.unsettle(lastScan);
+      FollowedFile file = FollowedFile.of(target, position, path);
+      if (!patterns.isExcluded(file.log())) {
+        FollowedLog log = log(path);
+        log.files().add(file);
+        log.unsettle(lastScan);
+      }
     }
   }
 
@@ -121,7 +117,9 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   private List<FollowedFile> files() {
-    return logs.values().stream().flatMap(log -> log.files().stream()).toList();
+    List<FollowedFile> files = new ArrayList<>(logs.size());
+    logs.values().forEach(log -> log.files().forEach(files::add));
+    return files;
   }
 
   /**
@@ -137,7 +135,7 @@ final class FollowedFiles implements AutoCloseable {
   /** The open files, except those that must wait for an earlier file of the same log. */
   List<FollowedFile> open() {
     List<FollowedFile> open = new ArrayList<>();
-    for (FollowedLog log : logs.values()) {
+    for (FollowedLog log : active) {
       for (FollowedFile file : log.files()) {
         if (file.isOpen()) {
           open.add(file);
@@ -150,9 +148,11 @@ final class FollowedFiles implements AutoCloseable {
     return open;
   }
 
-  void scan(Instant now) throws IOException {
+  /** Returns whether all files were where they are expected, and none waits to be opened. */
+  boolean scan(Instant now) throws IOException {
     FollowedLog.Scan scan =
-        new FollowedLog.Scan(matching(), now, previousScan, isFirstScan && startsAtEnd);
+        new FollowedLog.Scan(
+            patterns, patterns.find(problems::add), now, previousScan, isFirstScan && startsAtEnd);
     for (FollowedLog log : logs.values()) {
       attempt(log.directory(), () -> log.check(scan));
     }
@@ -163,7 +163,7 @@ final class FollowedFiles implements AutoCloseable {
         attempt(each.path(), () -> log(each.path().toRealPath()).unsettle(previousScan));
       }
     }
-    Map<Path, FollowedLog.Siblings> directories = new HashMap<>();
+    Map<Path, FollowedLog.Siblings> directories = new HashMap<>(); // those that were searched
     for (FollowedLog log : logs.values()) {
       if (!log.isSettled()) {
         attempt(log.directory(), () -> settle(log, scan, directories));
@@ -172,10 +172,19 @@ final class FollowedFiles implements AutoCloseable {
     logs.values().removeIf(log -> log.files().isEmpty() && log.isSettled());
     room = openMax - (int) files().stream().filter(FollowedFile::isOpen).count();
     isCrowded = false;
-    logs.values().stream().filter(log -> !log.isCopied()).forEach(this::open);
+    active.clear();
+    for (FollowedLog log : logs.values()) {
+      if (!log.isCopied()) {
+        open(log);
+      }
+      if (log.hasOpenFile()) {
+        active.add(log);
+      }
+    }
     previousScan = now;
     isFirstScan = false;
     complain();
+    return directories.isEmpty() && !isCrowded;
   }
 
   /** Repeats the search if files are renamed meanwhile. */
@@ -209,38 +218,19 @@ final class FollowedFiles implements AutoCloseable {
     } catch (NoSuchFileException e) {
       LOG.debug("{} was deleted or renamed while it was being examined", path);
     } catch (IOException e) {
-      if (!e.toString().equals(complaints.put(path, e.toString()))) {
-        newComplaints.add(path);
-      }
+      problems.add(FilePatterns.cannotRead(path, e));
     }
   }
 
+  /** Logs each problem once for as long as it lasts. */
   private void complain() {
-    if (!newComplaints.isEmpty()) {
-      Path first = newComplaints.get(0);
-      LOG.warn(
-          "cannot read {}{}; retrying: {}",
-          first,
-          newComplaints.size() == 1 ? "" : " and " + (newComplaints.size() - 1) + " other files",
-          complaints.get(first));
-      newComplaints.clear();
+    List<String> added = problems.stream().filter(not(previousProblems::contains)).toList();
+    added.stream().limit(WARNINGS_MAX).forEach(problem -> LOG.warn("{}", problem));
+    if (added.size() > WARNINGS_MAX) {
+      LOG.warn("{} more files cannot be read", added.size() - WARNINGS_MAX);
     }
-  }
-
-  /** The files that match the patterns, by key. */
-  private Map<String, Present> matching() throws IOException {
-    Map<String, Present> matching = new LinkedHashMap<>();
-    for (FileGlob glob : globs) {
-      glob.find(
-          (path, attributes) -> {
-            Present found = Present.of(path, attributes);
-            if (OWN.stream().noneMatch(found.name()::endsWith)
-                && !RotatedName.isUnreadable(found.name())) {
-              matching.putIfAbsent(found.key(), found);
-            }
-          });
-    }
-    return matching;
+    previousProblems = problems;
+    problems = new LinkedHashSet<>();
   }
 
   /** Opens the files in order, so that none is open only to wait for an earlier one. */
@@ -272,7 +262,6 @@ final class FollowedFiles implements AutoCloseable {
     boolean isNew = !file.wasOpen();
     file.open();
     hasNews |= isNew;
-    complaints.remove(file.path());
     room--;
     if (isNew) { // others are opened whenever they grow after a while
       LOG.info("reading {} from byte {}", file.path(), file.position().offset());
@@ -285,10 +274,6 @@ final class FollowedFiles implements AutoCloseable {
       if (!file.isOpen()) {
         return false;
       }
-      if (file.hasChanged() && file.isReplaced()) {
-        file.stop();
-        return false; // the next scan finds what it is now, and perhaps a copy
-      }
       if (file.isHeldUp()) {
         if (heldUpWarnings.isDue()) {
           LOG.warn(
@@ -298,13 +283,12 @@ final class FollowedFiles implements AutoCloseable {
         }
         return false;
       }
-      if (file.read(bytes, items)) {
-        countLongLines(file);
-        return true;
-      }
-      if (file.isOpen() && (isCrowded || file.isIdle(idle))) {
+      boolean hasRead = file.read(bytes, items);
+      if (!hasRead && file.isOpen() && (isCrowded || file.isIdle(idle))) {
         rest(file, items);
       }
+      countLongLines(file);
+      return hasRead;
     } catch (IOException e) {
       attempt(file.path(), file::close);
       LOG.warn("cannot read {} to its end; retrying when it grows: {}", file.path(), e.toString());
@@ -336,65 +320,6 @@ final class FollowedFiles implements AutoCloseable {
   public void close() {
     for (FollowedFile file : files()) {
       attempt(file.path(), file::close);
-    }
-  }
-
-  /**
-   * Finds files by a shell pattern: {@code *} and {@code ?} within a name, {@code **} across
-   * directories, {@code [abc]}, {@code {a,b}}.
-   */
-  static final class FileGlob {
-    private static final Pattern MAGIC = Pattern.compile("[*?\\[{]");
-
-    private final Path start;
-    private final int depth;
-    private final PathMatcher matcher;
-
-    FileGlob(String pattern) {
-      Path whole = Path.of(pattern).toAbsolutePath().normalize();
-      Path fixed = whole.getRoot();
-      for (Path name : whole) {
-        if (MAGIC.matcher(name.toString()).find()) {
-          break;
-        }
-        fixed = fixed.resolve(name);
-      }
-      start = fixed;
-      depth =
-          whole.toString().contains("**")
-              ? Integer.MAX_VALUE
-              : whole.getNameCount() - fixed.getNameCount();
-      matcher = FileSystems.getDefault().getPathMatcher("glob:" + whole);
-    }
-
-    /** Names each regular file that matches now. Directories that cannot be read have none. */
-    void find(BiConsumer<Path, BasicFileAttributes> found) throws IOException {
-      if (!Files.exists(start)) {
-        return;
-      }
-      Files.walkFileTree(
-          start,
-          EnumSet.of(FileVisitOption.FOLLOW_LINKS),
-          depth,
-          new SimpleFileVisitor<>() {
-            @Override
-            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
-              if (attributes.isRegularFile() && (depth == 0 || matcher.matches(file))) {
-                found.accept(file, attributes);
-              }
-              return FileVisitResult.CONTINUE;
-            }
-
-            @Override
-            public FileVisitResult visitFileFailed(Path file, IOException e) {
-              return FileVisitResult.CONTINUE; // deleted in the meantime, or not readable
-            }
-
-            @Override
-            public FileVisitResult postVisitDirectory(Path directory, IOException e) {
-              return FileVisitResult.CONTINUE;
-            }
-          });
     }
   }
 }

@@ -11,7 +11,6 @@ import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -25,13 +24,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A log: the current file and its rotated ones, oldest first. Files are recognized by their inodes
- * and first bytes instead of their names:
+ * and {@link Fingerprint}s instead of their names:
  *
  * <pre>
  *   renamed       goes on
  *   deleted       is read to its end if it is open; else the log says what is lost
  *   truncated     begins anew; what was not read goes on in its copy, if there is one
- *   compressed    goes on in the .gz whose text begins in the same way
+ *   compressed    goes on in the .gz that has the same text
  *   came and was  is found by its rotated name, between the files that are known
  *   rotated
  * </pre>
@@ -47,18 +46,21 @@ final class FollowedLog {
   /** A file that has not changed for this long is not being copied. */
   private static final Duration COPYING = Duration.ofSeconds(10);
 
-  /** How far file times may lag behind the clock. */
-  private static final Duration TICK = Duration.ofSeconds(2);
-
   /**
    * The result of a scan.
    *
+   * @param patterns what was searched for
    * @param matching what the patterns match, by key
    * @param now when it began
    * @param previous when the last one began; after the first start of all, never
    * @param skipsOld whether existing content is skipped
    */
-  record Scan(Map<String, Present> matching, Instant now, Instant previous, boolean skipsOld) {
+  record Scan(
+      FilePatterns patterns,
+      Map<String, Present> matching,
+      Instant now,
+      Instant previous,
+      boolean skipsOld) {
     /** The name by which a pattern matches a file; null if none does. */
     Path name(Present file) {
       Present found = matching.get(file.key());
@@ -71,14 +73,17 @@ final class FollowedLog {
    *
    * @param logs by what is common to their names
    * @param files by key
+   * @param changed when the directory was last changed; null if it does not exist
    */
-  record Siblings(Map<String, List<Present>> logs, Map<String, Present> files) {
+  record Siblings(Map<String, List<Present>> logs, Map<String, Present> files, FileTime changed) {
     static Siblings in(Path directory) throws IOException {
-      Siblings siblings = new Siblings(new HashMap<>(), new HashMap<>());
       if (!Files.isDirectory(directory)) {
-        return siblings;
+        return new Siblings(Map.of(), Map.of(), null);
       }
-      Present.of(directory, Files.readAttributes(directory, BasicFileAttributes.class));
+      Present self =
+          Present.of(directory, Files.readAttributes(directory, BasicFileAttributes.class));
+      Siblings siblings =
+          new Siblings(new HashMap<>(), new HashMap<>(), self.attributes().lastModifiedTime());
       try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory)) {
         for (Path path : paths) {
           Present found = Present.at(path, LinkOption.NOFOLLOW_LINKS);
@@ -107,6 +112,8 @@ final class FollowedLog {
   private final String stem;
   private final List<FollowedFile> files = new ArrayList<>();
   private Set<Stranger> history = Set.of(); // rotated before the log was first read
+  private final Set<Stranger> duplicates = new HashSet<>(); // compressed, beside their originals
+  private FileTime listed; // the directory's last change when it was searched; null = not certain
   private Path name; // by which a pattern knows it; null if it matches only rotated files
   private boolean isSettled = true;
   private boolean isCalm; // whether nothing has changed since the last scan
@@ -131,6 +138,15 @@ final class FollowedLog {
 
   List<FollowedFile> files() {
     return files;
+  }
+
+  boolean hasOpenFile() {
+    for (FollowedFile file : files) {
+      if (file.isOpen()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Whether all files are where they were. */
@@ -165,7 +181,7 @@ final class FollowedLog {
         Present there = Present.at(file.path());
         found = there != null && there.key().equals(file.key()) ? there : null;
       }
-      if (found != null && !file.isStill(found)) {
+      if (found != null && !file.isStill(found, scan.now())) {
         if (file.isAt(found.path())) { // else another file got its inode
           LOG.info("{} was truncated or replaced; reading it from its beginning", file.path());
         }
@@ -175,11 +191,16 @@ final class FollowedLog {
       boolean isInPlace =
           found == null
               ? file.isGone()
-              : !file.isGone() && file.isAt(found.path()) && !file.isSuspect();
+              : !file.isGone() && file.isAt(found.path()) && !(file.hasChanged() && hasNewNames());
       if (!isInPlace) {
         unsettle(scan.previous());
       }
     }
+  }
+
+  /** Whether files may have been created or renamed since the directory was searched. */
+  private boolean hasNewNames() throws IOException {
+    return !Files.isDirectory(directory) || !Files.getLastModifiedTime(directory).equals(listed);
   }
 
   /**
@@ -192,11 +213,16 @@ final class FollowedLog {
     findName(scan, there);
     isCalm = true;
     isCopied = false;
-    Map<String, byte[]> strangers = new HashMap<>();
+    Set<String> strangers = new HashSet<>();
     Set<String> known = findKnown(scan, there, strangers);
     findNew(scan, there, known, strangers);
     sort(there);
     files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
+    for (int i = 0; i < files.size(); i++) {
+      files.get(i).precedes(i + 1 < files.size() ? files.get(i + 1) : null);
+    }
+    FileTime changed = siblings.changed();
+    listed = changed == null || Present.isFresh(changed, scan.now()) ? null : changed;
     since = since.isAfter(scan.now()) ? scan.now() : since;
     isSettled = isCalm;
   }
@@ -212,7 +238,7 @@ final class FollowedLog {
       Present found = siblings.files().getOrDefault(file.key(), elsewhere);
       if (found == null || family.containsKey(file.key())) {
         continue;
-      } else if (file.isStill(found)) {
+      } else if (file.isStill(found, scan.now())) {
         there.put(file.key(), found);
       } else { // a file of another log has got its inode
         replace(file, file.former());
@@ -239,79 +265,91 @@ final class FollowedLog {
   /**
    * Finds the files that we know, and copies of them.
    *
-   * @param strangers receives what the others begin with, by their keys
+   * @param strangers receives the keys of the others
    * @return their keys
    */
-  private Set<String> findKnown(
-      Scan scan, Map<String, Present> there, Map<String, byte[]> strangers) throws IOException {
+  private Set<String> findKnown(Scan scan, Map<String, Present> there, Set<String> strangers)
+      throws IOException {
     Set<String> known = new HashSet<>();
     for (FollowedFile file : List.copyOf(files)) {
       Present found = there.get(file.key());
-      if (found != null && file.isStill(found)) {
+      if (found != null && file.isStill(found, scan.now())) {
         known.add(file.key());
         see(file, found, scan);
       } else if (found != null) {
         replace(file, file.former());
       }
     }
-    byte[] current = current(there);
     Map<String, Present> names = new HashMap<>();
     there.values().forEach(each -> names.put(each.name(), each));
+    duplicates.removeIf(each -> !there.containsKey(each.key()));
+    List<Present> others = new ArrayList<>();
     for (Present each : there.values()) {
-      if (known.contains(each.key())) {
+      if (known.contains(each.key()) || isBeingCompressed(scan, each, names)) {
         continue;
       }
-      byte[] first = FileHead.first(each);
-      if (isBeingCompressed(scan, each, first, names)) {
-        continue;
-      }
-      FollowedFile original = original(each, first, there);
-      if (original != null) {
+      FollowedFile original = original(each, there);
+      if (original == null) {
+        others.add(each);
+      } else {
         known.add(each.key());
-        continueInCopy(original, each, scan);
-      } else if (isBeingCopied(each, first, current, scan)) {
+        if (isAtRest(original)) {
+          see(replace(original, original.continuedIn(each)), each, scan);
+        }
+      }
+    }
+    for (Present each : others) {
+      if (isShorterCopy(each, scan)) {
+        known.add(each.key());
+      } else if (isBeingCopied(each, there, scan)) {
         isCalm = false;
         isCopied = true;
       } else {
-        strangers.put(each.key(), first);
+        strangers.add(each.key());
       }
     }
     return known;
+  }
+
+  /** Continues a truncated file in a copy that lacks its last lines, if this is one. */
+  private boolean isShorterCopy(Present found, Scan scan) throws IOException {
+    for (FollowedFile file : files) {
+      if (file.isFormer() && isRotated(found) && !isHistory(found) && mayBeCopy(found, file)) {
+        long length = file.lengthOfShorterCopy(FileText.of(found));
+        if (length > 0) {
+          if (isAtRest(file)) {
+            see(replace(file, file.continuedIn(found, length)), found, scan);
+          }
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   private void see(FollowedFile file, Present found, Scan scan) {
     isCalm &= !file.seenAt(found, scan.name(found), scan.now());
   }
 
-  /** Continues in the copy once all lines that were read from the original are stored. */
-  private void continueInCopy(FollowedFile original, Present copy, Scan scan) {
-    if (original.isOpen() || !original.isStored()) {
-      isCalm = false;
-    } else {
-      see(replace(original, original.continuedIn(copy)), copy, scan);
-    }
-  }
-
-  /** The first bytes of the file that programs write to; empty if there is none. */
-  private static byte[] current(Map<String, Present> there) throws IOException {
-    Present last = null;
-    for (Present each : there.values()) {
-      last = each;
-    }
-    return last == null || isRotated(last) ? new byte[0] : FileHead.first(last);
+  /** A copy takes over only when all lines that were read from the original are stored. */
+  private boolean isAtRest(FollowedFile original) {
+    boolean isAtRest = !original.isOpen() && original.isStored();
+    isCalm &= isAtRest;
+    return isAtRest;
   }
 
   private void findNew(
-      Scan scan, Map<String, Present> there, Set<String> known, Map<String, byte[]> strangers) {
+      Scan scan, Map<String, Present> there, Set<String> known, Set<String> strangers)
+      throws IOException {
     Set<Stranger> unwanted = new HashSet<>();
     boolean isLater = known.stream().noneMatch(there::containsKey); // than a known one
     for (Present each : there.values()) {
       boolean isLost = isLater && isRotatedSince(each);
       isLater |= known.contains(each.key());
-      if (!strangers.containsKey(each.key())) {
+      if (!strangers.contains(each.key())) {
         continue;
       }
-      if (scan.name(each) == null && !isLost) {
+      if (scan.name(each) == null && (!isLost || isExcluded(scan, each))) {
         if (isRotated(each)) { // else a pattern may match it in a moment
           unwanted.add(Stranger.of(each));
         }
@@ -319,16 +357,22 @@ final class FollowedLog {
         unwanted.add(Stranger.of(each));
         LOG.warn("skipping {}: of compressed files, only .gz is supported", each.path());
       } else {
-        FollowedFile file = FollowedFile.create(target, each, name, strangers.get(each.key()));
+        FollowedFile file = FollowedFile.create(target, each, name);
         see(file, each, scan);
         if (scan.skipsOld()) {
-          file.skip(each.size());
+          file.skip(each);
         }
         files.add(file);
         isCalm = false; // names may have changed during the scan
       }
     }
     history = unwanted;
+  }
+
+  /** Checks also the path by which a pattern reaches the directory, which may have links. */
+  private boolean isExcluded(Scan scan, Present file) {
+    return scan.patterns().isExcluded(file.path())
+        || scan.patterns().isExcluded(name.resolveSibling(file.path().getFileName()));
   }
 
   /** Sorts the existing files by age; missing ones keep their places. */
@@ -341,55 +385,87 @@ final class FollowedLog {
   }
 
   /** Whether the file is a compressed copy of an original that still exists and is read instead. */
-  private static boolean isBeingCompressed(
-      Scan scan, Present found, byte[] first, Map<String, Present> names) throws IOException {
+  private boolean isBeingCompressed(Scan scan, Present found, Map<String, Present> names)
+      throws IOException {
     Present original =
-        FileHead.isCompressed(found.path()) ? names.get(RotatedName.unpacked(found.name())) : null;
-    return original != null
-        && (scan.name(original) != null || scan.name(found) == null)
-        && (first.length == 0 || isAlike(first, FileHead.first(original)));
+        FileText.isCompressed(found.path()) ? names.get(RotatedName.unpacked(found.name())) : null;
+    if (original == null || (scan.name(original) == null && scan.name(found) != null)) {
+      return false;
+    }
+    Stranger copy = Stranger.of(found);
+    if (!duplicates.contains(copy)) {
+      FileText text = FileText.of(original);
+      if (!Fingerprint.of(found).isIn(text)) {
+        return false;
+      } else if (isOld(found, scan)) { // decompressed only once, and not while it grows
+        if (!Fingerprint.ofWhole(found).isIn(text)) {
+          return false;
+        }
+        duplicates.add(copy);
+      }
+    }
+    return true;
   }
 
-  private static boolean isAlike(byte[] first, byte[] other) {
-    int common = Math.min(first.length, other.length);
-    return common > 0 && Arrays.equals(first, 0, common, other, 0, common);
+  private static boolean isOld(Present file, Scan scan) {
+    Instant written = file.attributes().lastModifiedTime().toInstant();
+    return scan.skipsOld() || written.plus(COPYING).isBefore(scan.now());
   }
 
   /**
    * Whether the file seems to be an unfinished copy, after which the original is truncated or
    * deleted.
-   *
-   * @param current what the file begins with that programs write to
    */
-  private boolean isBeingCopied(Present found, byte[] first, byte[] current, Scan scan) {
-    Instant written = found.attributes().lastModifiedTime().toInstant();
-    boolean isOld = scan.skipsOld() || written.plus(COPYING).isBefore(scan.now());
-    if (!isRotated(found) || isOld || (scan.name(found) == null && isHistory(found))) {
+  private boolean isBeingCopied(Present found, Map<String, Present> there, Scan scan)
+      throws IOException {
+    if (!isRotated(found) || isOld(found, scan) || (scan.name(found) == null && isHistory(found))) {
       return false;
     }
-    if (!FileHead.isCompressed(found.path())) {
-      return isAlike(first, current);
+    Fingerprint copy = Fingerprint.of(found);
+    if (FileText.isCompressed(found.path())) {
+      return copy.isEmpty() || isCopyOfKnown(found);
     }
-    return first.length == 0
-        || files.stream().anyMatch(file -> !file.isMissing() && file.isTextOf(first));
+    Present current = there.values().stream().reduce((one, later) -> later).orElseThrow();
+    return !isRotated(current) && current.size() > 0 && copy.isIn(FileText.of(current));
+  }
+
+  private boolean isCopyOfKnown(Present found) throws IOException {
+    for (FollowedFile file : files) {
+      if (!file.isMissing() && isCopy(found, file)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The known file that this one continues: its copy or its new name; null if there is none. */
-  private FollowedFile original(Present found, byte[] first, Map<String, Present> there) {
-    boolean isCompressed = FileHead.isCompressed(found.path());
+  private FollowedFile original(Present found, Map<String, Present> there) throws IOException {
+    FollowedFile best = null;
     for (FollowedFile file : files) {
       boolean mayBe =
           isRotated(found)
-              ? isCompressed || !file.isGone()
+              ? !file.isGone()
+                  || (FileText.isCompressed(found.path()) && !history.contains(Stranger.of(found)))
               : file.hasInodeOf(found); // whose device has another number since the last start
       if (mayBe
           && !there.containsKey(file.key())
-          && (isCompressed || found.size() >= file.position().offset())
-          && file.isTextOf(first)) {
-        return file;
+          && (best == null || file.fingerprint().length() > best.fingerprint().length())
+          && isCopy(found, file)) {
+        best = file;
       }
     }
-    return null;
+    return best;
+  }
+
+  private static boolean isCopy(Present found, FollowedFile file) throws IOException {
+    return mayBeCopy(found, file)
+        && !file.fingerprint().isEmpty()
+        && (FileText.isCompressed(found.path()) || found.size() >= file.position().offset())
+        && file.fingerprint().isIn(FileText.of(found));
+  }
+
+  private static boolean mayBeCopy(Present found, FollowedFile file) {
+    return RotatedName.mayBeCopy(found.name(), file.path().getFileName().toString());
   }
 
   private static boolean isRotated(Present file) {
@@ -410,7 +486,7 @@ final class FollowedLog {
     return name != null
         && isRotated(found)
         && !isHistory(found)
-        && !written.isBefore(since.minus(TICK));
+        && !written.isBefore(since.minus(Present.TICK));
   }
 
   /** Whether the file was rotated before this input was first started. */

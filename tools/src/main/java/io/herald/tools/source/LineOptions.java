@@ -87,6 +87,11 @@ final class LineOptions {
     return longLines == LongLines.CUT ? "truncated" : "skipped";
   }
 
+  /** Null if rejected lines are not kept. */
+  Path rejectsFile() {
+    return rejects;
+  }
+
   Rejects rejects() throws IOException {
     return new Rejects(rejects);
   }

@@ -6,6 +6,9 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -22,6 +25,14 @@ record Present(String key, Path path, BasicFileAttributes attributes) {
    * change; so one file whose two times differ identifies such a device.
    */
   private static final Set<String> DATED = ConcurrentHashMap.newKeySet();
+
+  /** How far file times may lag behind the clock. */
+  static final Duration TICK = Duration.ofSeconds(2);
+
+  /** Whether a further change may get the same time as the last one. */
+  static boolean isFresh(FileTime changed, Instant now) {
+    return Duration.between(changed.toInstant(), now).abs().compareTo(TICK) < 0;
+  }
 
   static Present of(Path path, BasicFileAttributes attributes) {
     Object key = attributes.fileKey();

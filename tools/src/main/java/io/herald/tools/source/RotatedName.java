@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -29,6 +30,8 @@ final class RotatedName {
 
   private static final Pattern LETTER = Pattern.compile("[A-Za-z]");
   private static final Pattern YEAR_FIRST = Pattern.compile("(?<!\\d)(?:19|20)\\d\\d[-.]?[01]\\d");
+  private static final Pattern DATE =
+      Pattern.compile(YEAR_FIRST.pattern() + "(?:[-.]?[0-3]\\d(?:[T_:-]?\\d\\d)*+)?");
   private static final Pattern NUMBER = Pattern.compile("\\d+");
   private static final int DIGITS_MAX = 20;
 
@@ -53,6 +56,15 @@ final class RotatedName {
   /** Whether it is compressed in a way that we cannot read. */
   static boolean isUnreadable(String name) {
     return !isCompressed(name) && !unpacked(name).equals(name);
+  }
+
+  /**
+   * Whether a file of this name can be a copy of the original. Rotation never changes a date, so
+   * the file of another day is another file, even with the same text.
+   */
+  static boolean mayBeCopy(String name, String original) {
+    Matcher date = DATE.matcher(original);
+    return !date.find() || name.contains(date.group());
   }
 
   static String unpacked(String name) {

@@ -7,6 +7,7 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -64,6 +66,12 @@ class FollowedFilesTest {
 
     @Option(names = "--encoding")
     private Charset encoding;
+
+    @Option(names = "--headers")
+    private boolean withHeaders;
+
+    @Option(names = "--exclude")
+    private final List<String> excludes = new ArrayList<>();
   }
 
   private FollowedFiles follow(String pattern, boolean startsAtEnd, String... more)
@@ -77,9 +85,11 @@ class FollowedFilesTest {
             true,
             options.lines,
             options.records,
-            options.encoding);
+            options.encoding,
+            options.withHeaders);
     return new FollowedFiles(
-        List.of(directory.resolve(pattern).toString()),
+        new FilePatterns(
+            List.of(directory.resolve(pattern).toString()), options.excludes, List.of()),
         target,
         new TopicPattern("{name}"),
         startsAtEnd,
@@ -218,7 +228,7 @@ class FollowedFilesTest {
   /** Many programs begin each log with the same text. */
   @Test
   void anOlderShorterLogIsNoCopyOfATruncatedOne() throws IOException {
-    String banner = "=".repeat(FileHead.BYTES_MAX) + "\n";
+    String banner = "=".repeat(Fingerprint.HEAD_BYTES) + "\n";
     FollowedFiles files = follow("app.log", false);
     write("app.log.1", banner + "old\n");
     write("app.log", banner + "a longer line\n");
@@ -226,6 +236,144 @@ class FollowedFilesTest {
 
     Files.writeString(directory.resolve("app.log"), "new\n", TRUNCATE_EXISTING);
     assertThat(lines(files)).containsExactly("new");
+  }
+
+  private static String rows(String day, int count) {
+    return IntStream.range(0, count).mapToObj(i -> day + i + "\n").collect(joining());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "data-20261219.csv, data-20261220.csv",
+    "data-20261219.csv, data-20261219.csv",
+    "data.csv, data.csv",
+    "data.csv, data.csv.1",
+    "monday.csv, tuesday.csv"
+  })
+  void aFileWithTheSameHeaderIsAnotherFile(String first, String second) throws IOException {
+    String header = "h".repeat(1_100) + "\n";
+    FollowedFiles files = follow("*", false);
+    write(first, header + rows("a", 50));
+    assertThat(lines(files)).hasSize(51);
+    Files.writeString(directory.resolve(first), header + rows("b", 80));
+    rename(first, second); // as if it had got the inode
+    assertThat(lines(files)).hasSize(81);
+
+    files.close();
+    Files.delete(directory.resolve(second));
+    write(first, header + rows("c", 90));
+    assertThat(lines(restart(files, "*"))).hasSize(91);
+  }
+
+  @Test
+  void theFileOfAnotherDayIsNoCopyEvenWithTheSameText() throws IOException {
+    FollowedFiles files = follow("*.csv", false);
+    write("data-20261219.csv", "1\n");
+    lines(files);
+    write("data-20261220.csv", "1\n2\n");
+    Files.delete(directory.resolve("data-20261219.csv"));
+    assertThat(lines(files)).containsExactly("1", "2");
+  }
+
+  @Test
+  void aCompressedFileBesideOneWithTheSameHeaderIsReadUnlessItIsACopy() throws IOException {
+    String header = "h".repeat(1_100) + "\n";
+    for (String name : List.of("copied", "other")) {
+      write(name, header + name + " old\n");
+      compress(name, name + ".gz");
+      Files.setLastModifiedTime(directory.resolve(name + ".gz"), FileTime.fromMillis(0));
+    }
+    write("copied", header + "copied old\n");
+    write("other", header + "other new\n");
+    assertThat(lines(follow("*", false)))
+        .filteredOn(line -> !line.startsWith("h"))
+        .containsExactlyInAnyOrder("copied old", "other old", "other new");
+  }
+
+  @Test
+  void whatIsAppendedToACompressedFileIsRead() throws IOException {
+    FollowedFiles files = follow("*.gz", false);
+    for (String line : List.of("1", "2")) {
+      Path file = directory.resolve("app.log.gz");
+      try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(file, CREATE, APPEND))) {
+        out.write((line + "\n").getBytes(UTF_8));
+      }
+      assertThat(lines(files)).containsExactly(line);
+    }
+  }
+
+  /** They are written between the copying and the truncation. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 10_000})
+  void aCopyThatLacksTheLastLinesIsNotReadAgain(int count) throws IOException {
+    FollowedFiles files = follow("app.log", false, "--max-in-flight=100000");
+    write("app.log", rows("a", count) + "late\nunfinished");
+    assertThat(lines(files)).hasSize(count + 1);
+    write("app.log.1", rows("a", count));
+    Files.writeString(directory.resolve("app.log"), "new\n");
+    assertThat(lines(files)).containsExactly("new");
+    assertThat(lines(restart(files, "app.log"))).isEmpty();
+  }
+
+  /** As Log4j's MemoryMappedFileAppender does. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void spaceThatIsAllocatedInAdvanceIsReadWhenItIsFilled(boolean startsAtEnd) throws IOException {
+    FollowedFiles files = follow("app.log", startsAtEnd);
+    write("app.log", "1\n" + "\0".repeat(10_000));
+    assertThat(lines(files)).hasSize(startsAtEnd ? 0 : 1);
+    try (FileChannel log = FileChannel.open(directory.resolve("app.log"), WRITE).position(2)) {
+      log.write(ByteBuffer.wrap("2\nthr".getBytes(UTF_8)));
+      assertThat(lines(files)).containsExactly("2");
+      log.write(ByteBuffer.wrap("ee\n".getBytes(UTF_8)));
+      log.truncate(log.position());
+      assertThat(lines(files)).containsExactly("three");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"app.log.1, true", "app.log.1, false", "app.log.1.gz, true", "app.log.1.gz, false"})
+  void aContainersLineThatRotationSplitsIsOneMessage(String rotated, boolean isDocker)
+      throws IOException {
+    List<String> log = (isDocker ? DOCKER : CRI).lines().map(line -> line + "\n").toList();
+    FollowedFiles files = follow("app.log", false, "--multiline-wait=1h");
+    write("app.log", log.get(0) + log.get(1));
+    assertThat(lines(files)).containsExactly("order 6 stored");
+    rotate(rotated);
+    write("app.log", log.get(2) + log.get(3) + log.get(5));
+    String[] rest = {"order 7 stored", "E: failed", "\tat shop.Stock"};
+
+    // A crash before the joined line is stored, and after all others are.
+    items.clear();
+    for (int round = 0; round < 4; round++) {
+      files.scan(Instant.now());
+      for (FollowedFile file : files.open()) {
+        while (files.read(file, new byte[64], items)) {}
+      }
+    }
+    assertThat(items).extracting(Item::text).containsExactly(rest);
+    items.stream().skip(1).forEach(item -> item.receipt().stored());
+    String id = items.get(0).id();
+    files = restart(files, "app.log");
+    assertThat(lines(files)).containsExactly(rest[0]);
+    assertThat(items.get(0).id()).isEqualTo(id);
+    assertThat(lines(restart(files, "app.log"))).isEmpty();
+  }
+
+  @Test
+  void excludedFilesAreNotReadEvenIfTheyWereBefore() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("debug.log", "1\n");
+    assertThat(lines(files)).containsExactly("1");
+    write("debug.log", "2\n");
+    write("app.log", "3\n");
+    files = restart(files, "*.log", "--exclude=debug*", "--exclude=*.gz", "--headers");
+    assertThat(lines(files)).containsExactly("3");
+    assertThat(items.get(0).headers()).isEqualTo(Map.of("path", directory + "/app.log"));
+
+    write("app.log", "4\n");
+    rotate("app.log.1.gz");
+    assertThat(lines(files)).as("a file is followed under any name").containsExactly("4");
   }
 
   @Test
@@ -374,8 +522,27 @@ class FollowedFilesTest {
     write("app.log.1", "3\n");
     write("app.log", "4\n");
     FollowedFiles after = follow("app.log", false);
-    after.restore(positions(before, position -> position.remove(List.of("log", "size"))), lastScan);
+    after.restore(
+        positions(
+            before,
+            position -> position.remove(List.of("log", "size", "tail", "gzipTrailer", "joined"))),
+        lastScan);
     assertThat(lines(after)).containsExactly("2", "3", "4");
+  }
+
+  /** Older versions identify it by the NULs at its beginning. */
+  @Test
+  void anOlderPositionInAFileWithAHoleIsHonouredAndGetsATail() throws IOException {
+    FollowedFiles before = follow("app.log", false);
+    write("app.log", "\0".repeat(2_000) + "1\n");
+    lines(before);
+    FollowedFiles after = follow("app.log", false);
+    after.restore(positions(before, position -> position.remove("tail")), lastScan);
+    assertThat(lines(after)).isEmpty();
+
+    write("app.log.1", "\0".repeat(2_000) + "1\n2\n");
+    Files.writeString(directory.resolve("app.log"), "\0".repeat(2_004) + "3\n");
+    assertThat(lines(after)).containsExactly("2", "3");
   }
 
   @Test

@@ -1,8 +1,9 @@
 package io.herald.tools.source;
 
-import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -15,6 +16,8 @@ import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -39,7 +42,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Real files that are rotated at random moments, in all the ways that logrotate has, while the
- * reader reads, is killed, or does not run: every line arrives in its order, and has one id. {@code
+ * reader reads, is killed, or does not run: every line arrives in its order, and has one id. All
+ * files of a log may have the same header, and the writer may leave holes of NULs. {@code
  * -Dherald.rotation.seed=N} repeats a round.
  */
 @Tag("fast")
@@ -55,6 +59,20 @@ class RotationTest {
   private boolean isCompressed;
   private boolean isDelayed; // the newest rotated file is not compressed yet
   private String pattern;
+  private String header; // of each file
+
+  /**
+   * Whether the header is written with the rotation, and not with the first line. A file of which
+   * only the header is known looks like all others: its lines may come out of order, and repeats
+   * with other ids.
+   */
+  private boolean isHeaderEarly;
+
+  private boolean leavesHoles; // the writer does not append, but keeps its offset
+
+  private long offset; // of the writer
+  private boolean hasHeader;
+  private boolean hasLines;
 
   private final List<String> rotated = new ArrayList<>(); // newest first
   private int written;
@@ -68,6 +86,7 @@ class RotationTest {
   private final List<Item> unstored = new ArrayList<>();
   private final List<String> received = new ArrayList<>(); // without repeats
   private final Map<String, String> ids = new HashMap<>(); // by line
+  private final Map<String, String> lines = new HashMap<>(); // by id
 
   private final ListAppender<ILoggingEvent> warnings = new ListAppender<>();
 
@@ -103,19 +122,34 @@ class RotationTest {
 
   @Override
   public String toString() {
-    return "%s, dated %s, truncated %s, compressed %s, delayed %s:\n%s"
+    return "%s, dated %s, truncated %s, compressed %s, delayed %s, header %d, early %s, holes %s:\n%s"
         .formatted(
-            pattern, isDated, isTruncated, isCompressed, isDelayed, String.join("\n", steps));
+            pattern,
+            isDated,
+            isTruncated,
+            isCompressed,
+            isDelayed,
+            header.length(),
+            isHeaderEarly,
+            leavesHoles,
+            String.join("\n", steps));
   }
 
   private void run(long seed) throws IOException {
     random = new Random(seed);
     round = Files.createDirectory(directory.resolve(Long.toString(seed)));
     isDated = random.nextBoolean();
-    isTruncated = random.nextInt(3) == 0;
+    isTruncated = random.nextBoolean();
     isCompressed = random.nextBoolean();
     isDelayed = random.nextBoolean();
     pattern = List.of("app.log", "app.log*", "*").get(random.nextInt(3));
+    int headerBytes = List.of(0, 1_100, 5_500).get(random.nextInt(3));
+    header = headerBytes == 0 ? "" : "#".repeat(headerBytes) + "\n";
+    isHeaderEarly = headerBytes > 0 && random.nextInt(3) == 0;
+    leavesHoles = isTruncated && random.nextBoolean();
+    offset = 0;
+    hasHeader = false;
+    lines.clear();
     rotated.clear();
     steps.clear();
     written = 0;
@@ -142,8 +176,12 @@ class RotationTest {
         .filteredOn(event -> event.getLevel() == Level.WARN)
         .filteredOn(event -> event.getFormattedMessage().contains(round.toString()))
         .isEmpty();
-    assertThat(received)
-        .containsExactlyElementsOf(IntStream.range(0, written).mapToObj(i -> "line " + i).toList());
+    List<String> expected = IntStream.range(0, written).mapToObj(i -> "line " + i).toList();
+    if (isHeaderEarly) {
+      assertThat(received).containsExactlyInAnyOrderElementsOf(expected);
+    } else {
+      assertThat(received).containsExactlyElementsOf(expected);
+    }
     try (Stream<Path> all = Files.walk(round)) {
       for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
@@ -177,17 +215,26 @@ class RotationTest {
   }
 
   private void write() throws IOException {
-    StringBuilder lines = new StringBuilder();
+    StringBuilder text = new StringBuilder();
     for (int i = random.nextInt(4); i >= 0; i--) {
-      lines.append("line ").append(written++).append('\n');
+      text.append("line ").append(written++).append('\n');
     }
     steps.add("write up to " + (written - 1));
-    Files.writeString(current(), lines, CREATE, APPEND);
+    write(text.toString());
+    hasLines = true;
+  }
+
+  private void write(String text) throws IOException {
+    byte[] bytes = ((hasHeader ? "" : header) + text).getBytes(UTF_8);
+    try (FileChannel file = FileChannel.open(current(), CREATE, WRITE)) {
+      offset += file.write(ByteBuffer.wrap(bytes), offset);
+    }
+    hasHeader = true;
   }
 
   /** As logrotate does it: first the old ones are renamed, then the current one. */
   private void rotate() throws IOException {
-    if (Files.size(current()) == 0) {
+    if (!hasLines) {
       return;
     }
     rotations++;
@@ -211,6 +258,12 @@ class RotationTest {
       Files.move(current(), round.resolve(name));
       meanwhile();
       Files.writeString(current(), "", CREATE);
+    }
+    offset = leavesHoles ? offset : 0;
+    hasHeader = false;
+    hasLines = false;
+    if (isHeaderEarly) {
+      write("");
     }
     rotated.add(0, name);
     if (isCompressed && !isDelayed) {
@@ -252,10 +305,11 @@ class RotationTest {
     RecordOptions records = new RecordOptions();
     PartOptions.commandLine(records).parseArgs();
     FollowedFile.Target target =
-        new FollowedFile.Target(options.window(), options.rejects(), true, options, records, null);
+        new FollowedFile.Target(
+            options.window(), options.rejects(), true, options, records, null, false);
     files =
         new FollowedFiles(
-            List.of(round.resolve(pattern).toString()),
+            new FilePatterns(List.of(round.resolve(pattern).toString()), List.of(), List.of()),
             target,
             new TopicPattern("{name}"),
             false,
@@ -309,7 +363,7 @@ class RotationTest {
       left--;
       for (FollowedFile file : files.open()) {
         List<Item> items = new ArrayList<>();
-        hasRead |= files.read(file, new byte[32], items);
+        hasRead |= files.read(file, new byte[header.isEmpty() ? 32 : 1_000], items);
         items.forEach(this::receive);
       }
     }
@@ -317,14 +371,18 @@ class RotationTest {
   }
 
   private void receive(Item item) {
+    unstored.add(item);
+    assertThat(lines.computeIfAbsent(item.id(), any -> item.text())).isEqualTo(item.text());
+    if (header.equals(item.text() + "\n")) {
+      return;
+    }
     String known = ids.putIfAbsent(item.text(), item.id());
     if (known == null) {
       received.add(item.text());
       steps.add("receive " + item.text());
-    } else {
+    } else if (!isHeaderEarly) {
       assertThat(item.id()).as(item.text()).isEqualTo(known);
     }
-    unstored.add(item);
   }
 
   private void store(int count) {

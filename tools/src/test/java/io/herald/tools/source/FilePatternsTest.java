@@ -1,0 +1,97 @@
+package io.herald.tools.source;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Which files patterns find, and what they say about those that cannot be read. */
+@Tag("fast")
+class FilePatternsTest {
+  @TempDir private Path root;
+
+  private final List<String> problems = new ArrayList<>();
+
+  @BeforeEach
+  void createFiles() throws IOException {
+    Files.createDirectories(root.resolve("a/b"));
+    for (String name : List.of("top.log", "a/mid.log", "a/b/deep.log", "x.new", "positions")) {
+      Files.createFile(root.resolve(name));
+    }
+  }
+
+  private List<String> find(String pattern, String... excludes) throws IOException {
+    FilePatterns patterns =
+        new FilePatterns(
+            List.of(root + "/" + pattern), List.of(excludes), List.of(root.resolve("positions")));
+    return patterns.find(problems::add).values().stream().map(Present::name).sorted().toList();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "**/*.log        |            | deep.log mid.log top.log",
+        "**/a/**/*.log   |            | deep.log mid.log",
+        "**/**/top.log   |            | top.log",
+        "*/b/*.log       |            | deep.log",
+        "{a,a/b}/**.log  |            | deep.log mid.log",
+        "*               |            | top.log x.new",
+        "**/*.log        | m*         | deep.log top.log",
+        "**/*.log        | **/b/*     | mid.log top.log",
+        "**/*.log        | ROOT/a/**  | top.log",
+        "**/*.log        | ROOT/*.log | deep.log mid.log"
+      })
+  void patternsMatchAsInAShell(String pattern, String exclude, String found) throws IOException {
+    String without = exclude == null ? "nothing" : exclude.replace("ROOT", root.toString());
+    assertThat(String.join(" ", find(pattern, without))).isEqualTo(found);
+    assertThat(problems).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"*.txt", "missing/*.log", "missing.log", "a"})
+  void aPatternThatMatchesNothingIsReported(String pattern) throws IOException {
+    assertThat(find(pattern)).isEmpty();
+    assertThat(problems).singleElement().asString().startsWith("no file matches " + root);
+  }
+
+  @Test
+  void whatMatchesAndCannotBeReadIsReported() throws Exception {
+    assertThat(new ProcessBuilder("mkfifo", root + "/bad.fifo").start().waitFor()).isZero();
+    Files.createSymbolicLink(root.resolve("bad.link"), root.resolve("missing"));
+    Files.createFile(root.resolve("bad.xz"));
+    assertThat(find("bad.*")).isEmpty();
+    assertThat(problems)
+        .satisfiesExactlyInAnyOrder(
+            problem -> assertThat(problem).contains("bad.fifo: not a regular file"),
+            problem -> assertThat(problem).contains("bad.link: its target is missing"),
+            problem -> assertThat(problem).contains("bad.xz: of compressed files"));
+  }
+
+  @Test
+  void anUnreadableDirectoryIsReportedIfFilesInItCouldMatch() throws IOException {
+    Path closed = Files.setPosixFilePermissions(root.resolve("a/b"), Set.of());
+    try {
+      assumeFalse(Files.isReadable(closed), "root reads everything");
+      assertThat(find("a/*.log")).containsExactly("mid.log");
+      assertThat(find("**/*.log", closed + "/**")).hasSize(2);
+      assertThat(problems).isEmpty();
+      assertThat(find("**/*.log")).hasSize(2);
+      assertThat(problems).singleElement().asString().contains(closed + "; retrying: permission");
+    } finally {
+      Files.setPosixFilePermissions(closed, PosixFilePermissions.fromString("rwx------"));
+    }
+  }
+}
