@@ -140,21 +140,24 @@ class PipeFileTest {
   }
 
   /**
-   * A step that throws ends its pipe with each line. Then the next one has to get the positions.
+   * Java cannot encode this charset's line feed, which ends the pipe at its first file. Then the
+   * next one has to get the positions.
    */
   @Test
   void aPipeThatHasFailedStartsAgain() throws Exception {
     log("a line");
     follow(
-        "from files %s --positions=%s then encode gzip then decode gzip --max-bytes=-1 to null"
+        "from files %s --positions=%s --encoding=ISO-2022-CN to null"
             .formatted(file("app.log"), file("positions")));
-    Await.until(
-        "the line was read three times",
-        () -> {
-          pipes.follow(system);
-          return pipes.stats().received();
-        },
-        received -> received >= 3);
+    for (int i = 0; i < 3; i++) {
+      Await.until(
+          "a pipe has written the positions",
+          () -> {
+            pipes.follow(system);
+            return Files.deleteIfExists(file("positions"));
+          },
+          isSo -> isSo);
+    }
   }
 
   @Test

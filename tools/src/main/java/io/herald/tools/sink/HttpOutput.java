@@ -179,6 +179,9 @@ public final class HttpOutput implements Output {
         "invalid GET address - must be a printf string");
     require(sample >= 0 && sample <= 1, "ERROR: --sample must be between 0.0 and 1.0");
     require(requests > 0, "-n should be positive");
+    require(
+        requestTimeout.compareTo(Duration.ZERO) > 0,
+        "--http-client-request-timeout should be positive");
     require(contentType.equals(BINARY) || !posts.isEmpty(), "--content-type only used with --post");
     require(!contentType.isEmpty(), "--content-type requires a value when used");
     headers.forEach(HttpOutput::header);

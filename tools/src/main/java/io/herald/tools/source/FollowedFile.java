@@ -312,7 +312,7 @@ final class FollowedFile {
 
   /**
    * Whether it was written to since the previous scan. Then it may have been copied, truncated, and
-   * begun anew with all that we know of it, such as a header, or nothing.
+   * restarted with all that we know of it, such as a header, or nothing.
    */
   boolean hasChanged() {
     return hasChanged;
@@ -471,11 +471,12 @@ final class FollowedFile {
       FileText text = FileText.of(channel);
       fingerprint = isUnknown() ? Fingerprint.of(text, channel.size()) : fingerprint;
       first = text.read(0, (int) Math.min(Fingerprint.HEAD_BYTES, fingerprint.length()));
-      recent = text.read(before, (int) (from - before));
-      channel.position(from);
+      byte[] last = text.read(before, (int) (from - before));
       if (isReplaced()) {
         throw new NoSuchFileException(path.toString()); // it was truncated just now
       }
+      recent = last;
+      channel.position(from);
     }
     recentEnd = from;
     textEnd = from;

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *   renamed       goes on
  *   deleted       is read to its end if it is open; else the log says what is lost
  *   truncated     begins anew; what was not read goes on in its copy, if there is one
- *   compressed    goes on in the .gz that has the same text
+ *   compressed    continues in the .gz that has the same text
  *   came and was  is found by its rotated name, between the files that are known
  *   rotated
  * </pre>
@@ -101,9 +101,9 @@ final class FollowedLog {
   }
 
   /** A file that is not read, with the size and time that it had then. */
-  private record Stranger(String key, long size, FileTime written) {
-    static Stranger of(Present file) {
-      return new Stranger(file.key(), file.size(), file.attributes().lastModifiedTime());
+  private record FileVersion(String key, long size, FileTime written) {
+    static FileVersion of(Present file) {
+      return new FileVersion(file.key(), file.size(), file.attributes().lastModifiedTime());
     }
   }
 
@@ -111,8 +111,8 @@ final class FollowedLog {
   private final Path directory;
   private final String stem;
   private final List<FollowedFile> files = new ArrayList<>();
-  private Set<Stranger> history = Set.of(); // rotated before the log was first read
-  private final Set<Stranger> duplicates = new HashSet<>(); // compressed, beside their originals
+  private Set<FileVersion> history = Set.of(); // rotated before the log was first read
+  private final Set<FileVersion> duplicates = new HashSet<>(); // compressed, beside their originals
   private FileTime listed; // the directory's last change when it was searched; null = not certain
   private Path name; // by which a pattern knows it; null if it matches only rotated files
   private boolean isSettled = true;
@@ -213,9 +213,9 @@ final class FollowedLog {
     findName(scan, there);
     isCalm = true;
     isCopied = false;
-    Set<String> strangers = new HashSet<>();
-    Set<String> known = findKnown(scan, there, strangers);
-    findNew(scan, there, known, strangers);
+    Set<String> unknown = new HashSet<>();
+    Set<String> known = findKnown(scan, there, unknown);
+    findNew(scan, there, known, unknown);
     sort(there);
     files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
     for (int i = 0; i < files.size(); i++) {
@@ -265,10 +265,10 @@ final class FollowedLog {
   /**
    * Finds the files that we know, and copies of them.
    *
-   * @param strangers receives the keys of the others
+   * @param unknown receives the keys of the others
    * @return their keys
    */
-  private Set<String> findKnown(Scan scan, Map<String, Present> there, Set<String> strangers)
+  private Set<String> findKnown(Scan scan, Map<String, Present> there, Set<String> unknown)
       throws IOException {
     Set<String> known = new HashSet<>();
     for (FollowedFile file : List.copyOf(files)) {
@@ -305,7 +305,7 @@ final class FollowedLog {
         isCalm = false;
         isCopied = true;
       } else {
-        strangers.add(each.key());
+        unknown.add(each.key());
       }
     }
     return known;
@@ -339,22 +339,22 @@ final class FollowedLog {
   }
 
   private void findNew(
-      Scan scan, Map<String, Present> there, Set<String> known, Set<String> strangers)
+      Scan scan, Map<String, Present> there, Set<String> known, Set<String> unknown)
       throws IOException {
-    Set<Stranger> unwanted = new HashSet<>();
+    Set<FileVersion> unwanted = new HashSet<>();
     boolean isLater = known.stream().noneMatch(there::containsKey); // than a known one
     for (Present each : there.values()) {
       boolean isLost = isLater && isRotatedSince(each);
       isLater |= known.contains(each.key());
-      if (!strangers.contains(each.key())) {
+      if (!unknown.contains(each.key())) {
         continue;
       }
       if (scan.name(each) == null && (!isLost || isExcluded(scan, each))) {
         if (isRotated(each)) { // else a pattern may match it in a moment
-          unwanted.add(Stranger.of(each));
+          unwanted.add(FileVersion.of(each));
         }
       } else if (RotatedName.isUnreadable(each.name())) {
-        unwanted.add(Stranger.of(each));
+        unwanted.add(FileVersion.of(each));
         LOG.warn("skipping {}: of compressed files, only .gz is supported", each.path());
       } else {
         FollowedFile file = FollowedFile.create(target, each, name);
@@ -392,7 +392,7 @@ final class FollowedLog {
     if (original == null || (scan.name(original) == null && scan.name(found) != null)) {
       return false;
     }
-    Stranger copy = Stranger.of(found);
+    FileVersion copy = FileVersion.of(found);
     if (!duplicates.contains(copy)) {
       FileText text = FileText.of(original);
       if (!Fingerprint.of(found).isIn(text)) {
@@ -445,7 +445,8 @@ final class FollowedLog {
       boolean mayBe =
           isRotated(found)
               ? !file.isGone()
-                  || (FileText.isCompressed(found.path()) && !history.contains(Stranger.of(found)))
+                  || (FileText.isCompressed(found.path())
+                      && !history.contains(FileVersion.of(found)))
               : file.hasInodeOf(found); // whose device has another number since the last start
       if (mayBe
           && !there.containsKey(file.key())
@@ -491,7 +492,7 @@ final class FollowedLog {
 
   /** Whether the file was rotated before this input was first started. */
   private boolean isHistory(Present found) {
-    return since.equals(Instant.MAX) || history.contains(Stranger.of(found));
+    return since.equals(Instant.MAX) || history.contains(FileVersion.of(found));
   }
 
   private void miss(FollowedFile file) {

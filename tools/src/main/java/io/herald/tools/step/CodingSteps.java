@@ -1,5 +1,7 @@
 package io.herald.tools.step;
 
+import static io.herald.tools.pipe.PartOptions.require;
+
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import io.herald.tools.step.BodyCodec.Coding;
@@ -79,6 +81,7 @@ public final class CodingSteps {
 
     @Override
     public void start() throws IOException {
+      require(bytesMax > 0, "decode: --max-bytes must be greater than 0");
       codec = coding.codec(keys, null);
     }
 

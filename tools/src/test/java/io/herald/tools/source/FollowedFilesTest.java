@@ -360,6 +360,26 @@ class FollowedFilesTest {
     assertThat(lines(restart(files, "app.log"))).isEmpty();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"--headers", "--multiline", "--encoding=UTF-8", "--max-line=5"})
+  void noLineStopsTheReader(String option) throws IOException {
+    String docker = "{\"log\":\"x\\n\",\"stream\":\"stdout\",\"time\":";
+    write(
+        "app.log",
+        String.join(
+            "\n",
+            docker + "1e9999999999}",
+            docker + "\"+999999999-12-31T23:59:59-18:00\"}",
+            docker + "[".repeat(10_000),
+            "{\"log\":\"\\ud800",
+            "9999-99-99T99:99:99.9Z stderr F bad time",
+            "\uFEFF\r",
+            "a.".repeat(30_000) + "Exception",
+            "2026-12-22T12:00:00.000000001Z stdout F end",
+            "2026-12-22T12:00:00.000000001Z stdout F next\n"));
+    assertThat(lines(follow("app.log", false, option))).contains("end");
+  }
+
   @Test
   void excludedFilesAreNotReadEvenIfTheyWereBefore() throws IOException {
     FollowedFiles files = follow("*.log", false);

@@ -2,11 +2,13 @@ package io.herald.tools.source;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -126,6 +128,28 @@ class SyslogMessageTest {
       } catch (RuntimeException e) {
         throw new AssertionError("seed " + seed + ": " + line, e);
       }
+    }
+  }
+
+  @Test
+  void noDamagedLineMakesTheParserFail() {
+    List<String> lines =
+        List.of(
+            "<165>1 +999999999-12-31T23:59:59.9-18:00 host app 7 id [a b=\"c\\]\"] text",
+            "<13>Feb 29 2024 11:59:59 PM.123 GMT+99:99 : host app[7]: text",
+            "<189>12: host: *RP/0/RP0/CPU0:9999 Mar  1 18:46:11.123 UTC: %SYS-5-CONFIG: text",
+            "<13>1 9999999999.999999999 0000-00-00T00:00:00.00000000+99:99 host text");
+    long seed = System.nanoTime();
+    Random random = new Random(seed);
+    for (int i = 0; i < 5_000; i++) {
+      StringBuilder line = new StringBuilder(lines.get(i % lines.size()));
+      int at = random.nextInt(line.length());
+      String part = line.substring(at, Math.min(line.length(), at + 1 + random.nextInt(4)));
+      int to = random.nextInt(line.length());
+      line.replace(to, to + random.nextInt(4), part.repeat(i % 100 == 0 ? 20_000 : 1));
+      assertThatCode(() -> SyslogMessage.parse(line.toString(), Instant.EPOCH, ZoneOffset.UTC, "h"))
+          .as("seed %d", seed)
+          .doesNotThrowAnyException();
     }
   }
 }
