@@ -222,8 +222,8 @@ public record BrokerSettings(
       Setting.of("max-deferred-per-channel", COUNT, 1_000_000)
           .within(1, Integer.MAX_VALUE)
           .meaning(
-              "Deferred messages that a channel holds in each partition. At the limit it refuses"
-                  + " REQ with a delay and reads no further past deferred messages.");
+              "Messages that consumers may defer with REQ, for each channel and partition. Further"
+                  + " delays are refused. Deferred publishes have no limit.");
 
   static final Setting<Duration> PUBLISH_KEY_WINDOW =
       Setting.of("publish-key-window", DURATION, Duration.ofMinutes(10))

@@ -4,9 +4,9 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.config.NodeClock;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -83,7 +83,7 @@ final class BatchSource {
 
   /** The same for messages that were published before the channel could read them. */
   long makeReadable(Channel.ReadableTo readable, long foreignCount) {
-    deferred.add(readable.deferrals(), NodeClock.millis());
+    deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     return makeReadable(readable.offset(), foreignCount);
   }
 
@@ -93,23 +93,25 @@ final class BatchSource {
     return ahead <= 0 ? 0 : ahead - foreign.behind(ledger.readOffset()) - unreadDeferred();
   }
 
-  int unreadDeferred() {
+  long unreadDeferred() {
     return hasUnread() ? deferred.count(ledger.readOffset(), NodeClock.millis()) : 0;
   }
 
   /** The same messages with their due times. */
-  Deferrals unreadDeferrals() {
-    return deferred.waiting(ledger.readOffset(), NodeClock.millis());
+  List<DeferredSpan> unreadDeferrals() {
+    return deferred.spans(ledger.readOffset(), NodeClock.millis());
   }
 
   /** Unread messages, without those known to be deferred or for other channels. */
   OffsetRanges unreadReady() {
-    Deferrals waiting = unreadDeferrals();
-    OffsetRanges.Builder later = new OffsetRanges.Builder(waiting.size());
-    for (int n = 0; n < waiting.size(); n++) {
-      later.append(waiting.offset(n), waiting.offset(n) + 1);
-    }
-    return later.build().union(foreign.known()).gapsWithin(ledger.readOffset(), readableTo);
+    long now = NodeClock.millis();
+    List<DeferredSpan> later =
+        unreadDeferrals().stream()
+            .filter(span -> span.count() == span.to() - span.from() && span.dueMillis() > now)
+            .toList();
+    return DeferredSpan.offsets(later)
+        .union(foreign.known())
+        .gapsWithin(ledger.readOffset(), readableTo);
   }
 
   /** When the next of them is due, in milliseconds since 1970; Long.MAX_VALUE if there is none. */

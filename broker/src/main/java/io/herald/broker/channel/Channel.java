@@ -44,11 +44,11 @@ import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -98,9 +98,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   /**
    * Allows the channel to read up to {@code offset}. The log ends at {@code tail}.
    *
-   * @param deferrals known deferred messages below {@code offset}
+   * @param deferrals known deferred messages, also beyond {@code offset}
    */
-  public record ReadableTo(long offset, long tail, List<Deferrals> deferrals) implements Command {}
+  public record ReadableTo(long offset, long tail, List<DeferredSpan> deferrals)
+      implements Command {}
 
   public record Ask(ChannelTask task, Asker asker) implements Command {}
 
@@ -108,19 +109,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   public record Drop(long upTo) implements Command {}
 
   /** Asks for the messages that the channel still needs. */
-  public record TellNeeded(ActorRef<Needed> replyTo) implements Command {}
-
-  /**
-   * Messages that must stay stored.
-   *
-   * @param unfinished those that have been read
-   * @param readTo all from here on are needed, too
-   */
-  public record Needed(OffsetRanges unfinished, long readTo) {
-    public Needed and(Needed other) {
-      return new Needed(unfinished.union(other.unfinished), Math.min(readTo, other.readTo));
-    }
-  }
+  public record TellNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 
@@ -276,7 +265,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private final ChannelSpec spec;
     private final ChannelCursor cursor;
     private final ForeignMessages foreign = new ForeignMessages();
-    private final DeferredAhead deferred;
+    private final DeferredAhead deferred = new DeferredAhead(DeferredAhead.EXACT_MAX);
     private Configured config;
     private ReadableTo first; // null until the partition has sent the end of the log
     private ReadableTo newest; // the newest end of the log, if it has moved since
@@ -303,7 +292,6 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
               new CursorOpened(spec.startOffset(), spec.replayedTo()),
               progress,
               parts.ownership());
-      this.deferred = new DeferredAhead(shared.broker().maxDeferredPerChannel());
     }
 
     @Override
@@ -347,11 +335,11 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         config = configured;
       } else if (command instanceof ReadableTo readable && first == null) {
         first = readable;
-        deferred.add(readable.deferrals(), NodeClock.millis());
+        deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
         cursor.open(readable.tail());
       } else if (command instanceof ReadableTo readable) {
         newest = readable;
-        deferred.add(readable.deferrals(), NodeClock.millis());
+        deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
       } else if (command instanceof TailAdvanced advanced) {
         newest = new ReadableTo(advanced.tail(), advanced.tail(), List.of());
         deferred.note(advanced.batch(), spec.name(), NodeClock.millis());
@@ -497,7 +485,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     } else if (command instanceof Drop drop) {
       onDrop(drop.upTo());
     } else if (command instanceof TellNeeded asked) {
-      cursor.stored(ledger, stored -> asked.replyTo().tell(needed(stored)));
+      cursor.stored(ledger, stored -> asked.replyTo().tell(NeededMessages.of(ledger, stored)));
     } else if (command instanceof Drain drain) {
       end(Phase.DRAINING, drain.replyTo());
     } else if (command instanceof Move move) {
@@ -546,18 +534,6 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     delivery.configure(config.channel());
     delivery.ttl(config.topic().ttl());
     timeline.trace(config.channel().traceOneIn().orElse(config.topic().traceOneIn()));
-  }
-
-  /** After a crash, the channel continues with what is stored, and needs all of that again. */
-  private Needed needed(StoredCursor stored) {
-    if (!stored.isKnown()) {
-      return new Needed(OffsetRanges.EMPTY, 0);
-    }
-    Needed now = new Needed(ledger.view().books().unfinished(), ledger.readOffset());
-    return stored
-        .cursor()
-        .map(cursorState -> now.and(new Needed(cursorState.unfinished(), cursorState.readTo())))
-        .orElse(now);
   }
 
   // ---- consumers
@@ -715,7 +691,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     @Override
-    public Deferrals unreadDeferred() {
+    public List<DeferredSpan> unreadDeferred() {
       return delivery.batches.unreadDeferrals();
     }
 

@@ -1,45 +1,53 @@
 package io.herald.broker.channel;
 
+import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.PriorityQueue;
+import java.util.Objects;
 
 /**
- * Counts deferred messages that a channel has not read yet, so that /stats shows them as deferred
+ * Counts deferred messages that have not been read yet, so that /stats shows them as deferred
  * instead of depth until they are due. Unknown after a restart; they then count as depth until they
  * are read.
+ *
+ * <p>The first messages are known one by one, and later ones as a limited number of spans. While a
+ * span is partly due or partly read, its count is an estimate. It always leaves some depth if a
+ * message can be delivered, because consumers go to the partitions that have depth.
  */
-final class DeferredAhead {
-  private final int max; // others count as depth until they are read
-  final Deque<Part> parts = new ArrayDeque<>(); // by offset
-  private final PriorityQueue<Wake> wakes = new PriorityQueue<>();
-  private int emptyParts; // those whose messages are all due
-  private int count;
-  private long lastOffset = -1;
+public final class DeferredAhead {
+  /** Messages that a channel knows one by one, and the same while memory is short. */
+  static final int EXACT_MAX = 1024;
 
-  private static final class Part {
-    final Deferrals deferrals;
-    int count; // number of messages neither due nor read
+  static final int EXACT_MIN = 16;
 
-    Part(Deferrals deferrals) {
-      this.deferrals = deferrals;
-    }
+  private static final int SPAN_MESSAGES = 4096;
+  private static final int SPAN_BYTES = 80;
+  private static final long ESTIMATE_MILLIS = 1_000; // between two estimates
+
+  private Deque<DeferredSpan> spans = new ArrayDeque<>(0); // by offset
+  private int exactMax;
+  private long knownTo;
+  private long count; // as of countedMillis
+  private long countedMillis;
+  private long nextMillis = Long.MAX_VALUE;
+
+  /** Keeps {@code exactMax} single messages, at least 1, and as many spans of further ones. */
+  public DeferredAhead(int exactMax) {
+    this.exactMax = exactMax;
   }
 
-  /** Time at which a message of the part is due. */
-  private record Wake(long dueMillis, Part part) implements Comparable<Wake> {
-    @Override
-    public int compareTo(Wake other) {
-      return Long.compare(dueMillis, other.dueMillis);
-    }
+  /** Changes the limit for messages that are added from now on. */
+  void limit(int newExactMax) {
+    exactMax = newExactMax;
   }
 
-  DeferredAhead(int max) {
-    this.max = max;
+  long heapBytes() {
+    return (long) SPAN_BYTES * spans.size();
   }
 
   /** Adds the deferred messages of a new batch, without those for other channels. */
@@ -49,104 +57,142 @@ final class DeferredAhead {
     }
   }
 
-  /** Adds the deferred messages that the partition knows. Some may be present already. */
-  void add(List<Deferrals> known, long nowMillis) {
-    known.forEach(each -> add(each, nowMillis));
+  /** Adds the deferred messages of a new batch. */
+  public void add(Deferrals deferrals, long nowMillis) {
+    discard(0, nowMillis);
+    int n = deferrals.nextWaiting(0, knownTo, nowMillis);
+    while (n < deferrals.size() && spans.size() < exactMax) {
+      append(DeferredSpan.of(deferrals.offset(n), deferrals.dueMillis(n)));
+      n = deferrals.nextWaiting(n + 1, knownTo, nowMillis);
+    }
+    if (n < deferrals.size()) {
+      append(spanFrom(n, deferrals, nowMillis));
+    }
   }
 
-  /** Adds messages after the last known one, and ignores the others. */
-  void add(Deferrals deferrals, long nowMillis) {
-    if (deferrals.offset(0) > lastOffset && deferrals.size() <= max - count) {
-      lastOffset = deferrals.offset(deferrals.size() - 1);
-      Part part = new Part(deferrals);
-      parts.addLast(part);
-      recount(part, nowMillis);
+  private static DeferredSpan spanFrom(int first, Deferrals deferrals, long nowMillis) {
+    int earliest = first;
+    int last = first;
+    int count = 0;
+    for (int n = first; n < deferrals.size(); n++) {
+      if (deferrals.dueMillis(n) > nowMillis) {
+        earliest = deferrals.dueMillis(n) < deferrals.dueMillis(earliest) ? n : earliest;
+        last = n;
+        count++;
+      }
     }
+    return new DeferredSpan(
+        deferrals.offset(first),
+        deferrals.offset(last) + 1,
+        deferrals.dueMillis(earliest),
+        deferrals.offset(earliest),
+        deferrals.latestDueMillis(),
+        count,
+        false,
+        OffsetRanges.EMPTY);
+  }
+
+  /** Adds the messages below an offset that the partition knows. Some may be present already. */
+  void add(List<DeferredSpan> known, long upTo, long nowMillis) {
+    discard(0, nowMillis);
+    for (DeferredSpan span : known) {
+      DeferredSpan added = surelyWithin(span, knownTo, upTo);
+      if (added != null) {
+        append(added);
+      }
+    }
+  }
+
+  /** The part of a span in a range, with the lowest count that it can have; null if that is 0. */
+  private static DeferredSpan surelyWithin(DeferredSpan span, long start, long end) {
+    long from = Math.max(span.from(), start);
+    long to = Math.min(span.to(), end);
+    long count = span.count() - (from - span.from()) - (span.to() - to);
+    if (count == span.count() || count <= 0) {
+      return count <= 0 ? null : span;
+    }
+    return new DeferredSpan(
+        from,
+        to,
+        span.dueMillis(),
+        span.dueOffset(),
+        span.lastDueMillis(),
+        count,
+        true,
+        OffsetRanges.EMPTY);
+  }
+
+  private void append(DeferredSpan span) {
+    DeferredSpan last = span;
+    if (spans.size() > exactMax
+        && (spans.size() >= 2 * exactMax || spans.getLast().count() < SPAN_MESSAGES)) {
+      count -= notDue(spans.getLast());
+      last = spans.removeLast().and(span);
+    }
+    spans.addLast(last);
+    knownTo = last.to();
+    addToCount(last);
+  }
+
+  private void addToCount(DeferredSpan span) {
+    count += notDue(span);
+    boolean isPartlyDue = span.dueMillis() <= countedMillis;
+    long estimateAt = Math.min(countedMillis + ESTIMATE_MILLIS, span.lastDueMillis());
+    nextMillis = Math.min(nextMillis, isPartlyDue ? estimateAt : span.dueMillis());
+  }
+
+  /** Assumes that the due times of a span are spread evenly. */
+  private long notDue(DeferredSpan span) {
+    if (countedMillis < span.dueMillis()) {
+      return span.count();
+    } else if (countedMillis >= span.lastDueMillis()) {
+      return 0;
+    }
+    double left = (double) span.lastDueMillis() - countedMillis;
+    return (long) ((span.count() - 1) * left / (span.lastDueMillis() - span.dueMillis()));
   }
 
   /** Number of messages from {@code readOffset} on that are not due yet. Discards earlier ones. */
-  int count(long readOffset, long nowMillis) {
+  long count(long readOffset, long nowMillis) {
     discard(readOffset, nowMillis);
-    return parts.isEmpty() ? count : count - countBefore(parts.peekFirst(), readOffset, nowMillis);
+    DeferredSpan first = spans.peekFirst();
+    return first == null || first.from() >= readOffset
+        ? count
+        : count - Math.min(notDue(first), readOffset - first.from());
   }
 
-  /** Discards the messages that are due, and the parts that end before {@code readOffset}. */
-  void discard(long readOffset, long nowMillis) {
-    while (!wakes.isEmpty() && wakes.peek().dueMillis() <= nowMillis) {
-      Part due = wakes.poll().part();
-      if (due.count > 0) {
-        recount(due, nowMillis);
-      }
+  /** Discards the messages that are due, and the spans that end before {@code readOffset}. */
+  public void discard(long readOffset, long nowMillis) {
+    if (spans.isEmpty()) {
+      return;
     }
-    if (emptyParts > parts.size() / 2 + 16) { // or a lagging channel would collect them
-      parts.removeIf(part -> part.count == 0);
-      emptyParts = 0;
+    while (!spans.isEmpty() && spans.getFirst().to() <= readOffset) {
+      count -= notDue(spans.removeFirst());
     }
-    while (!parts.isEmpty() && parts.peekFirst().deferrals.offset(0) < readOffset) {
-      Part first = parts.peekFirst();
-      if (first.deferrals.offset(first.deferrals.size() - 1) >= readOffset) {
-        return;
-      }
-      parts.removeFirst();
-      emptyParts -= first.count == 0 ? 1 : 0;
-      count -= first.count;
-      first.count = 0;
+    if (nowMillis >= nextMillis) {
+      spans.removeIf(span -> span.lastDueMillis() <= nowMillis);
+      countedMillis = nowMillis;
+      count = 0;
+      nextMillis = Long.MAX_VALUE;
+      spans.forEach(this::addToCount);
     }
-    if (wakes.size() > 2 * parts.size() + 16) {
-      wakes.removeIf(wake -> wake.part().count == 0);
+    if (spans.isEmpty()) {
+      spans = new ArrayDeque<>(0); // releases its array
+      nextMillis = Long.MAX_VALUE;
     }
   }
 
-  /** The messages that {@link #count} counts. */
-  Deferrals waiting(long readOffset, long nowMillis) {
-    int size = count(readOffset, nowMillis);
-    long[] offsets = new long[size];
-    long[] dues = new long[size];
-    int at = 0;
-    for (Part part : parts) {
-      Deferrals all = part.deferrals;
-      for (int n = 0; part.count > 0 && n < all.size(); n++) {
-        if (all.offset(n) >= readOffset && all.dueMillis(n) > nowMillis) {
-          offsets[at] = all.offset(n);
-          dues[at++] = all.dueMillis(n);
-        }
-      }
-    }
-    return new Deferrals(offsets, dues);
+  /** The spans from {@code readOffset} on that have messages which are not due, by offset. */
+  public List<DeferredSpan> spans(long readOffset, long nowMillis) {
+    discard(readOffset, nowMillis);
+    return spans.stream()
+        .map(span -> surelyWithin(span, readOffset, Long.MAX_VALUE))
+        .filter(Objects::nonNull)
+        .toList();
   }
 
-  /**
-   * Time at which the next message is due, in milliseconds since 1970; Long.MAX_VALUE if there is
-   * none.
-   */
+  /** When the count changes next, in milliseconds since 1970; Long.MAX_VALUE = never. */
   long nextDueMillis() {
-    return wakes.isEmpty() ? Long.MAX_VALUE : wakes.peek().dueMillis();
-  }
-
-  private static int countBefore(Part part, long readOffset, long nowMillis) {
-    int before = 0;
-    for (int n = 0; part.deferrals.offset(n) < readOffset; n++) {
-      before += part.deferrals.dueMillis(n) > nowMillis ? 1 : 0;
-    }
-    return before;
-  }
-
-  private void recount(Part part, long nowMillis) {
-    int left = 0;
-    long next = Long.MAX_VALUE;
-    for (int n = 0; n < part.deferrals.size(); n++) {
-      long due = part.deferrals.dueMillis(n);
-      if (due > nowMillis) {
-        left++;
-        next = Math.min(next, due);
-      }
-    }
-    count += left - part.count;
-    part.count = left;
-    if (left > 0) {
-      wakes.add(new Wake(next, part));
-    } else {
-      emptyParts++;
-    }
+    return nextMillis;
   }
 }

@@ -46,8 +46,6 @@ final class Delivery {
   private static final int REDELIVERIES_MAX = 256; // in one round
   private static final long COUNTERS_LATE_MILLIS = 500;
   private static final long HELD_MILLIS = 100; // between two checks while delivery is suspended
-  private static final int IN_FLIGHT_BYTES = 64; // heap for each message that a client holds
-  private static final int IN_FLIGHT_BYTES_SHORT = 10_000 * IN_FLIGHT_BYTES;
 
   /**
    * Deliveries after which a message becomes a dead letter if its consumer gives a reason in REQ,
@@ -72,6 +70,8 @@ final class Delivery {
   final BatchSource batches;
   private final MessageFetch redeliveries;
   private final long startedMillis = NodeClock.millis();
+  private final SpanReader spans;
+  private final ChannelMemory memory;
   private final ExpiryClock expiry = new ExpiryClock();
   private final Map<Long, Outbox> outboxes = new HashMap<>();
   private final Set<Outbox> toSend = new LinkedHashSet<>();
@@ -87,7 +87,6 @@ final class Delivery {
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
-  private long countedBytes; // see ClientMemory.recount
   private boolean finishesUnwanted;
   private MessageBatch filtered; // the batch whose messages the ledger decides on
 
@@ -124,6 +123,8 @@ final class Delivery {
     this.batches = new BatchSource(context, ledger, foreign, deferred);
     this.oldest = new OldestMessage(context, ledger, times, this.stats);
     this.redeliveries = new MessageFetch(context, new Redelivered());
+    this.spans = new SpanReader(context, ledger.parked());
+    this.memory = new ChannelMemory(context, ledger, deferred, times);
   }
 
   /**
@@ -224,7 +225,7 @@ final class Delivery {
     for (Outbox outbox : outboxes.values()) {
       outbox.connection.tell(last);
     }
-    countedBytes = ClientMemory.ofThisProcess().recount(countedBytes, 0);
+    memory.release();
   }
 
   void tailAdvanced(Channel.TailAdvanced advanced) {
@@ -270,15 +271,9 @@ final class Delivery {
     return NodeClock.isFuture(published, now) ? millis - published + startedMillis : millis;
   }
 
-  /**
-   * Suspends or resumes delivery. While the node is short of memory, delivery stays suspended
-   * unless few of the channel's messages are in flight.
-   */
+  /** Suspends or resumes delivery. */
   void hold(boolean held) {
-    ClientMemory memory = ClientMemory.ofThisProcess();
-    long bytes = (long) IN_FLIGHT_BYTES * ledger.inFlightCount();
-    countedBytes = memory.recount(countedBytes, bytes);
-    isHeld = held || (bytes > IN_FLIGHT_BYTES_SHORT && memory.isShort());
+    isHeld = held;
   }
 
   /** Gives the ledger what the rate limits allow now, of messages of this size. */
@@ -300,7 +295,7 @@ final class Delivery {
     if (filterThrottle.isPaused()) {
       return NodeClock.millis() + filterThrottle.pauseMillis(System.nanoTime());
     }
-    return isHeld
+    return isHeld || memory.isHolding()
         ? NodeClock.millis() + HELD_MILLIS
         : Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis());
   }
@@ -352,6 +347,7 @@ final class Delivery {
     if (now >= finishUnwantedFromMillis()) {
       applyFilters(true);
     }
+    memory.limit();
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
@@ -393,6 +389,9 @@ final class Delivery {
       expiry.askedForUnread(now);
     }
     batches.readAhead(isAgeWanted);
+    if (!ledger.isPaused()) {
+      spans.readIfDue(now);
+    }
   }
 
   /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
@@ -426,12 +425,17 @@ final class Delivery {
 
   /** Number of messages that could be delivered now if a consumer were ready. */
   long depth() {
-    return batches.unread() + ledger.waitingCount();
+    return batches.unread() + ledger.waitingCount() + parkedDue();
   }
 
   /** Number of deferred messages, read or unread. */
   long deferred() {
-    return (long) ledger.deferredCount() + batches.unreadDeferred();
+    long parked = ledger.parked().count() - parkedDue();
+    return ledger.deferredCount() + parked + batches.unreadDeferred();
+  }
+
+  private long parkedDue() {
+    return ledger.parked().count() == 0 ? 0 : ledger.parked().dueCount(NodeClock.millis());
   }
 
   private int offer(MessageBatch batch, int count, long now) {
@@ -588,6 +592,7 @@ final class Delivery {
   private List<Failure> settle(Outbox outbox, Settlement settlement) {
     List<Failure> failures = new ArrayList<>();
     long now = NodeClock.millis();
+    memory.limit();
     long finishedBefore = ledger.finishCount();
     long firstFinished = firstFinished(settlement);
     for (int n = 0; n < settlement.size(); n++) {
@@ -621,6 +626,9 @@ final class Delivery {
       case Settlement.REQUEUE -> {
         if (requeue(consumer, offset, argument, settlement.why(n), now)) {
           outbox.stats.add(REQUEUED, 1);
+        } else if (ledger.holds(consumer, offset)) {
+          memory.refusedDelay();
+          failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
         } else {
           failures.add(notInFlight(kind, offset));
         }
@@ -688,6 +696,7 @@ final class Delivery {
     stats.set(EXPIRED, ledger.expiredCount());
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
+    memory.recount(batches.hasUnread());
   }
 
   /**

@@ -10,6 +10,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
  * Keeps {@link Count#OLDEST} up to date: the age of a channel's backlog. The time of a message that
@@ -106,17 +107,44 @@ final class OldestMessage {
     static final long UNKNOWN = -1;
 
     private static final int ENTRIES_MIN = 8;
+    private static final int ENTRIES_KEPT = 512; // a larger array is released when it is empty
     private static final long NANOS_PER_MILLI = 1_000_000;
 
-    private record Entry(long base, long end, long baseNanos, Deferrals deferrals) {}
+    private static final int ENTRY_BYTES = 48;
+    private static final int DEFERRAL_BYTES = 16;
+
+    /** Limit of memory, and the same while the node is short of it. The oldest entries go. */
+    private static final int BYTES_MAX = 1 << 20;
+
+    private static final int BYTES_SHORT = 4 << 10;
+
+    /** {@code dueMillis} stands for the due times of a batch that has too many to keep. */
+    private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {
+      long heapBytes() {
+        return ENTRY_BYTES + (long) DEFERRAL_BYTES * deferrals.size();
+      }
+    }
 
     private Entry[] entries = new Entry[ENTRIES_MIN]; // by offset, from head to tail
     private int head;
     private int tail;
+    private long bytes;
+    private int bytesMax = BYTES_MAX;
+
+    void limit(boolean isShortOfMemory) {
+      bytesMax = isShortOfMemory ? BYTES_SHORT : BYTES_MAX;
+    }
+
+    long heapBytes() {
+      return bytes + (long) Integer.BYTES * entries.length;
+    }
 
     void note(MessageBatch batch) {
       if (find(batch.baseOffset()) != null) {
         return;
+      }
+      while (bytes > bytesMax) {
+        forgetFirst();
       }
       if (tail == entries.length) {
         makeRoom();
@@ -124,8 +152,27 @@ final class OldestMessage {
       int at = behind(batch.baseOffset()); // the last, except for redeliveries
       System.arraycopy(entries, at, entries, at + 1, tail - at);
       long nanos = MessageFrame.timestampNanos(batch.bytes(), batch.from());
-      entries[at] = new Entry(batch.baseOffset(), batch.endOffset(), nanos, batch.deferrals());
+      Deferrals deferrals = batch.deferrals();
+      entries[at] =
+          deferrals.size() <= bytesMax / DEFERRAL_BYTES / 2
+              ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0)
+              : new Entry(
+                  batch.baseOffset(),
+                  batch.endOffset(),
+                  nanos,
+                  Deferrals.NONE,
+                  deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0);
+      bytes += entries[at].heapBytes();
       tail++;
+    }
+
+    private static long earliestDueMillis(Deferrals deferrals) {
+      return IntStream.range(0, deferrals.size()).mapToLong(deferrals::dueMillis).min().orElse(0);
+    }
+
+    private void forgetFirst() {
+      bytes -= entries[head].heapBytes();
+      entries[head++] = null;
     }
 
     /** The publish time of a message in nanoseconds since 1970, or {@link #UNKNOWN}. */
@@ -137,18 +184,19 @@ final class OldestMessage {
     /** Like {@link #publishedNanos}, but returns the due time of deferred messages. */
     long bornNanos(long offset) {
       Entry entry = find(offset);
-      return entry == null
-          ? UNKNOWN
-          : Math.max(
-              entry.baseNanos + offset - entry.base,
-              entry.deferrals.dueMillisOf(offset) * NANOS_PER_MILLI);
+      if (entry == null) {
+        return UNKNOWN;
+      }
+      long due = Math.max(entry.deferrals.dueMillisOf(offset), entry.dueMillis);
+      return Math.max(entry.baseNanos + offset - entry.base, due * NANOS_PER_MILLI);
     }
 
     void forgetBelow(long offset) {
       while (head < tail && entries[head].end <= offset) {
-        entries[head++] = null;
+        forgetFirst();
       }
       if (head == tail) {
+        entries = entries.length > ENTRIES_KEPT ? new Entry[ENTRIES_KEPT] : entries;
         head = 0;
         tail = 0;
       }
@@ -176,8 +224,8 @@ final class OldestMessage {
 
     private void makeRoom() {
       boolean isFull = tail - head > entries.length / 2;
-      if (isFull && entries.length == ENTRIES_MAX) {
-        head = tail - ENTRIES_MAX / 2;
+      while (entries.length == ENTRIES_MAX && tail - head > ENTRIES_MAX / 2) {
+        forgetFirst();
       }
       int capacity = isFull ? Math.min(2 * entries.length, ENTRIES_MAX) : entries.length;
       entries = Arrays.copyOf(Arrays.copyOfRange(entries, head, tail), capacity);

@@ -125,6 +125,12 @@ public sealed interface ConnectionMessage {
         default -> new Failure(ErrorCode.E_TOUCH_FAILED, "TOUCH " + text);
       };
     }
+
+    /** The channel may not defer more messages; the client still holds this one. */
+    public static Failure tooManyDeferred(long messageId) {
+      String text = "REQ " + MessageId.toString(messageId) + " failed too many deferred messages";
+      return new Failure(ErrorCode.E_REQ_FAILED, text);
+    }
   }
 
   /**

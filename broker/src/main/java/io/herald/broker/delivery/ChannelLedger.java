@@ -31,6 +31,11 @@ public final class ChannelLedger {
   /** Shortest time between two checks for timeouts, each of which scans the unfinished messages. */
   static final long SCAN_GAP_MILLIS = 20;
 
+  /** An unfinished message in the stored cursor, of which there are two versions during a flush. */
+  private static final int STORED_MESSAGE_BYTES = 48;
+
+  private static final int CANCELLED_BYTES = 96;
+
   /**
    * The filters of the consumers. Each distinct filter has a number from 0 to 62; 0 stands for
    * consumers without one.
@@ -89,6 +94,7 @@ public final class ChannelLedger {
   final InFlightWindow window;
   final NewMessages newMessages;
   final PendingDeadLetters deadLetters;
+  final ParkedMessages parked;
   private final Counters recoveredCounters;
 
   /**
@@ -99,12 +105,13 @@ public final class ChannelLedger {
     this.limits = limits;
     recoveredCounters = recovered.counters();
     messages = new UnfinishedMessages(recovered.ackFloor());
-    changes = new CursorChanges(messages, recovered);
+    changes = new CursorChanges(this, recovered);
     deadLetters = new PendingDeadLetters(messages, changes);
     dispatcher = new Dispatcher(random.nextLong());
     redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
     window = new InFlightWindow(this);
     window.pause(recovered.paused());
+    parked = new ParkedMessages(this, recovered.parked());
     newMessages = new NewMessages(this, recovered);
     redeliveries.recover(recovered);
   }
@@ -203,6 +210,29 @@ public final class ChannelLedger {
     newMessages.ttl(millis);
   }
 
+  // ---- memory
+
+  /** Limits how many more messages the ledger takes; it gives up none that it has. */
+  public void limitMemory(MemoryPressure pressure) {
+    redeliveries.pressure = pressure;
+  }
+
+  /** An estimate of the heap that this ledger and its stored cursor take; costs constant time. */
+  public long heapBytes() {
+    return messages.heapBytes()
+        + redeliveries.heapBytes()
+        + changes.heapBytes()
+        + deadLetters.heapBytes()
+        + parked.heapBytes()
+        + (long) STORED_MESSAGE_BYTES * messages.count()
+        + (long) CANCELLED_BYTES * newMessages.cancelled.size();
+  }
+
+  /** Whether new messages wait because of {@link #limitMemory}. */
+  public boolean isShortOfMemory() {
+    return redeliveries.roomForNew() <= 0;
+  }
+
   // ---- new messages
 
   /** The number of messages that could be delivered now, in addition to those being fetched. */
@@ -214,9 +244,9 @@ public final class ChannelLedger {
    * Offers the next unread messages. Delivers as many as consumers have capacity for. Deferred
    * messages are set aside until they are due, which needs no capacity.
    *
-   * <p>It may take fewer messages than the capacity allows. It stops at a deferred message if
-   * {@link Limits#maxDeferred} are already waiting, and at a message that the sampling consumers
-   * with capacity skip while the others have none. In that case, offer again after the next change;
+   * <p>It may take fewer messages than the capacity allows. It stops when too many messages are
+   * unfinished, not counting deferred ones, and at a message that the sampling consumers with
+   * capacity skip while the others have none. In that case, offer again after the next change;
    * redeliveries may use the remaining capacity. In an ordered topic, it takes at most one message,
    * and none while another is unfinished.
    *
@@ -244,6 +274,7 @@ public final class ChannelLedger {
 
   /** Skips unread messages up to {@code upTo}, because their bytes are damaged or missing. */
   public void skipUnread(long upTo) {
+    parked.close();
     newMessages.skip(upTo);
   }
 
@@ -382,6 +413,11 @@ public final class ChannelLedger {
     return deadLetters;
   }
 
+  /** The deferred messages that wait in the log. The counts of the ledger do not include them. */
+  public ParkedMessages parked() {
+    return parked;
+  }
+
   /** Defers a message that was taken from {@link #deadLetters}, and forgets its attempts. */
   public void beginAnew(long offset, long dueMillis) {
     if (deadLetters.isUnderWay(offset)) {
@@ -397,6 +433,13 @@ public final class ChannelLedger {
    * @return false if it is not deferred, or if too many unread messages have been cancelled
    */
   public boolean cancel(long offset, long dueMillis, long nowMillis) {
+    if (parked.contains(offset, dueMillis)) {
+      boolean isCancelled = dueMillis > nowMillis && parked.hasRoomToCancel();
+      if (isCancelled) {
+        parked.cancel(offset);
+      }
+      return isCancelled;
+    }
     boolean isDeferred =
         offset >= messages.end()
             ? dueMillis > nowMillis || newMessages.isCancelled(offset)
@@ -446,9 +489,14 @@ public final class ChannelLedger {
     boolean isDone =
         window.requeue(consumer, offset, delayMillis, attemptsMax, !why.isEmpty(), nowMillis);
     if (isDone && !why.isEmpty()) {
-      deadLetters.because(offset, why);
+      deadLetters.because(offset, why, redeliveries.pressure);
     }
     return isDone;
+  }
+
+  /** Whether this consumer has the message in flight. */
+  public boolean holds(long consumer, long offset) {
+    return window.holds(consumer, offset);
   }
 
   /** Handles TOUCH: restarts the timeout, but at most until max-msg-timeout after the delivery. */
@@ -477,7 +525,8 @@ public final class ChannelLedger {
     } else if (redeliveries.hasUnusedCapacity(capacity())) {
       return 0;
     }
-    return Math.min(window.nextWakeMillis(), redeliveries.deferred.nextDueMillis());
+    long due = Math.min(redeliveries.deferred.nextDueMillis(), parked.nextWakeMillis(isPaused()));
+    return Math.min(window.nextWakeMillis(), due);
   }
 
   // ---- empty, seek and flush
@@ -485,6 +534,7 @@ public final class ChannelLedger {
   /** Drops all messages below {@code upTo}, in any state; later FINs for them fail. */
   public void empty(long upTo) {
     window.dropBelow(upTo);
+    parked.removeBelow(upTo);
     newMessages.emptied(upTo);
   }
 
@@ -504,7 +554,7 @@ public final class ChannelLedger {
   }
 
   public SeekEffect seekEffect(long offset) {
-    return SeekEffect.of(messages, offset);
+    return SeekEffect.of(messages, parked, offset);
   }
 
   /**
@@ -517,6 +567,7 @@ public final class ChannelLedger {
    */
   public void seek(long offset) {
     window.restartAt(offset);
+    parked.removeBelow(Long.MAX_VALUE);
     newMessages.restarted();
     changes.restartedAt(offset);
   }
@@ -531,6 +582,9 @@ public final class ChannelLedger {
    * #deltaFailed}.
    */
   public CursorAdvanced delta() {
+    messages.shrink();
+    redeliveries.shrink();
+    deadLetters.shrink();
     return changes.begin(counters());
   }
 
@@ -563,7 +617,7 @@ public final class ChannelLedger {
 
   /** All messages below this offset are finished. */
   public long ackFloor() {
-    return messages.floor();
+    return Math.min(messages.floor(), parked.floor());
   }
 
   /**
@@ -589,7 +643,7 @@ public final class ChannelLedger {
 
   /** Whether consumers hold all unfinished messages: none is waiting, deferred or a dead letter. */
   public boolean isAllInFlight() {
-    return window.count() == messages.count();
+    return window.count() == messages.count() && parked.isEmpty();
   }
 
   /** Whether messages wait to be published to the dead-letter topic. */

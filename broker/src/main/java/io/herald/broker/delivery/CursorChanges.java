@@ -9,10 +9,12 @@ import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.OffsetTally;
 import io.herald.persistence.timeline.MessageEvent;
 import java.util.Arrays;
+import java.util.function.LongSupplier;
 
 /**
  * Collects the changes to the cursor that must be stored. Only one flush is in progress at a time.
@@ -22,6 +24,7 @@ final class CursorChanges {
   /** Changed messages in one flush: about 3 MiB at most, which every store accepts in one write. */
   static final int CHANGED_MAX = 200_000;
 
+  private final ChannelLedger ledger;
   private final UnfinishedMessages messages;
   private final FinishedOffsets finished;
   private final ChangedOffsets changed;
@@ -36,9 +39,10 @@ final class CursorChanges {
   private long flushedDroppedCount;
   private MessageObserver observer; // null unless tracing is enabled
 
-  CursorChanges(UnfinishedMessages messages, CursorState recovered) {
-    this.messages = messages;
-    finished = new FinishedOffsets(messages);
+  CursorChanges(ChannelLedger ledger, CursorState recovered) {
+    this.ledger = ledger;
+    this.messages = ledger.messages;
+    finished = new FinishedOffsets(messages, ledger::ackFloor);
     changed = new ChangedOffsets(messages);
     dead = new RetiredOffsets(recovered.retired().dead());
     expired = new RetiredOffsets(recovered.retired().expired());
@@ -114,7 +118,15 @@ final class CursorChanges {
   }
 
   boolean isPresent() {
-    return isDirty || !isFlushedTo(messages.floor(), messages.end());
+    return isDirty
+        || ledger.parked.hasUnstored()
+        || !isFlushedTo(ledger.ackFloor(), messages.end());
+  }
+
+  /** Includes the stored cursor's copy of the retired offsets. */
+  long heapBytes() {
+    long longs = finished.bits.length + 2L * finished.starts.length + changed.offsets.length;
+    return Long.BYTES * longs + dead.heapBytes() + expired.heapBytes() + skipped.heapBytes();
   }
 
   private boolean isFlushedTo(long floor, long readTo) {
@@ -145,14 +157,16 @@ final class CursorChanges {
       return underWay;
     }
     isDirty = false;
-    long floor = messages.floor();
+    long floor = ledger.ackFloor();
     long readTo = messages.end();
+    DeferredSpan.Changes parked = ledger.parked.drain();
     OffsetRanges ranges = finished.drain(floor);
     OffsetRanges nowDead = dead.drain(floor);
     OffsetRanges nowExpired = expired.drain(floor);
     OffsetRanges nowSkipped = skipped.drain(floor);
     boolean isNothingRetired = nowDead.isEmpty() && nowExpired.isEmpty() && nowSkipped.isEmpty();
-    if (isFlushedTo(floor, readTo) && ranges.isEmpty() && pending.isEmpty() && isNothingRetired) {
+    boolean isNothingListed = ranges.isEmpty() && pending.isEmpty() && parked.covered().isEmpty();
+    if (isFlushedTo(floor, readTo) && isNothingListed && isNothingRetired) {
       return null;
     }
     underWay =
@@ -166,7 +180,8 @@ final class CursorChanges {
             droppedCount,
             nowSkipped,
             flushedReadTo,
-            counters);
+            counters,
+            parked);
     return underWay;
   }
 
@@ -206,10 +221,16 @@ final class CursorChanges {
     for (int i = 0; i < underWay.pending().size(); i++) {
       changed.add(underWay.pending().offset(i));
     }
+    ledger.parked.unstored(underWay.parked().covered());
     dead.failed(underWay.dead());
     expired.failed(underWay.expired());
     skipped.failed(underWay.skipped());
     underWay = null;
+  }
+
+  /** Replaces a large buffer whose content is no longer needed. */
+  private static long[] emptied(long[] buffer) {
+    return buffer.length > UnfinishedMessages.SMALL ? new long[UnfinishedMessages.SMALL] : buffer;
   }
 
   /** Sorts starts and ends separately, which keeps disjoint ranges intact. */
@@ -236,13 +257,15 @@ final class CursorChanges {
     private static final int NEWEST = 4; // number of ranges to try to extend before adding one
 
     private final UnfinishedMessages messages;
+    private final LongSupplier ackFloor;
     private long[] bits = new long[WORDS_MIN];
     private long bitsFrom; // offset of the first bit; a multiple of 64
     private long[] starts = new long[1];
     private long[] ends = new long[1];
     private int rangeCount;
 
-    FinishedOffsets(UnfinishedMessages messages) {
+    FinishedOffsets(UnfinishedMessages messages, LongSupplier ackFloor) {
+      this.ackFloor = ackFloor;
       this.messages = messages;
       bitsFrom = wordStart(messages.end());
     }
@@ -278,7 +301,13 @@ final class CursorChanges {
     OffsetRanges drain(long floor) {
       bitsToRanges(floor);
       bitsFrom = wordStart(messages.recent());
-      return drainRanges(floor);
+      OffsetRanges ranges = drainRanges(floor);
+      if (UnfinishedMessages.isSparse(messages.count() / Long.SIZE, bits.length)) {
+        bits = new long[UnfinishedMessages.SMALL];
+      }
+      starts = emptied(starts);
+      ends = emptied(ends);
+      return ranges;
     }
 
     /** Removes everything and restarts at another offset. */
@@ -294,7 +323,7 @@ final class CursorChanges {
         bits = Arrays.copyOf(bits, 2 * bits.length);
       }
       if ((offset - bitsFrom) >> 6 >= bits.length) {
-        bitsToRanges(messages.floor());
+        bitsToRanges(ackFloor.getAsLong());
         bitsFrom = wordStart(recent);
       }
     }
@@ -316,7 +345,7 @@ final class CursorChanges {
     }
 
     private void mergeRanges() {
-      OffsetRanges kept = drainRanges(messages.floor());
+      OffsetRanges kept = drainRanges(ackFloor.getAsLong());
       if (2 * kept.rangeCount() > starts.length) {
         starts = new long[2 * starts.length];
         ends = new long[starts.length];
@@ -379,6 +408,7 @@ final class CursorChanges {
         pending.append(offsets[i], due, slots.attempts[index], slots.failures[index]);
       }
       size = kept;
+      offsets = size == 0 ? emptied(offsets) : offsets;
       return pending.build();
     }
 
@@ -440,6 +470,8 @@ final class CursorChanges {
       }
       OffsetRanges ranges = freshRanges();
       fresh = 0;
+      starts = emptied(starts);
+      ends = emptied(ends);
       known(known.with(ranges, floor));
       OffsetRanges all = unstored.union(ranges);
       unstored = OffsetRanges.EMPTY;
@@ -459,6 +491,10 @@ final class CursorChanges {
       }
       known(known.below(offset));
       unstored = unstored.within(Long.MIN_VALUE, offset);
+    }
+
+    long heapBytes() {
+      return 2L * Long.BYTES * (starts.length + 2L * known.recent().rangeCount());
     }
 
     boolean hasUnstored() {

@@ -27,6 +27,18 @@ final class DeferredQueue {
     siftUp(size++, due, offset);
   }
 
+  long heapBytes() {
+    return 2L * Long.BYTES * dues.length;
+  }
+
+  /** Releases the arrays if they are mostly empty. */
+  void shrink() {
+    if (UnfinishedMessages.isSparse(size, dues.length)) {
+      dues = Arrays.copyOf(dues, 2 * size + 1);
+      offsets = Arrays.copyOf(offsets, dues.length);
+    }
+  }
+
   /** Removes the offset that is due first; the queue must not be empty. */
   long removeFirst() {
     long first = offsets[0];

@@ -107,6 +107,10 @@ final class InFlightWindow {
     return attempts;
   }
 
+  boolean holds(long consumer, long offset) {
+    return holder(messages.find(offset), consumer) != null;
+  }
+
   boolean finish(long consumer, long offset) {
     int slot = messages.find(offset);
     ConsumerShare holder = holder(slot, consumer);
@@ -142,7 +146,7 @@ final class InFlightWindow {
       deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
     } else if (delay <= 0 || deadLetters.isSpent(failures)) {
       release(offset, slots, i, DeadLetterReason.REQUEUED, now);
-    } else if (messages.count(DEFERRED) < limits.maxDeferred()) {
+    } else if (redeliveries.hasRoomToDefer(limits.maxDeferred())) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       messages.state(slot, DEFERRED);
       slots.time[i] = now + delay;

@@ -10,6 +10,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,7 +22,8 @@ import java.util.List;
  *
  * @param ackFloor all messages below this offset are finished
  * @param readOffset the next unread offset
- * @param unfinished the unfinished messages between the two
+ * @param unfinished the unfinished messages between the two, except parked ones
+ * @param parked deferred messages that wait in the log; {@code deferred} includes them
  * @param inFlight messages that consumers hold
  * @param waiting messages waiting for redelivery, including those being fetched
  * @param burying messages that are being moved to the dead-letter topic
@@ -31,6 +33,7 @@ public record LedgerBooks(
     long ackFloor,
     long readOffset,
     OffsetRanges unfinished,
+    long parked,
     long inFlight,
     long waiting,
     long deferred,
@@ -39,7 +42,7 @@ public record LedgerBooks(
 
   /** The number of finished messages from this offset on; it must not exceed the ack floor. */
   public long finishedFrom(long startOffset) {
-    return readOffset - startOffset - unfinished.offsetCount();
+    return readOffset - startOffset - unfinished.offsetCount() - parked;
   }
 
   /**
@@ -49,14 +52,14 @@ public record LedgerBooks(
    *     finished messages
    */
   public List<Difference> against(CursorState cursor, boolean isFlushed) {
-    long from = Math.min(ackFloor, cursor.ackFloor());
     long to = Math.max(readOffset, cursor.readTo());
     OffsetRanges here = unfinished.union(OffsetRanges.of(readOffset, to));
     OffsetRanges stored = cursor.unfinished().union(OffsetRanges.of(cursor.readTo(), to));
     List<Difference> all = new ArrayList<>(differences);
-    note(all, "not finished, but stored as finished", without(here, stored, from, to));
+    OffsetRanges loadable = isFlushed ? OffsetRanges.EMPTY : DeferredSpan.offsets(cursor.parked());
+    note(all, "not finished, but stored as finished", here.without(stored).without(loadable));
     if (isFlushed) {
-      note(all, "finished, but not stored as finished", without(stored, here, from, to));
+      note(all, "finished, but not stored as finished", stored.without(here));
     }
     return all;
   }
@@ -65,10 +68,6 @@ public record LedgerBooks(
     if (!offsets.isEmpty()) {
       differences.add(new Difference(what, offsets));
     }
-  }
-
-  static OffsetRanges without(OffsetRanges first, OffsetRanges second, long from, long to) {
-    return first.gapsWithin(from, to).union(second.within(from, to)).gapsWithin(from, to);
   }
 
   /**
@@ -125,12 +124,13 @@ public record LedgerBooks(
       compare("the first unfinished", all.isEmpty() ? ledger.messages.end() : all.start(0), floor);
       long waitingCount = waits.offsetCount() + fetching;
       return new LedgerBooks(
-          floor,
+          ledger.ackFloor(),
           ledger.messages.end(),
           all,
+          ledger.parked.count(),
           inFlight,
           waitingCount,
-          later.offsetCount(),
+          later.offsetCount() + ledger.parked.count(),
           toBury.offsetCount() + burying,
           List.copyOf(differences));
     }
@@ -167,15 +167,9 @@ public record LedgerBooks(
         }
       }
       OffsetRanges queue = inQueue.build();
-      note(differences, state + ", but not queued", without(walked, queue));
-      note(differences, "queued, but not " + state, without(queue, walked));
+      note(differences, state + ", but not queued", walked.without(queue));
+      note(differences, "queued, but not " + state, queue.without(walked));
       note(differences, state + ", and queued twice", twice.build());
-    }
-
-    private static OffsetRanges without(OffsetRanges first, OffsetRanges second) {
-      return first.isEmpty()
-          ? OffsetRanges.EMPTY
-          : LedgerBooks.without(first, second, first.start(0), first.end(first.rangeCount() - 1));
     }
 
     private void compare(String what, long found, long counted) {

@@ -23,6 +23,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private final CursorChanges changes;
   private final Dispatcher dispatcher;
   private final InFlightWindow window;
+  private final ParkedMessages parked;
 
   /**
    * Deferred messages that were cancelled before the channel read them. They are stored as finished
@@ -43,6 +44,7 @@ final class NewMessages implements Dispatcher.Allotment {
     this.changes = ledger.changes;
     this.dispatcher = ledger.dispatcher;
     this.window = ledger.window;
+    this.parked = ledger.parked;
     OffsetRanges ahead = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
     for (int range = 0; range < ahead.rangeCount(); range++) {
       LongStream.range(ahead.start(range), ahead.end(range)).forEach(cancelled::add);
@@ -75,21 +77,21 @@ final class NewMessages implements Dispatcher.Allotment {
     given = 0;
     long end = base + count;
     boolean isOld = isExpired(publishedMillis, now);
-    long notBefore = isOld ? now - ttlMillis : now;
+    long notBefore = parked.passUpTo(isOld ? now - ttlMillis : now);
     int deferral = deferrals.nextWaiting(0, base, notBefore);
     while (messages.end() < end && !mustWait()) {
       long at = messages.end();
       boolean isDeferralLeft = deferral < deferrals.size();
       long runEnd = isDeferralLeft ? Math.min(deferrals.offset(deferral), end) : end;
       int run = (int) (nextCancelled(at, runEnd) - at);
-      int taken = isOld ? expire(at, run) : dispatcher.share(at, run, window.capacity(), this);
+      int taken = isOld ? expire(at, run) : dispatcher.share(at, run, capacity(), this);
       passCancelled();
       if (taken < run || mustWait()) {
         break;
       }
       at = messages.end();
       if (at < end && isDeferralLeft && at == deferrals.offset(deferral)) {
-        if (!takeDeferred(at, deferrals.dueMillis(deferral))) {
+        if (!takeDeferred(at, deferrals.dueMillis(deferral), publishedMillis)) {
           break;
         }
         passCancelled();
@@ -99,33 +101,33 @@ final class NewMessages implements Dispatcher.Allotment {
         deferral = deferrals.nextWaiting(deferral + 1, messages.end(), notBefore);
       }
     }
+    parked.offered();
     long at = messages.end();
-    boolean isStuck =
-        at < end
-            && !limits.isOrdered()
-            && (window.capacity() > 0
-                || (deferral < deferrals.size()
-                    && at == deferrals.offset(deferral)
-                    && deferrals.dueMillis(deferral) > now));
+    boolean isStuck = at < end && !limits.isOrdered() && window.capacity() > 0;
     redeliveries.newOffered(given, isStuck, publishedMillis);
     return (int) (Math.min(at, end) - base);
   }
 
   /**
    * Whether new messages must wait, because the topic is ordered and an earlier one is unfinished,
-   * or because too many have failed.
+   * or because too many have failed or are in flight.
    */
   private boolean mustWait() {
     return limits.isOrdered() ? messages.count() > 0 : redeliveries.isFull();
   }
 
-  /** Takes a message published as deferred that is not due yet, or is due and not expired. */
-  private boolean takeDeferred(long offset, long due) {
-    if (due <= now) {
-      return dispatcher.share(offset, 1, window.capacity(), this) == 1;
-    }
-    if (messages.count(DEFERRED) >= limits.maxDeferred()) {
-      return false;
+  private int capacity() {
+    return Math.min(window.capacity(), Math.max(0, redeliveries.roomForNew()));
+  }
+
+  /** Takes a message that was published as deferred, unless it is due and capacity is lacking. */
+  private boolean takeDeferred(long offset, long due, long publishedMillis) {
+    if (!limits.isOrdered() && parked.park(offset, due, now)) {
+      return true;
+    } else if (isExpired(Math.max(publishedMillis, due), now)) {
+      return expire(offset, 1) == 1;
+    } else if (due <= now) {
+      return dispatcher.share(offset, 1, capacity(), this) == 1;
     }
     messages.append(1, DEFERRED, 0, -1, due, 0);
     redeliveries.defer(offset, due);
@@ -180,7 +182,7 @@ final class NewMessages implements Dispatcher.Allotment {
     if (cancelled.contains(offset)) {
       return true;
     }
-    if (cancelled.size() >= limits.maxDeferred()) {
+    if (cancelled.size() >= Math.min(limits.maxDeferred(), redeliveries.pressure.deferredMax)) {
       return false;
     }
     cancelled.add(offset);
@@ -213,6 +215,7 @@ final class NewMessages implements Dispatcher.Allotment {
   /** Skips cancelled messages at the read position; they are already stored as finished. */
   private void passCancelled() {
     while (!cancelled.isEmpty() && cancelled.remove(messages.end())) {
+      parked.close();
       messages.append(1, FINISHED, 0, -1, 0, 0);
     }
   }

@@ -20,6 +20,7 @@ import java.util.Map;
 public final class PendingDeadLetters {
   private static final int WHY_MAX = 1_000; // characters
   private static final int WHYS_MAX = 1_000;
+  private static final int WHYS_MIN = 4; // kept even if the node is out of memory for channels
 
   private final UnfinishedMessages messages;
   private final CursorChanges changes;
@@ -52,9 +53,18 @@ public final class PendingDeadLetters {
     whys.remove(offset);
   }
 
+  long heapBytes() {
+    return queue.heapBytes() + 2L * WHY_MAX * whys.size();
+  }
+
+  void shrink() {
+    queue.shrink();
+  }
+
   /** Records the consumer's reason for a failure, if the message waits to be published. */
-  void because(long offset, String why) {
-    if (messages.state(messages.find(offset)) == SPENT) {
+  void because(long offset, String why, MemoryPressure pressure) {
+    boolean hasRoom = pressure != MemoryPressure.EXCEEDED || whys.size() < WHYS_MIN;
+    if (hasRoom && messages.state(messages.find(offset)) == SPENT) {
       whys.put(offset, why.length() > WHY_MAX ? why.substring(0, WHY_MAX) + "…" : why);
       if (whys.size() > WHYS_MAX) {
         whys.remove(whys.keySet().iterator().next());
@@ -144,6 +154,7 @@ public final class PendingDeadLetters {
         queue.addLast(offset);
       } else {
         unspent[count++] = offset;
+        whys.remove(offset);
       }
     }
     return Arrays.copyOf(unspent, count);
@@ -151,5 +162,6 @@ public final class PendingDeadLetters {
 
   void removeBelow(long floor) {
     queue.removeBelow(floor);
+    whys.keySet().removeIf(offset -> offset < floor);
   }
 }

@@ -49,6 +49,10 @@ final class Redeliveries {
   private static final class Line {
     final RequeuedQueue queue = new RequeuedQueue();
     final SetAside aside = new SetAside();
+
+    long heapBytes() {
+      return queue.heapBytes() + aside.heapBytes();
+    }
   }
 
   private final UnfinishedMessages messages;
@@ -57,6 +61,8 @@ final class Redeliveries {
   private final Line untried = new Line(); // never delivered, because deferred or set aside
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
+  MemoryPressure pressure = MemoryPressure.NONE;
+  private int untriedDeferred; // deferred messages that were never delivered
   private long owed; // deliveries to others before the next message that has failed
   private long readMillis; // when the newest message that was offered was published
   private boolean isTurnOfNew; // while consumers filter
@@ -95,7 +101,40 @@ final class Redeliveries {
   }
 
   boolean isFull() {
-    return waiting() + messages.count(SPENT) >= WAITING_MAX;
+    return waiting() + messages.count(SPENT) >= WAITING_MAX || roomForNew() <= 0;
+  }
+
+  /** How many new messages the node's memory allows; deferred ones take none of that away. */
+  int roomForNew() {
+    return pressure.activeMax - (messages.count() - messages.count(DEFERRED));
+  }
+
+  /** Whether one more message may be deferred by REQ. */
+  boolean hasRoomToDefer(int max) {
+    return deferred.size() - untriedDeferred < Math.min(max, pressure.deferredMax);
+  }
+
+  /** Deferred and waiting messages that were never delivered. */
+  int untriedCount() {
+    return untriedDeferred + untried.queue.size() + untried.aside.size();
+  }
+
+  /** Whether fewer than half of {@code count} such messages are next, and more may wait. */
+  boolean needsUntried(int count) {
+    return 2 * untried.queue.size() < count
+        && untried.aside.size() < Math.min(SetAside.MAX, pressure.activeMax);
+  }
+
+  long heapBytes() {
+    return deferred.heapBytes() + untried.heapBytes() + failed.heapBytes();
+  }
+
+  void shrink() {
+    deferred.shrink();
+    for (Line line : List.of(untried, failed)) {
+      line.queue.shrink();
+      line.aside.shrink();
+    }
   }
 
   private int queued() {
@@ -107,7 +146,7 @@ final class Redeliveries {
   }
 
   boolean hasRoomAside() {
-    return waiting() < SetAside.MAX;
+    return waiting() < SetAside.MAX && roomForNew() > 0;
   }
 
   /** Reserves a waiting message for consumers that want it. */
@@ -157,13 +196,22 @@ final class Redeliveries {
 
   void defer(long offset, long due) {
     deferred.add(offset, due);
+    untriedDeferred += untried(offset);
+  }
+
+  /** 1 if the message was never delivered, otherwise 0. */
+  private int untried(long offset) {
+    return messages.attempts(messages.find(offset)) == 0 ? 1 : 0;
   }
 
   /** Finishes a waiting message; scans the whole queue. */
   boolean drop(long offset, CursorChanges changes) {
     int slot = messages.find(offset);
     switch (messages.state(slot)) {
-      case DEFERRED -> deferred.remove(offset);
+      case DEFERRED -> {
+        deferred.remove(offset);
+        untriedDeferred -= untried(offset);
+      }
       case WAITING -> removeWaiting(offset);
       default -> {
         return false;
@@ -214,6 +262,7 @@ final class Redeliveries {
     int promoted = 0;
     while (deferred.nextDueMillis() <= now) {
       long offset = deferred.removeFirst();
+      untriedDeferred -= untried(offset);
       int slot = messages.find(offset);
       MessageSlots slots = messages.slots(slot);
       requeue(offset, slots, UnfinishedMessages.index(slot), DeadLetterReason.NOT_FINISHED);
@@ -376,6 +425,7 @@ final class Redeliveries {
       line.aside.removeBelow(floor);
     }
     deferred.removeBelow(floor);
+    untriedDeferred = LongStream.of(deferred.all()).mapToInt(this::untried).sum();
   }
 
   /**
@@ -389,12 +439,27 @@ final class Redeliveries {
 
     private static final RequeuedQueue NONE = new RequeuedQueue(); // always empty
 
-    private final Map<Long, Long> filters = new LinkedHashMap<>(); // one bit each, by offset
+    private static final int ENTRY_BYTES = 96;
+
+    private Map<Long, Long> filters = new LinkedHashMap<>(); // one bit each, by offset
     private final Map<Integer, RequeuedQueue> queues = new HashMap<>(); // by filter
     private int queued;
 
     int size() {
       return filters.size();
+    }
+
+    long heapBytes() {
+      return (long) ENTRY_BYTES * filters.size() + 2L * Long.BYTES * queued;
+    }
+
+    void shrink() {
+      if (filters.isEmpty() && !queues.isEmpty()) {
+        filters = new LinkedHashMap<>();
+        queues.clear();
+        queued = 0;
+      }
+      queues.values().forEach(RequeuedQueue::shrink);
     }
 
     void add(long offset, long passed) {

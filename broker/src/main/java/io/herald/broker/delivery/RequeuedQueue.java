@@ -70,6 +70,18 @@ final class RequeuedQueue {
     size = kept;
   }
 
+  long heapBytes() {
+    return (long) Long.BYTES * ring.length;
+  }
+
+  /** Releases the buffer if it is mostly empty. */
+  void shrink() {
+    if (UnfinishedMessages.isSparse(size, ring.length)) {
+      ring = copy(size, Integer.highestOneBit(size + 1) * 2);
+      head = 0;
+    }
+  }
+
   private void growIfFull() {
     if (size == ring.length) {
       ring = copy(size, 2 * size);

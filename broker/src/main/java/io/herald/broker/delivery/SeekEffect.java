@@ -11,15 +11,17 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
  */
 public record SeekEffect(long replayed, long skipped, int dropped) {
 
-  static SeekEffect of(UnfinishedMessages messages, long target) {
+  static SeekEffect of(UnfinishedMessages messages, ParkedMessages parked, long target) {
     int[] counts = new int[3]; // below the target, from there on, in flight
     messages.forEach(
         (offset, slots, index) -> {
           counts[offset < target ? 0 : 1]++;
           counts[2] += slots.state[index] == IN_FLIGHT ? 1 : 0;
         });
-    long skipped = counts[0] + Math.max(0, target - messages.end());
-    long replayed = Math.max(0, messages.end() - target) - counts[1];
-    return new SeekEffect(replayed, skipped, counts[2]);
+    long parkedBelow = parked.countBelow(target);
+    long skipped = counts[0] + parkedBelow + Math.max(0, target - messages.end());
+    long replayed =
+        Math.max(0, messages.end() - target) - counts[1] - (parked.count() - parkedBelow);
+    return new SeekEffect(Math.max(0, replayed), skipped, counts[2]);
   }
 }

@@ -25,6 +25,9 @@ final class UnfinishedMessages {
   static final int RING_MIN = 8;
   static final int RING_MAX = 1 << 18;
 
+  /** Arrays of up to this many entries are not worth shrinking. */
+  static final int SMALL = 128;
+
   private final Stragglers stragglers = new Stragglers();
   private final int[] counts = new int[MessageSlots.STATES];
   private MessageSlots ring = new MessageSlots(RING_MIN);
@@ -153,6 +156,44 @@ final class UnfinishedMessages {
     skipTo(offset + 1);
   }
 
+  /** Adds parked messages, which counted as finished here, as deferred; by rising offset. */
+  void insertDeferred(long[] offsets) {
+    int old = 0;
+    for (long offset : offsets) {
+      if (offset < ringBase) {
+        old++;
+      } else {
+        ring.state[(int) offset & mask] = MessageSlots.DEFERRED;
+        unfinishedInRing++;
+      }
+    }
+    stragglers.insertDeferred(offsets, old);
+    counts[MessageSlots.DEFERRED] += offsets.length;
+  }
+
+  long heapBytes() {
+    return (long) MessageSlots.BYTES * ring.capacity()
+        + (long) (MessageSlots.BYTES + Long.BYTES) * stragglers.slots().capacity();
+  }
+
+  /** Releases arrays that are mostly empty. Slot numbers do not survive this. */
+  void shrink() {
+    if (isSparse(unfinishedInRing, ring.capacity())) {
+      trimRing();
+      int capacity = Math.max(SMALL, Integer.highestOneBit(unfinishedInRing) * 4);
+      evictTo(Math.max(ringBase, end - capacity));
+      resizeRing(capacity);
+    }
+    if (isSparse(stragglers.unfinished(), stragglers.slots().capacity())) {
+      stragglers.compact(1);
+    }
+  }
+
+  /** Whether an array with so few entries should shrink. */
+  static boolean isSparse(int size, int capacity) {
+    return capacity > SMALL && size < capacity / 8;
+  }
+
   /** Adds all messages up to {@code offset} as finished. */
   void skipTo(long offset) {
     if (offset <= end) {
@@ -216,7 +257,7 @@ final class UnfinishedMessages {
     while (free() < wanted
         && ring.capacity() < RING_MAX
         && 2L * (unfinishedInRing + wanted) > ring.capacity()) {
-      doubleRing();
+      resizeRing(2 * ring.capacity());
     }
     if (free() == 0) {
       evictTo(ringBase + ring.capacity() / 4);
@@ -238,14 +279,13 @@ final class UnfinishedMessages {
     }
   }
 
-  private void doubleRing() {
-    MessageSlots bigger = new MessageSlots(2 * ring.capacity());
-    int biggerMask = bigger.capacity() - 1;
+  private void resizeRing(int capacity) {
+    MessageSlots resized = new MessageSlots(capacity);
     for (long offset = ringBase; offset < end; offset++) {
-      ring.copyTo(bigger, (int) offset & mask, (int) offset & biggerMask);
+      ring.copyTo(resized, (int) offset & mask, (int) offset & (capacity - 1));
     }
-    ring = bigger;
-    mask = biggerMask;
+    ring = resized;
+    mask = capacity - 1;
   }
 
   private void evictTo(long newBase) {
@@ -271,6 +311,7 @@ final class UnfinishedMessages {
     static final byte SPENT = 5; // has reached the limit of attempts
     static final byte BURYING = 6; // is being published to the dead-letter topic
     private static final int STATES = 7;
+    private static final int BYTES = 25; // of one slot in all arrays
 
     final byte[] state; // only UnfinishedMessages writes it, and counts the change
     final char[] attempts; // number of deliveries
@@ -314,9 +355,8 @@ final class UnfinishedMessages {
   /**
    * Old unfinished messages that no longer fit into the ring buffer, sorted by offset.
    *
-   * <p>They are added in ascending order, so a sorted array with gaps is sufficient. A binary
-   * search finds a message, and the gaps are removed when the array is full. It uses at most four
-   * times the memory of its messages.
+   * <p>Most are added in ascending order, so a sorted array with gaps is sufficient. A binary
+   * search finds a message, and the gaps are removed when the array is full.
    */
   static final class Stragglers {
     private static final int CAPACITY_MIN = 16;
@@ -354,11 +394,29 @@ final class UnfinishedMessages {
     /** Adds the highest offset; the caller fills in its slot. */
     int appendEmpty(long offset) {
       if (tail == offsets.length) {
-        compact();
+        compact(1);
       }
       offsets[tail] = offset;
       unfinished++;
       return tail++;
+    }
+
+    /** Merges the first {@code count} of these offsets into the sorted array, from its end. */
+    void insertDeferred(long[] added, int count) {
+      if (tail + count > offsets.length) {
+        compact(count);
+      }
+      int old = tail - 1;
+      for (int n = count - 1; n >= 0; n--) {
+        for (; old >= head && offsets[old] > added[n]; old--) {
+          offsets[old + n + 1] = offsets[old];
+          slots.copyTo(slots, old, old + n + 1);
+        }
+        offsets[old + n + 1] = added[n];
+        slots.state[old + n + 1] = MessageSlots.DEFERRED;
+      }
+      tail += count;
+      unfinished += count;
     }
 
     void finish(int index) {
@@ -404,8 +462,8 @@ final class UnfinishedMessages {
       }
     }
 
-    private void compact() {
-      int capacity = Math.max(CAPACITY_MIN, Integer.highestOneBit(unfinished + 1) * 4);
+    private void compact(int more) {
+      int capacity = Math.max(CAPACITY_MIN, 2 * (unfinished + more));
       long[] oldOffsets = offsets;
       MessageSlots oldSlots = slots;
       offsets = new long[capacity];

@@ -25,7 +25,8 @@
  * <p>If consumers filter, an unread message that none with capacity wants begins to wait, and
  * others overtake it.
  *
- * <p>Memory use depends on the number of unfinished messages, not on the backlog.
+ * <p>Memory use depends on the number of unfinished messages, not on the backlog. Most of those
+ * that were published as deferred take none: see {@link io.herald.broker.delivery.ParkedMessages}.
  *
  * <p>{@link io.herald.broker.delivery.LedgerView} gives read-only access. {@link
  * io.herald.broker.delivery.LedgerBooks} counts all messages independently, to verify the ledger.

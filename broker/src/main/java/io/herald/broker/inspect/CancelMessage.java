@@ -35,7 +35,9 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
           if (batch.isEmpty()) {
             asker.refuse(StoredMessage.notFound(id, partition));
           } else {
-            partition.ask(new Task(this, batch.get().deferrals().dueMillisOf(offset)), asker);
+            boolean isForIt = batch.get().metadata().isFor(channel);
+            long due = isForIt ? batch.get().deferrals().dueMillisOf(offset) : 0;
+            partition.ask(new Task(this, due), asker);
           }
         });
   }
@@ -54,7 +56,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
     @Override
     public void handle(ChannelAccess access, Asker asker) {
       long offset = MessageId.offset(request.id);
-      ChannelTrace before = new ChannelView(channel(), access).trace(offset);
+      ChannelTrace before = new ChannelView(channel(), access).trace(offset, dueMillis);
       access.cancel(
           offset,
           dueMillis,

@@ -10,6 +10,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.StoredCursor;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
@@ -59,7 +60,11 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
       CursorState cursor = stored.cursor().get();
       found = ledger.against(cursor, stored.isCurrent());
       if (stored.isCurrent()) {
-        finished = cursor.readTo() - from - cursor.unfinished().offsetCount();
+        finished =
+            cursor.readTo()
+                - from
+                - cursor.unfinished().offsetCount()
+                - DeferredSpan.count(cursor.parked());
         compare("dead-lettered", dead, cursor.retired().dead().count(), differences);
         compare("expired", expired, cursor.retired().expired().count(), differences);
         compare("skipped", skipped, cursor.retired().skipped().count(), differences);

@@ -7,15 +7,15 @@ import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
+import io.herald.config.NodeClock;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
-import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * Shows the messages of a channel: their states from the ledger, with the names of the clients that
@@ -37,7 +37,17 @@ public final class ChannelView {
     this.clients = channel.clients();
   }
 
-  /** The state of the message at this offset. */
+  /** The state of a message for this channel; {@code dueMillis} is that in the log, or 0. */
+  ChannelTrace trace(long offset, long dueMillis) {
+    if (!channel.ledger().parked().contains(offset, dueMillis)) {
+      return trace(offset);
+    }
+    return dueMillis > NodeClock.millis()
+        ? new ChannelTrace(name, State.DEFERRED, 0, "", "", "", 0, dueMillis, List.of())
+        : new ChannelTrace(name, State.WAITING, 0, "", "", "", 0, 0, List.of());
+  }
+
+  /** The state of the message at this offset, which must not be parked. */
   public ChannelTrace trace(long offset) {
     MessageState seen = view.at(offset);
     State state = state(offset, seen.place());
@@ -74,21 +84,19 @@ public final class ChannelView {
           case DEFERRED -> channel.deferred();
           case UNFINISHED -> channel.depth() + channel.ledger().inFlightCount();
         };
-    LongStream offsets =
+    Stream<Peeked> messages =
         switch (state) {
-          case READY -> Arrays.stream(ready(end));
-          case INFLIGHT -> Arrays.stream(view.inFlight(end));
-          case DEFERRED -> Arrays.stream(deferred(end));
-          case UNFINISHED ->
-              LongStream.concat(Arrays.stream(view.inFlight(end)), Arrays.stream(ready(end)));
+          case READY -> traced(ready(end));
+          case INFLIGHT -> traced(view.inFlight(end));
+          case DEFERRED -> deferred(end);
+          case UNFINISHED -> Stream.concat(traced(view.inFlight(end)), traced(ready(end)));
         };
-    return new Listed(
-        offsets
-            .skip(passed)
-            .limit(limit)
-            .mapToObj(offset -> new Peeked(offset, trace(offset)))
-            .toList(),
-        total);
+    boolean isPartial = state == PeekState.DEFERRED && spans().anyMatch(span -> span.count() > 1);
+    return new Listed(messages.skip(passed).limit(limit).toList(), total, isPartial);
+  }
+
+  private Stream<Peeked> traced(long[] offsets) {
+    return Arrays.stream(offsets).mapToObj(offset -> new Peeked(offset, trace(offset)));
   }
 
   private long[] ready(int limit) {
@@ -111,30 +119,42 @@ public final class ChannelView {
     return view.at(offset).place() == Place.UNREAD;
   }
 
-  /** The earliest ones, read or unread. */
-  private long[] deferred(int limit) {
-    PriorityQueue<Deferral> earliest = new PriorityQueue<>(BY_DUE_TIME.reversed());
-    for (long offset : view.deferred(limit)) {
-      earliest.add(new Deferral(offset, view.at(offset).untilMillis()));
-    }
-    Deferrals unread = channel.unreadDeferred();
-    for (int n = 0; n < unread.size(); n++) {
-      long due = unread.dueMillis(n);
-      boolean isFull = earliest.size() == limit;
-      if ((!isFull || due < earliest.element().dueMillis()) && isUnread(unread.offset(n))) {
-        earliest.add(new Deferral(unread.offset(n), due));
-        if (isFull) {
-          earliest.remove();
-        }
-      }
-    }
-    return earliest.stream().sorted(BY_DUE_TIME).mapToLong(Deferral::offset).toArray();
+  /** The earliest ones, read or unread. Of a span, only the first message is known. */
+  private Stream<Peeked> deferred(int limit) {
+    long now = NodeClock.millis();
+    Stream<Deferral> single =
+        Arrays.stream(view.deferred(limit))
+            .mapToObj(offset -> new Deferral(offset, view.at(offset).untilMillis()));
+    Stream<Deferral> firstOfSpans =
+        spans()
+            .filter(span -> span.dueMillis() > now)
+            .filter(span -> span.contains(span.dueOffset(), span.dueMillis()))
+            .filter(
+                span -> span.from() < channel.ledger().readOffset() || isUnread(span.dueOffset()))
+            .map(span -> new Deferral(span.dueOffset(), span.dueMillis()));
+    return Stream.concat(single, firstOfSpans)
+        .sorted(BY_DUE_TIME)
+        .map(each -> new Peeked(each.offset(), traceOf(each)));
+  }
+
+  private ChannelTrace traceOf(Deferral message) {
+    boolean isInMemory = view.at(message.offset()).place() == Place.DEFERRED;
+    return trace(message.offset(), isInMemory ? 0 : message.dueMillis()); // REQ has its own time
+  }
+
+  private Stream<DeferredSpan> spans() {
+    return Stream.concat(
+        channel.ledger().parked().spans().stream(), channel.unreadDeferred().stream());
   }
 
   private record Deferral(long offset, long dueMillis) {}
 
-  /** Some of the messages in a state, and how many there are. */
-  record Listed(List<Peeked> messages, long total) {}
+  /**
+   * Some of the messages in a state, and how many there are.
+   *
+   * @param isPartial whether others belong between them
+   */
+  record Listed(List<Peeked> messages, long total, boolean isPartial) {}
 
   /** A message whose body has not been read yet. */
   record Peeked(long offset, ChannelTrace trace) {}

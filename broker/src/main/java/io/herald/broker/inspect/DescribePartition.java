@@ -145,7 +145,10 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
           ledger.droppedCount(),
           ledger.ackFloor(),
           ledger.readOffset(),
-          (long) ledger.waitingCount() + ledger.inFlightCount() + ledger.deferredCount());
+          ledger.parked().count()
+              + ledger.waitingCount()
+              + ledger.inFlightCount()
+              + ledger.deferredCount());
     }
   }
 

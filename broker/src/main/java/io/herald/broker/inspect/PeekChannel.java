@@ -37,7 +37,8 @@ public record PeekChannel(
    * @param entries up to the requested limit
    * @param lost the ids of messages that belong here, but are missing from the log
    * @param isTruncated whether there may be more below the limit: some were omitted because of
-   *     their size, or turned out to be deferred or for another channel
+   *     their size or because they wait in the log, or turned out to be deferred or for another
+   *     channel
    * @param seen number of messages up to the last one that was read, including skipped ones
    * @param hasMore whether there are others behind it
    * @param total number of messages in this state
@@ -120,7 +121,9 @@ public record PeekChannel(
     return new ChannelPeek(
         entries,
         lost,
-        read.isTruncated() || (hasMore && entries.size() < read.messages().size()),
+        read.isTruncated()
+            || listed.isPartial()
+            || (hasMore && entries.size() < read.messages().size()),
         passed + read.messages().size() + read.lost().size(),
         hasMore,
         listed.total());

@@ -56,7 +56,7 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
                     seen.complete(
                         message.isFor(name)
                             ? new ChannelView(name, channel)
-                                .trace(offset)
+                                .trace(offset, message.dueMillis())
                                 .publishedFor(message.dueMillis(), NodeClock.millis())
                                 .with(happened)
                             : ChannelTrace.notFor(name))),

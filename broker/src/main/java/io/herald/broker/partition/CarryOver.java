@@ -4,7 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.broker.channel.Channel;
+import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.topic.TopicContext;
@@ -17,6 +17,7 @@ import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
+import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -165,14 +166,14 @@ final class CarryOver {
    * are finished; otherwise these would stay as long as any older message. The others are replaced
    * if all channels have read them and need only few of their messages.
    */
-  private static List<Segment> sparse(List<Segment> old, Channel.Needed needed) {
+  private static List<Segment> sparse(List<Segment> old, NeededMessages needed) {
     List<Segment> read = new ArrayList<>();
     for (Segment each : old) {
       if (each.endOffset() > needed.readTo()) {
         break;
       } else if (!each.isCarriedOver()) {
         read.add(each);
-      } else if (2 * within(List.of(each), needed).offsetCount() <= each.carriedCount()) {
+      } else if (2 * within(List.of(each), needed).readCount() <= each.carriedCount()) {
         return List.of(each);
       }
     }
@@ -180,14 +181,14 @@ final class CarryOver {
       return read;
     }
     long share = (endOf(read) - read.get(0).baseOffset()) / MESSAGES_PER_NEEDED;
-    return within(read, needed).offsetCount() > Math.max(share, FEW_MESSAGES) ? List.of() : read;
+    return within(read, needed).readCount() > Math.max(share, FEW_MESSAGES) ? List.of() : read;
   }
 
-  private static OffsetRanges within(List<Segment> segments, Channel.Needed needed) {
-    return needed.unfinished().within(segments.get(0).baseOffset(), endOf(segments));
+  private static NeededMessages within(List<Segment> segments, NeededMessages needed) {
+    return needed.within(segments.get(0).baseOffset(), endOf(segments));
   }
 
-  private void copy(List<Segment> old, Channel.Needed needed, LongConsumer freed) {
+  private void copy(List<Segment> old, NeededMessages needed, LongConsumer freed) {
     if (old.isEmpty()) {
       end(0, freed);
       return;
@@ -200,7 +201,13 @@ final class CarryOver {
   private CompletionStage<Boolean> collect(List<Segment> old, int from, Pieces pieces) {
     for (int n = from; n < old.size(); n++) {
       Segment segment = old.get(n);
-      OffsetRanges kept = pieces.kept.within(segment.baseOffset(), segment.endOffset());
+      NeededMessages needed = within(List.of(segment), pieces.needed);
+      OffsetRanges kept = needed.unfinished();
+      if (!needed.parked().isEmpty()) {
+        // Only a complete segment shows that none of its parked messages is missing.
+        kept = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
+        pieces.unseen += segment.isCarriedOver() ? segment.carriedCount() : kept.offsetCount();
+      }
       if (!kept.isEmpty()) {
         int next = n + 1;
         long first = kept.start(0);
@@ -211,7 +218,7 @@ final class CarryOver {
                 segment.index().floorSequenceNr(first),
                 end);
         return history
-            .scan(stored, pieces::add)
+            .scan(stored, batch -> pieces.add(batch, needed))
             .thenCompose(
                 isWithinLimit ->
                     isWithinLimit
@@ -221,7 +228,7 @@ final class CarryOver {
       }
     }
     // Other replicas may have what cannot be read here, and would lose it with the old segments.
-    return pieces.count == pieces.kept.offsetCount()
+    return pieces.unseen == 0
         ? CompletableFuture.completedFuture(true)
         : CompletableFuture.failedFuture(new IOException("needed messages cannot be read"));
   }
@@ -304,18 +311,23 @@ final class CarryOver {
 
   /** Takes the needed messages out of batches, on the thread that reads them. */
   private static final class Pieces {
-    private final OffsetRanges kept;
+    private final NeededMessages needed;
     private final List<MessageBatch> batches = new ArrayList<>();
     private long bytes;
     private long count;
+    private long unseen; // messages that must still be found
 
-    Pieces(OffsetRanges kept) {
-      this.kept = kept;
+    Pieces(NeededMessages needed) {
+      this.needed = needed;
+      this.unseen = needed.unfinished().offsetCount();
     }
 
     /** Returns false when the size limit is exceeded. */
-    boolean add(MessageBatch batch) {
-      OffsetRanges here = kept.within(batch.baseOffset(), batch.endOffset());
+    boolean add(MessageBatch batch, NeededMessages ofSegment) {
+      NeededMessages ofBatch = ofSegment.within(batch.baseOffset(), batch.endOffset());
+      unseen -= ofBatch.unfinished().offsetCount();
+      unseen -= ofSegment.parked().isEmpty() ? 0 : batch.count();
+      OffsetRanges here = ofBatch.unfinished().union(parked(batch.deferrals(), ofBatch));
       for (int range = 0; range < here.rangeCount(); range++) {
         MessageBatch piece = piece(batch, here.start(range), here.end(range));
         batches.add(piece);
@@ -323,6 +335,16 @@ final class CarryOver {
         count += piece.count();
       }
       return bytes <= BYTES_MAX;
+    }
+
+    private static OffsetRanges parked(Deferrals deferrals, NeededMessages needed) {
+      OffsetRanges.Builder parked = new OffsetRanges.Builder(0);
+      for (int n = 0; n < deferrals.size() && !needed.parked().isEmpty(); n++) {
+        if (needed.isParked(deferrals.offset(n), deferrals.dueMillis(n))) {
+          parked.append(deferrals.offset(n), deferrals.offset(n) + 1);
+        }
+      }
+      return parked.build();
     }
 
     /**

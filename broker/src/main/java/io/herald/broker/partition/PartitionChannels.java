@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.ChannelSpec;
+import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.keeper.LeaseLostException;
@@ -26,7 +27,6 @@ import io.herald.broker.topic.TopicContext;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
-import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -165,21 +165,21 @@ final class PartitionChannels {
   }
 
   /** What the channels need of the log; fails if one of them cannot answer now. */
-  CompletionStage<Channel.Needed> needed() {
-    CompletionStage<Channel.Needed> needed =
-        CompletableFuture.completedFuture(new Channel.Needed(OffsetRanges.EMPTY, releasedTo()));
+  CompletionStage<NeededMessages> needed() {
+    CompletionStage<NeededMessages> needed =
+        CompletableFuture.completedFuture(NeededMessages.from(releasedTo()));
     for (PartitionChannel channel : channels.values()) {
       if (!channel.isRunning() || !channel.hasActor()) {
         return CompletableFuture.failedFuture(
             new IllegalStateException("a channel is being opened or closed"));
       }
-      CompletionStage<Channel.Needed> more =
+      CompletionStage<NeededMessages> more =
           AskPattern.ask(
               channel.actor,
               Channel.TellNeeded::new,
               NEEDED_LIMIT,
               context.getSystem().scheduler());
-      needed = needed.thenCombine(more, Channel.Needed::and);
+      needed = needed.thenCombine(more, NeededMessages::and);
     }
     return needed;
   }
@@ -648,7 +648,7 @@ final class PartitionChannels {
   }
 
   private Channel.ReadableTo readable() {
-    return new Channel.ReadableTo(releasedTo(), log.tail(), log.deferralsBelow(releasedTo()));
+    return new Channel.ReadableTo(releasedTo(), log.tail(), log.deferrals());
   }
 
   /** Drops all held messages; completes when that is stored. */

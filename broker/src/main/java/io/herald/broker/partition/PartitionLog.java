@@ -4,6 +4,7 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
+import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.KeyWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
@@ -24,6 +25,7 @@ import io.herald.broker.topic.TopicContext;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.KeyLog;
@@ -34,12 +36,9 @@ import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
@@ -59,6 +58,9 @@ import java.util.stream.Stream;
  * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
+  /** Deferred messages known one by one, for the metrics of channels that get them later. */
+  private static final int DEFERRALS_MAX = 32;
+
   /** The error for publishers while the store does not respond. */
   static final String UNREADABLE = "the message log cannot be read, the store does not answer";
 
@@ -127,7 +129,7 @@ final class PartitionLog {
   private boolean wroteSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
   private long latestDueMillis; // of the messages written since
-  private final Deque<Deferrals> deferrals = new ArrayDeque<>(); // of them, unless all are due
+  private final DeferredAhead deferrals = new DeferredAhead(DEFERRALS_MAX); // of them
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
@@ -566,18 +568,13 @@ final class PartitionLog {
 
   private void noteDeferrals(MessageBatch batch) {
     if (batch.metadata().audience().isEmpty()) {
-      deferrals.add(batch.deferrals());
-    }
-    if (deferrals.size() > shared.broker().maxDeferredPerChannel()) {
-      deferrals.removeFirst();
+      deferrals.add(batch.deferrals(), NodeClock.millis());
     }
   }
 
-  /**
-   * The deferred messages below {@code offset} that were published since the partition was started.
-   */
-  List<Deferrals> deferralsBelow(long offset) {
-    return deferrals.stream().filter(each -> each.offset(0) < offset).toList();
+  /** The deferred messages that were published since the partition was started. */
+  List<DeferredSpan> deferrals() {
+    return deferrals.spans(0, NodeClock.millis());
   }
 
   /** Closes the current segment and opens the next one; appends wait in the meantime. */
@@ -684,10 +681,7 @@ final class PartitionLog {
 
   /** Forgets deferred messages that are due, or that an ephemeral topic has dropped. */
   private void forgetDeferrals() {
-    long now = NodeClock.millis();
-    long first = isEphemeral ? cachedFrom() : 0;
-    deferrals.removeIf(
-        each -> each.latestDueMillis() <= now || each.offset(each.size() - 1) < first);
+    deferrals.discard(isEphemeral ? cachedFrom() : 0, NodeClock.millis());
   }
 
   /** Deletes all data: segments, the given cursors, and finally the manifest that lists them. */

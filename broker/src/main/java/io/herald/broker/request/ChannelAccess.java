@@ -5,9 +5,9 @@ import akka.pattern.StatusReply;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.stats.ClientStats;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.TimelineEntry;
-import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -31,7 +31,7 @@ public interface ChannelAccess {
   long readableTo();
 
   /** Unread messages that are known to be deferred. The log may contain more of them. */
-  Deferrals unreadDeferred();
+  List<DeferredSpan> unreadDeferred();
 
   /** Unread messages, without those known to be deferred or for other channels. */
   OffsetRanges unreadReady();
@@ -54,7 +54,8 @@ public interface ChannelAccess {
   /**
    * Removes a deferred message from the channel.
    *
-   * @param dueMillis original due time, in milliseconds since 1970; 0 = not deferred
+   * @param dueMillis original due time, in milliseconds since 1970; 0 = not deferred, or for
+   *     another channel
    * @param done receives whether the message was cancelled, after that is stored
    */
   void cancel(

@@ -6,7 +6,6 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -25,11 +24,15 @@ class DeferredAheadTest {
   }
 
   @Test
-  void moreThanTheLimitAreNotKnown() {
-    DeferredAhead ahead = new DeferredAhead(2);
-    ahead.add(new Deferrals(new long[] {1, 2}, new long[] {50, 50}), 0);
-    ahead.add(new Deferrals(new long[] {3}, new long[] {50}), 0);
-    assertThat(ahead.count(0, 0)).isEqualTo(2);
+  void messagesBeyondTheLimitAreCountedWithoutMemoryOfTheirOwn() {
+    DeferredAhead ahead = new DeferredAhead(10);
+    for (int offset = 0; offset < 100_000; offset++) {
+      ahead.add(new Deferrals(new long[] {offset}, new long[] {1_000_000L + offset}), 0);
+    }
+    assertThat(ahead.spans(0, 0)).hasSize(20);
+    assertThat(ahead.count(0, 0)).isEqualTo(100_000);
+    assertThat(ahead.count(50_000, 0)).isEqualTo(50_000);
+    assertThat(ahead.count(50_000, 1_099_999)).isZero();
   }
 
   @Test
@@ -37,7 +40,8 @@ class DeferredAheadTest {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int run = 0; run < 200; run++) {
-      DeferredAhead ahead = new DeferredAhead(Integer.MAX_VALUE);
+      boolean isExact = random.nextBoolean();
+      DeferredAhead ahead = new DeferredAhead(isExact ? 10_000 : 1 + random.nextInt(5));
       List<Message> all = new ArrayList<>();
       long offset = 0;
       long read = 0;
@@ -60,15 +64,20 @@ class DeferredAheadTest {
         }
         long from = read;
         long at = now;
-        assertThat(ahead.count(from, at))
-            .as("seed %d, run %d, step %d", seed, run, step)
-            .isEqualTo(
-                (int) all.stream().filter(each -> each.offset >= from && each.due > at).count());
-        Deferrals waiting = ahead.waiting(from, at);
-        assertThat(IntStream.range(0, waiting.size()))
-            .as("seed %d, run %d, step %d", seed, run, step)
-            .extracting(n -> new Message(waiting.offset(n), waiting.dueMillis(n)))
-            .isEqualTo(all.stream().filter(each -> each.offset >= from && each.due > at).toList());
+        List<Message> waiting =
+            all.stream().filter(each -> each.offset >= from && each.due > at).toList();
+        String where = "seed %d, run %d, step %d".formatted(seed, run, step);
+        long unread = offset + 1 - from;
+        assertThat(ahead.count(from, at)).as(where).isBetween(0L, unread);
+        if (isExact) {
+          assertThat(ahead.count(from, at)).as(where).isEqualTo(waiting.size());
+          assertThat(ahead.spans(from, at))
+              .as(where)
+              .extracting(span -> new Message(span.from(), span.dueMillis()))
+              .isEqualTo(waiting);
+        } else if (waiting.size() < unread) {
+          assertThat(ahead.count(from, at)).as("%s: some depth is left", where).isLessThan(unread);
+        }
       }
     }
   }
@@ -81,6 +90,6 @@ class DeferredAheadTest {
       ahead.count(0, offset);
     }
     assertThat(ahead.count(0, 10_000)).isEqualTo(4);
-    assertThat(ahead.parts.size()).isLessThan(50);
+    assertThat(ahead.spans(0, 10_000)).hasSize(4);
   }
 }

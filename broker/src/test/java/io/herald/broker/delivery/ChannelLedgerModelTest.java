@@ -4,22 +4,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.delivery.NaiveChannel.Consumer;
 import io.herald.broker.delivery.NaiveChannel.Where;
+import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
+import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetTally;
+import io.herald.protocol.message.MessageBatch;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random steps of the ledger against {@link NaiveChannel}: publishing, delivering, answering, time,
- * consumers, flushes, crashes and power cuts. A failure prints its seed; {@code
+ * Random steps of the ledger against {@link NaiveChannel}: publishing, parking, delivering,
+ * answering, time, consumers, flushes, crashes and power cuts. A failure prints its seed; {@code
  * -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} makes a million steps.
  */
 @Tag("fast")
@@ -34,6 +39,7 @@ class ChannelLedgerModelTest {
   private ChannelLedger ledger;
   private StoredCursor cursor;
   private CursorAdvanced flushing;
+  private Scan scan; // in progress
   private List<Long> fetched;
   private List<Long> toBury; // taken from the ledger
   private long consumersSeen;
@@ -57,7 +63,10 @@ class ChannelLedgerModelTest {
   private void run(long seed) {
     random = new Random(new SplittableRandom(seed).nextLong()); // else neighbours begin alike
     consumersSeen = 0; // or a seed would depend on the runs before
-    limits = new Limits(300, 20_000, 600_000, random.nextInt(4) == 0);
+    var parking =
+        new Limits.Parking(
+            1 + random.nextInt(8), 10 + random.nextInt(200), 1 + random.nextInt(400));
+    limits = new Limits(300, 20_000, 600_000, random.nextInt(4) == 0, parking);
     model = new NaiveChannel(limits, 1_000_000);
     cursor = new StoredCursor();
     sampling = random.nextInt(4) == 0;
@@ -80,6 +89,7 @@ class ChannelLedgerModelTest {
   private void open() {
     ledger = new ChannelLedger(limits, cursor.state(), random);
     flushing = null;
+    scan = null;
     fetched = new ArrayList<>();
     toBury = new ArrayList<>();
     newAreStuck = false;
@@ -97,8 +107,10 @@ class ChannelLedgerModelTest {
       answer();
     } else if (dice < 700) {
       takeRedeliveries();
-    } else if (dice < 820) {
+    } else if (dice < 780) {
       redeliver();
+    } else if (dice < 820) {
+      scan();
     } else if (dice < 880) {
       timePasses();
     } else if (dice < 960) {
@@ -121,10 +133,12 @@ class ChannelLedgerModelTest {
   private void publish() {
     int count = random.nextInt(100) == 0 ? random.nextInt(3000) : random.nextInt(30);
     boolean deferring = random.nextInt(5) == 0;
+    int oneIn = count < 30 && random.nextInt(4) == 0 ? 1 : 10;
+    int delays = random.nextBoolean() ? 100_000 : 2; // many are due at the same time
     boolean isForeign = random.nextInt(8) == 0;
     for (int i = 0; i < count && model.tail() - model.read < BACKLOG_MAX; i++) {
-      boolean deferred = deferring && random.nextInt(10) == 0;
-      long due = deferred ? model.now + random.nextInt(100_000) : 0;
+      boolean deferred = deferring && random.nextInt(oneIn) == 0;
+      long due = deferred ? model.now + (long) random.nextInt(delays) * (100_000 / delays) : 0;
       model.log.add(isForeign ? NaiveChannel.FOREIGN : due);
       model.published.add(model.now);
     }
@@ -163,18 +177,41 @@ class ChannelLedgerModelTest {
               }
             });
     step.append(": offered ").append(count).append(" at ").append(base);
-    model.taken(base, taken);
+    model.taken(base, taken, ledger.parked());
     if (model.paused) {
       return;
     }
     boolean mustWait = taken < count && model.log.get((int) base + taken) > model.now;
-    boolean isFull = model.count(Where.DEFERRED) >= limits.maxDeferred();
-    newAreStuck =
-        taken < count && !limits.isOrdered() && (model.capacity() > 0 || (mustWait && isFull));
+    newAreStuck = taken < count && !limits.isOrdered() && model.capacity() > 0;
     if (taken < count && !sampling && !model.isHeldByOrder()) {
-      int room = mustWait ? limits.maxDeferred() - model.count(Where.DEFERRED) : model.capacity();
-      assertThat(room).as("why offset %d was not taken", base + taken).isLessThanOrEqualTo(0);
+      assertThat(mustWait).as("deferred message %d holds up others", base + taken).isFalse();
+      assertThat(model.capacity()).as("why offset %d was not taken", base + taken).isZero();
     }
+  }
+
+  /** A scan begins, reads on, fails or ends; anything may happen in between. */
+  private void scan() {
+    if (scan == null) {
+      scan = ledger.parked().beginScan(model.now);
+    } else if (random.nextInt(20) == 0) {
+      ledger.parked().abandon(scan);
+      scan = null;
+    } else {
+      while (!scan.isComplete()) {
+        long base = Math.max(0, scan.position() - random.nextInt(5));
+        int count = (int) Math.min(6 + random.nextInt(100), model.tail() - base);
+        scan.add(new MessageBatch(base, count, new byte[0], 0, 0, model.deferrals(base, count)));
+      }
+      assertThat(ledger.parked().load(scan)).as("missing messages").isZero();
+      model.loaded(ledger.view());
+      scan = null;
+    }
+  }
+
+  /** Whether the ledger knows how many parked messages are on each side of an offset. */
+  private boolean isExactAt(long offset) {
+    return ledger.parked().spans().stream()
+        .noneMatch(span -> span.isEstimate() || (span.from() < offset && offset < span.to()));
   }
 
   private void answer() {
@@ -475,11 +512,27 @@ class ChannelLedgerModelTest {
       persistFlush();
     }
     if (dice == 9) {
-      long tail = Math.max(0, model.tail() - random.nextInt(2000));
+      long tail = Math.max(foldedTo(), model.tail() - random.nextInt(2000));
       model.rewind(tail);
       cursor.persist(new CursorRewound(tail));
     }
     crash();
+  }
+
+  /** Going back beyond this offset resets counts of retired messages, which the model does not. */
+  private long foldedTo() {
+    var stored = cursor.state().retired();
+    var changes = ledger.changes;
+    return Stream.of(
+            stored.dead(),
+            stored.expired(),
+            stored.skipped(),
+            changes.dead.known,
+            changes.expired.known,
+            changes.skipped.known)
+        .mapToLong(OffsetTally::foldedTo)
+        .max()
+        .orElseThrow();
   }
 
   private void crash() {
@@ -496,9 +549,11 @@ class ChannelLedgerModelTest {
     }
     long range = random.nextBoolean() ? 3000 : model.tail() + 1; // near by, or anywhere
     long wanted = model.read + random.nextLong(range) - range / 2;
-    long offset = Math.max(0, Math.min(model.tail(), wanted));
+    long offset = Math.max(foldedTo(), Math.min(model.tail(), wanted));
     step.append(": seek to ").append(offset);
-    assertThat(ledger.seekEffect(offset)).isEqualTo(model.seekEffect(offset));
+    if (isExactAt(offset)) {
+      assertThat(ledger.seekEffect(offset)).isEqualTo(model.seekEffect(offset));
+    }
     cursor.persist(new CursorSeeked(offset, 0));
     model.seek(offset);
     if (random.nextInt(4) == 0) {
@@ -529,7 +584,10 @@ class ChannelLedgerModelTest {
   private void drop() {
     long upTo = random.nextLong(model.tail() + 1);
     step.append(": drop to ").append(upTo);
-    assertThat(ledger.dropBelow(upTo, model.foreign())).isEqualTo(model.dropBelow(upTo));
+    boolean isExact = isExactAt(upTo);
+    long error = ledger.dropBelow(upTo, model.foreign()) - model.dropBelow(upTo);
+    assertThat(isExact ? error : 0).as("error of the dropped count").isZero();
+    model.remembered.dropped += error;
   }
 
   private Consumer anyConsumer() {
@@ -539,7 +597,12 @@ class ChannelLedgerModelTest {
 
   private void checkCounts() {
     assertThat(ledger.readOffset()).isEqualTo(model.read);
-    assertThat(ledger.ackFloor()).isEqualTo(model.floor());
+    List<DeferredSpan> spans = ledger.parked().spans();
+    long parkedFrom = spans.isEmpty() ? Long.MAX_VALUE : spans.get(0).from();
+    assertThat(ledger.ackFloor()).isEqualTo(Math.min(model.floor(), parkedFrom));
+    if (isExactAt(0)) {
+      assertThat(ledger.parked().count()).isEqualTo(model.count(Where.PARKED));
+    }
     assertThat(ledger.capacity()).as("capacity").isEqualTo(model.capacity());
     assertThat(ledger.inFlightCount()).isEqualTo(model.count(Where.IN_FLIGHT));
     assertThat(ledger.droppedCount()).isEqualTo(model.remembered.dropped);
@@ -573,9 +636,10 @@ class ChannelLedgerModelTest {
     }
     sampling = false;
     addConsumer(1000);
-    for (int i = 0; model.read < model.tail() || !model.unfinished.isEmpty(); i++) {
+    for (int i = 0; ledger.ackFloor() < model.tail(); i++) {
       assertThat(i).as("rounds of draining").isLessThan(limits.isOrdered() ? 1_000_000 : 10_000);
       offer();
+      scan();
       takeRedeliveries();
       fetched.forEach(this::redeliver);
       fetched.clear();
@@ -588,7 +652,7 @@ class ChannelLedgerModelTest {
       model.now += 1000;
       checkCounts();
     }
-    assertThat(ledger.ackFloor()).isEqualTo(model.tail());
+    assertThat(model.unfinished).isEmpty();
     assertThat(ledger.nextWakeMillis()).isEqualTo(Long.MAX_VALUE);
   }
 }

@@ -25,7 +25,8 @@ class FailingMessagesTest {
   private static final int ALWAYS = 1_000_000;
   private static final long START = 1_000_000;
   private static final long TIMEOUT = 2_000;
-  private static final Limits LIMITS = new Limits(1_000_000, 900_000, 3_600_000, false);
+  private static final Limits.Parking NEVER = new Limits.Parking(1_000_000, 1_000_000, 1);
+  private static final Limits LIMITS = new Limits(1_000_000, 900_000, 3_600_000, false, NEVER);
 
   /** A consumer, with or without the backoff of go-nsq. */
   private static final class Client {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class FinishedOffsetsTest {
   private final UnfinishedMessages messages = new UnfinishedMessages(0);
-  private final FinishedOffsets finished = new FinishedOffsets(messages);
+  private final FinishedOffsets finished = new FinishedOffsets(messages, messages::floor);
 
   @Test
   void whatIsBelowTheFloorIsLeftOut() {

@@ -72,7 +72,7 @@ class LedgerBooksTest extends LedgerByHand {
   void aQueuedMessageThatDoesNotWaitIsNamedAndSoIsOneQueuedTwice() {
     messages.append(1, MessageSlots.DEFERRED, 0, -1, NOW, 0);
     redeliveries.defer(0, NOW);
-    redeliveries.defer(5, NOW);
+    redeliveries.deferred.add(5, NOW);
     redeliveries.defer(0, NOW);
     assertThat(differences())
         .contains(

@@ -47,9 +47,10 @@ class LedgerCursorTest extends LedgerByHand {
   @Test
   void manyChangesAreStoredInSeveralFlushesAndThePositionInTheLast() {
     int count = CursorChanges.CHANGED_MAX + 10;
+    var never = new Limits.Parking(count, count, count);
     ledger =
         new ChannelLedger(
-            new Limits(count, 900_000, 3_600_000, false), CursorState.START, new Random(1));
+            new Limits(count, 900_000, 3_600_000, false, never), CursorState.START, new Random(1));
     long[] offsets = LongStream.range(0, count).toArray();
     long[] dues = LongStream.range(NOW + 1, NOW + 1 + count).toArray();
     ledger.offer(0, count, new Deferrals(offsets, dues), NOW, NOW, sink);
@@ -61,6 +62,22 @@ class LedgerCursorTest extends LedgerByHand {
     assertThat(cursor.pending().size()).isEqualTo(count);
     assertThat(cursor.readTo()).isEqualTo(count);
     assertThat(ledger.hasChanges()).isFalse();
+  }
+
+  /** With Cassandra, a write that seemed to fail may arrive after a later one. */
+  @Test
+  void aLateFlushLosesNoParkedMessage() {
+    Limits limits = new Limits(3, 900_000, 3_600_000, false, new Limits.Parking(1, 10, 100));
+    ledger = new ChannelLedger(limits, CursorState.START, new Random(1));
+    long[] offsets = LongStream.range(0, 20).toArray();
+    Deferrals all = new Deferrals(offsets, LongStream.of(offsets).map(n -> NOW + 9).toArray());
+    ledger.offer(0, 10, all, NOW, NOW, sink);
+    CursorAdvanced late = ledger.delta();
+    ledger.deltaFailed();
+    ledger.offer(10, 10, all, NOW, NOW, sink);
+    ledger = new ChannelLedger(limits, flushed(CursorState.START).apply(late), new Random(1));
+    assertThat(ledger.deferredCount()).isEqualTo(1);
+    assertThat(LongStream.range(1, 20)).allMatch(at -> ledger.parked().contains(at, NOW + 9));
   }
 
   @Test

@@ -92,11 +92,12 @@ class LedgerDeferralTest extends LedgerByHand {
   }
 
   @Test
-  void readingStopsBeforeADeferralThatFindsNoPlace() {
+  void deferredMessagesBeyondTheLimitDoNotHoldUpOthers() {
     consumer(1, 10);
     long[] later = {NOW + 1, NOW + 1, NOW + 1, NOW + 1};
     Deferrals deferrals = new Deferrals(new long[] {0, 1, 2, 3}, later);
-    assertThat(ledger.offer(0, 6, deferrals, NOW, NOW, sink)).isEqualTo(3);
-    assertThat(ledger.readOffset()).isEqualTo(3);
+    assertThat(ledger.offer(0, 6, deferrals, NOW, NOW, sink)).isEqualTo(6);
+    assertThat(delivered).containsExactly("1:4+2");
+    assertThat(ledger.requeue(1, 4, 1000, NOW)).as("nor do they take the room of REQ").isTrue();
   }
 }

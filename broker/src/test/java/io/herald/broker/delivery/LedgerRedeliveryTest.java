@@ -143,16 +143,13 @@ class LedgerRedeliveryTest extends LedgerByHand {
 
   @Test
   void redeliveriesGetEverythingWhileTheNewMessagesAreStuck() {
-    consumer(1, 1);
-    offer(1);
-    Deferrals later =
-        new Deferrals(
-            new long[] {1, 2, 3, 4}, new long[] {2_000_000, 3_000_000, 4_000_000, 5_000_000});
-    assertThat(ledger.offer(1, 4, later, NOW, NOW, sink)).isEqualTo(3); // the fourth finds no place
+    ledger.limitMemory(MemoryPressure.EXCEEDED);
+    consumer(1, 100);
+    assertThat(offer(100)).isEqualTo(MemoryPressure.EXCEEDED.activeMax);
     for (int attempts = 2; attempts < 10; attempts++) {
       ledger.requeue(1, 0, 0, NOW);
       assertThat(ledger.takeRedeliveries(10, true, NOW)).containsExactly(0);
-      assertThat(ledger.offer(4, 1, later, NOW, NOW, sink)).isZero();
+      assertThat(offer(1)).isZero();
       ledger.redeliver(0, NOW, NOW, again);
     }
     assertThat(delivered).endsWith("1:0 x9");

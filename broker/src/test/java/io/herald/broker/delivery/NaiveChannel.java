@@ -2,6 +2,7 @@ package io.herald.broker.delivery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.ArrayDeque;
@@ -26,6 +27,7 @@ final class NaiveChannel {
     WAITING,
     FETCHING,
     DEFERRED,
+    PARKED,
     SPENT,
     BURYING
   }
@@ -307,18 +309,17 @@ final class NaiveChannel {
   }
 
   /** The ledger says that it took this many; what it did not deliver is deferred or dropped. */
-  void taken(long base, int taken) {
+  void taken(long base, int taken, ParkedMessages parked) {
     for (long offset = base; offset < base + taken; offset++) {
       if (unfinished.containsKey(offset) || remembered.cancelled.remove(offset)) {
         continue;
       }
       long due = log.get((int) offset);
-      if (due > now) {
+      if (due > now || parked.contains(offset, due)) {
         assertThat(isHeldByOrder()).as("%d is deferred behind another", offset).isFalse();
-        assertThat(count(Where.DEFERRED)).as("room to defer").isLessThan(limits.maxDeferred());
         Message message = new Message(offset);
         message.due = due;
-        move(message, Where.DEFERRED);
+        move(message, parked.contains(offset, due) ? Where.PARKED : Where.DEFERRED);
       } else if (isTooOld(offset)) {
         remembered.expired.add(offset);
       } else {
@@ -327,6 +328,21 @@ final class NaiveChannel {
       }
     }
     read = remembered.passCancelled(base + taken);
+  }
+
+  /** The ledger chooses which messages it loads; it must then show them as deferred. */
+  void loaded(LedgerView view) {
+    for (Message message : List.copyOf(unfinished.values())) {
+      if (message.where == Where.PARKED && view.at(message.offset).place() == Place.DEFERRED) {
+        move(message, Where.DEFERRED);
+      }
+    }
+  }
+
+  private long deferredByRequeue() {
+    return unfinished.values().stream()
+        .filter(message -> message.where == Where.DEFERRED && message.attempts > 0)
+        .count();
   }
 
   boolean holds(long consumer, long offset) {
@@ -357,7 +373,8 @@ final class NaiveChannel {
       toQueue(message, DeadLetterReason.REQUEUED);
       return true;
     }
-    if (count(Where.DEFERRED) >= limits.maxDeferred()) {
+    if (count(Where.DEFERRED) >= limits.maxDeferred()
+        && deferredByRequeue() >= limits.maxDeferred()) {
       message.failures--;
       return false;
     }
@@ -464,7 +481,9 @@ final class NaiveChannel {
   /** Only what waits for its time, read or not, can be cancelled. */
   boolean cancel(long offset) {
     Message message = unfinished.get(offset);
-    if (message != null && message.where == Where.DEFERRED) {
+    if (message != null
+        && (message.where == Where.DEFERRED
+            || (message.where == Where.PARKED && message.due > now))) {
       move(message, null);
       return true;
     }
@@ -489,6 +508,9 @@ final class NaiveChannel {
       queue.remove(offset);
       move(message, null);
       return true;
+    }
+    if (message != null && message.where == Where.PARKED) {
+      return false;
     }
     if (offset < read || remembered.cancelled.contains(offset)) {
       return cancel(offset);
@@ -650,7 +672,9 @@ final class NaiveChannel {
     for (Message flushed : durable.unfinished.values()) {
       Message message = flushed.copy();
       message.where = null;
-      if (message.due > 0) {
+      if (flushed.where == Where.PARKED) {
+        move(message, Where.PARKED);
+      } else if (message.due > 0) {
         move(message, Where.DEFERRED);
       } else {
         toQueue(message, DeadLetterReason.NOT_FINISHED);

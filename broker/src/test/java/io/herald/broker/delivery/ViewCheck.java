@@ -44,20 +44,30 @@ final class ViewCheck {
     LedgerBooks books = view.books();
     assertThat(books.against(stored, isFlushed)).isEmpty();
     assertThat(books.inFlight()).isEqualTo(model.count(Where.IN_FLIGHT));
-    assertThat(books.deferred()).isEqualTo(model.count(Where.DEFERRED));
+    assertThat(books.deferred() - books.parked()).isEqualTo(model.count(Where.DEFERRED));
     assertThat(books.burying()).isEqualTo(model.count(Where.SPENT) + model.count(Where.BURYING));
     assertThat(books.waiting()).isEqualTo(model.count(Where.WAITING) + model.count(Where.FETCHING));
-    assertThat(books.finishedFrom(0)).isEqualTo(model.read - model.unfinished.size());
+    assertThat(books.finishedFrom(0) + books.parked())
+        .isEqualTo(model.read - model.unfinished.size() + model.count(Where.PARKED));
+    if (isFlushed) {
+      assertThat(stored.parked()).isEqualTo(ledger.parked().spans());
+    }
   }
 
   /** One message. */
   void message(long offset) {
+    Message message = model.unfinished.get(offset);
+    boolean isParked = message != null && message.where == Where.PARKED;
+    long due = offset < model.tail() ? model.log.get((int) offset) : 0;
+    assertThat(ledger.parked().contains(offset, due))
+        .as("%d is parked", offset)
+        .isEqualTo(isParked);
     assertThat(view.at(offset)).as("state of %d", offset).isEqualTo(expected(offset));
   }
 
   private MessageState expected(long offset) {
     Message message = model.unfinished.get(offset);
-    if (message == null) {
+    if (message == null || message.where == Where.PARKED) {
       if (model.remembered.dead.contains(offset)
           && offset >= ledger.changes.dead.known.foldedTo()) {
         return MessageState.DEAD_LETTERED;
@@ -76,6 +86,7 @@ final class ViewCheck {
           new MessageState(
               place, message.attempts, message.consumer, message.deliveredAt, message.deadline);
       case DEFERRED -> new MessageState(place, message.attempts, 0, 0, message.due);
+      case PARKED -> throw new AssertionError();
       case WAITING, FETCHING, SPENT, BURYING -> new MessageState(place, message.attempts, 0, 0, 0);
     };
   }

@@ -7,6 +7,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.delivery.KeyWindow;
 import io.herald.broker.keeper.EventKeeper;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.protocol.message.MessageBatch;
@@ -26,7 +27,7 @@ class PartitionLogTest {
     try (PartitionWorld world =
         PartitionWorld.embedded(
             directory, "orders#ephemeral", PartitionWorld.Limits.WIDE, "--mem-queue-size=2")) {
-      TestProbe<List<Deferrals>> known = world.kit.createTestProbe();
+      TestProbe<List<DeferredSpan>> known = world.kit.createTestProbe();
       world.kit.spawn(
           Behaviors.<TopicPartition.Command>setup(
               context -> {
@@ -40,17 +41,17 @@ class PartitionLogTest {
                         log.written(log.write(deferred(log.tail(), Long.MAX_VALUE))); // dropped
                         log.written(log.write(deferred(log.tail(), 1))); // due
                         log.written(log.write(deferred(log.tail(), Long.MAX_VALUE)));
-                        known.ref().tell(log.deferralsBelow(log.tail()));
+                        known.ref().tell(log.deferrals());
                         log.housekeep(log.tail(), upTo -> {});
-                        known.ref().tell(log.deferralsBelow(log.tail()));
+                        known.ref().tell(log.deferrals());
                       }
                       return Behaviors.same();
                     });
               }));
 
-      List<Deferrals> before = known.receiveMessage(PartitionWorld.PATIENCE);
-      assertThat(before).hasSize(3);
-      assertThat(known.receiveMessage(PartitionWorld.PATIENCE)).containsExactly(before.get(2));
+      List<DeferredSpan> before = known.receiveMessage(PartitionWorld.PATIENCE);
+      assertThat(before).hasSize(2);
+      assertThat(known.receiveMessage(PartitionWorld.PATIENCE)).containsExactly(before.get(1));
     }
   }
 

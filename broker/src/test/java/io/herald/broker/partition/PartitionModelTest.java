@@ -29,11 +29,11 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Random steps of a whole partition: publishing with and without keys, for all channels or one, at
- * once or for later; writes that fail or only seem to; three channels that deliver, requeue, bury,
- * expire, cancel, empty and seek; retention and full topics; and crashes of all of it, with nothing
- * left but bytes, of which a power cut destroys some. At every step nothing may have been lost,
- * delivered early, out of order, twice after it was finished for good, or stored twice under one
- * key.
+ * once or for later; writes that fail or only seem to; three channels that, with or without enough
+ * memory, park, deliver, requeue, bury, expire, cancel, empty and seek; retention and full topics;
+ * and crashes of all of it, with nothing left but bytes, of which a power cut destroys some. At
+ * every step nothing may have been lost, delivered early, out of order, twice after it was finished
+ * for good, or stored twice under one key.
  *
  * <p>A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
  */
@@ -64,6 +64,7 @@ class PartitionModelTest {
   private long deliveries;
   private long buried;
   private long expired;
+  private long scans;
   private long deleted;
   private long dropped;
 
@@ -83,7 +84,7 @@ class PartitionModelTest {
             + " %,d drops%n",
         deliveries, repeats, buried, expired, deleted, dropped);
     if (replayed == null) {
-      assertThat(List.of(repeats, deliveries, buried, expired, deleted, dropped))
+      assertThat(List.of(repeats, deliveries, buried, expired, deleted, dropped, scans))
           .allSatisfy(count -> assertThat(count).isGreaterThan(10));
     }
   }
@@ -114,6 +115,7 @@ class PartitionModelTest {
       deliveries += channel.deliveries;
       buried += channel.buried;
       expired += channel.expired;
+      scans += channel.scans;
     }
   }
 
@@ -166,7 +168,7 @@ class PartitionModelTest {
       metadata = metadata.to(anyChannel().name);
     }
     Deferrals deferrals =
-        random.nextInt(6) > 0
+        random.nextInt(3) > 0
             ? Deferrals.NONE
             : new Deferrals(new long[] {count - 1L}, new long[] {random.nextInt(10_000)});
     Append append =

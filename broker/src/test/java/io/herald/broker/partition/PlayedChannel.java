@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.MemoryPressure;
+import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Redelivery;
@@ -56,6 +58,7 @@ final class PlayedChannel {
 
   private BitSet flushedDone;
   private CursorAdvanced flushing;
+  private Scan scan; // in progress
   private long storedFloor;
   private long droppedTo;
   private final Map<Long, Held> inFlight = new HashMap<>();
@@ -69,11 +72,14 @@ final class PlayedChannel {
   long deliveries;
   long buried;
   long expired;
+  long scans;
 
   PlayedChannel(String name, Settings settings, StoredPartition log, SplittableRandom random) {
     this.name = new ChannelName(name);
     this.settings = settings;
-    this.limits = new Limits(200, MAX_MSG_TIMEOUT, 600_000, settings.isOrdered());
+    var parking =
+        new Limits.Parking(1 + random.nextInt(3), 4 + random.nextInt(20), 1 + random.nextInt(100));
+    this.limits = new Limits(200, MAX_MSG_TIMEOUT, 600_000, settings.isOrdered(), parking);
     this.log = log;
     this.random = random;
     open();
@@ -86,6 +92,7 @@ final class PlayedChannel {
     ledger.ttl(settings.ttlMillis());
     storedFloor = ledger.ackFloor();
     flushing = null;
+    scan = null;
     done.clear();
     done.or(doneStored);
     inFlight.clear();
@@ -111,7 +118,7 @@ final class PlayedChannel {
   /** One random thing that a channel does. */
   void step(long nowMillis) {
     now = nowMillis;
-    switch (random.nextInt(10)) {
+    switch (random.nextInt(11)) {
       case 0, 1, 2 -> read();
       case 3, 4, 5 -> answer();
       case 6 -> {
@@ -120,11 +127,16 @@ final class PlayedChannel {
       }
       case 7 -> ledger.expire(now);
       case 8 -> bury();
+      case 9 -> scan();
       default -> {
         if (random.nextInt(3) == 0) {
           flush();
         } else if (random.nextInt(40) == 0) {
           drop();
+        } else if (random.nextInt(10) == 0) {
+          cancel();
+        } else if (random.nextInt(20) == 0) {
+          ledger.limitMemory(MemoryPressure.values()[random.nextInt(4)]);
         }
       }
     }
@@ -153,7 +165,7 @@ final class PlayedChannel {
       done.set((int) at, (int) batch.endOffset());
     } else {
       int count = (int) (batch.endOffset() - at);
-      long[] next = {at};
+      BitSet given = new BitSet();
       int taken =
           ledger.offer(
               at,
@@ -162,23 +174,55 @@ final class PlayedChannel {
               batch.publishedMillis(),
               now,
               (consumer, first, n) -> {
-                takenWithoutDelivery(batch, next[0], first);
-                next[0] = first + n;
+                given.set((int) first, (int) first + n);
+                if (settings.isOrdered()) { // it parks nothing, and its order is checked at once
+                  takenWithoutDelivery(batch, at, first, given);
+                }
                 for (long offset = first; offset < first + n; offset++) {
                   delivered(consumer, offset, 1);
                 }
               });
-      takenWithoutDelivery(batch, next[0], at + taken);
+      takenWithoutDelivery(batch, at, at + taken, given);
     }
   }
 
-  private void takenWithoutDelivery(MessageBatch batch, long from, long to) {
+  private void takenWithoutDelivery(MessageBatch batch, long from, long to, BitSet given) {
     for (long offset = from; offset < to; offset++) {
-      boolean mustWait = batch.deferrals().dueMillisOf(offset) > now;
-      if (!mustWait && !done.get((int) offset)) {
+      long due = dueMillis(offset);
+      boolean mustWait = due > now || ledger.parked().contains(offset, due);
+      if (!mustWait && !given.get((int) offset) && !done.get((int) offset)) {
         assertThat(isTooOld(batch, offset)).as("why %d was not delivered", offset).isTrue();
         done.set((int) offset);
         expired++;
+      }
+    }
+  }
+
+  /** 0 unless the message is stored, deferred, and for this channel. */
+  private long dueMillis(long offset) {
+    MessageBatch batch = log.batchWith(offset);
+    return batch == null || !batch.metadata().isFor(name)
+        ? 0
+        : batch.deferrals().dueMillisOf(offset);
+  }
+
+  /** A scan for parked messages begins, reads some batches, or ends. */
+  private void scan() {
+    scan = scan == null ? ledger.parked().beginScan(now) : scan;
+    for (int left = random.nextInt(40); scan != null && left > 0; left--) {
+      MessageBatch batch = log.batchWith(scan.position());
+      if (scan.isComplete()) {
+        var unused = ledger.parked().load(scan); // the checks of every step notice a loss
+        scan = null;
+        scans++;
+      } else if (batch == null) {
+        long next = log.firstFrom(scan.position());
+        done.set((int) Math.min(scan.position(), missingTo), (int) Math.min(next, missingTo));
+        scan.skipTo(next);
+      } else if (batch.metadata().isFor(name)) {
+        scan.add(batch);
+      } else {
+        scan.skipTo(batch.endOffset());
       }
     }
   }
@@ -345,6 +389,14 @@ final class PlayedChannel {
     }
   }
 
+  private void cancel() {
+    for (long offset = Math.max(0, log.tail() - 100); offset < log.tail(); offset++) {
+      if (random.nextInt(10) == 0 && ledger.cancel(offset, dueMillis(offset), now)) {
+        done.set((int) offset);
+      }
+    }
+  }
+
   /** Empties the channel. */
   void empty() {
     long to = log.tail();
@@ -458,7 +510,9 @@ final class PlayedChannel {
     cursor.losePower(random);
     CursorState left = cursor.state();
     for (int offset = 0; offset < log.tail(); offset++) {
-      boolean isFinished = offset < left.ackFloor() || left.acked().contains(offset);
+      long at = offset;
+      boolean isParked = left.parked().stream().anyMatch(span -> span.contains(at, dueMillis(at)));
+      boolean isFinished = offset < left.ackFloor() || (left.acked().contains(offset) && !isParked);
       assertThat(done.get(offset) || !isFinished).as("%d was finished", offset).isTrue();
       doneStored.set(offset, isFinished);
     }
@@ -473,6 +527,7 @@ final class PlayedChannel {
       now += 200;
       ledger.expire(now);
       read();
+      scan();
       take();
       fetched.forEach(this::redeliver);
       fetched.clear();

@@ -31,6 +31,7 @@ public sealed interface CursorEvent {
    * @param skipped offsets of messages for other channels; all of them count as finished, too
    * @param readFrom {@code readTo} of the previous flush
    * @param counters as they are now
+   * @param parked changes of the messages that wait in the log; see {@link CursorState}
    */
   record CursorAdvanced(
       long ackFloor,
@@ -42,10 +43,11 @@ public sealed interface CursorEvent {
       long dropped,
       OffsetRanges skipped,
       long readFrom,
-      Counters counters)
+      Counters counters,
+      DeferredSpan.Changes parked)
       implements CursorEvent, LazilyStored {
 
-    /** A flush that leaves the counters as they are. */
+    /** A flush that leaves the counters and the parked messages as they are. */
     public CursorAdvanced(
         long ackFloor,
         OffsetRanges finished,
@@ -66,7 +68,8 @@ public sealed interface CursorEvent {
           dropped,
           skipped,
           readFrom,
-          Counters.ZERO);
+          Counters.ZERO,
+          DeferredSpan.Changes.NONE);
     }
   }
 

@@ -10,6 +10,7 @@ import io.herald.persistence.serialization.Codec;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
@@ -17,7 +18,7 @@ import java.util.Arrays;
  *
  * @param ackFloor every offset below it is finished; -1 = the cursor was never opened
  * @param acked finished offsets above {@code ackFloor}, including messages that were cancelled
- *     before they were read
+ *     before they were read, and parked ones
  * @param readTo the first offset never read at the last flush
  * @param pending attempts and due times of unfinished messages below {@code readTo}
  * @param paused whether the channel is paused
@@ -25,6 +26,8 @@ import java.util.Arrays;
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     says nothing about the time that deliveries take
  * @param counters for {@code /stats}
+ * @param parked messages that were published as deferred and read, but are not listed one by one;
+ *     by offset. They are unfinished, but part of {@code acked}, so that they do not fragment it
  */
 public record CursorState(
     long ackFloor,
@@ -34,7 +37,8 @@ public record CursorState(
     boolean paused,
     RetiredMessages retired,
     long replayedTo,
-    Counters counters) {
+    Counters counters,
+    List<DeferredSpan> parked) {
 
   public static final CursorState NEVER_OPENED =
       new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY, false);
@@ -42,7 +46,7 @@ public record CursorState(
   /** A cursor that starts with the first message of its log. */
   public static final CursorState START = startingAt(0);
 
-  /** A cursor that has counted nothing. */
+  /** A cursor that has counted nothing and has no parked messages. */
   public CursorState(
       long ackFloor,
       OffsetRanges acked,
@@ -51,7 +55,7 @@ public record CursorState(
       boolean paused,
       RetiredMessages retired,
       long replayedTo) {
-    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, Counters.ZERO);
+    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, Counters.ZERO, List.of());
   }
 
   /** A cursor without retired messages. */
@@ -73,7 +77,7 @@ public record CursorState(
     return ackFloor >= 0;
   }
 
-  /** Messages that were read and not finished at the last flush. */
+  /** Messages that were read and not finished at the last flush, except parked ones. */
   public OffsetRanges unfinished() {
     return acked.gapsWithin(ackFloor, readTo);
   }
@@ -90,7 +94,13 @@ public record CursorState(
         next.paused,
         next.retired,
         next.replayedTo,
-        counted);
+        counted,
+        next.parked);
+  }
+
+  private CursorState parking(List<DeferredSpan> spans) {
+    return new CursorState(
+        ackFloor, acked, readTo, pending, paused, retired, replayedTo, counters, spans);
   }
 
   /** The state after an event, except for the counters. */
@@ -100,10 +110,11 @@ public record CursorState(
     }
     if (event instanceof ChannelPaused channelPaused) {
       return new CursorState(
-          ackFloor, acked, readTo, pending, channelPaused.paused(), retired, replayedTo);
+              ackFloor, acked, readTo, pending, channelPaused.paused(), retired, replayedTo)
+          .parking(parked);
     }
     if (event instanceof CursorEmptied emptied) {
-      return settled(emptied.upTo(), acked, emptied.upTo(), PendingMessages.EMPTY, retired);
+      return settled(emptied.upTo(), acked, emptied.upTo(), PendingMessages.EMPTY, retired, parked);
     }
     if (event instanceof CursorRewound rewound) {
       return onRewound(rewound.tail());
@@ -129,22 +140,31 @@ public record CursorState(
     long from = Math.max(readTo, next.ackFloor());
     OffsetRanges unknown = acked.union(next.finished()).gapsWithin(from, next.readFrom());
     PendingMessages all = pending.merge(PendingMessages.neverDelivered(unknown), ackFloor, acked);
-    return new CursorState(ackFloor, acked, readTo, all, paused, retired, replayedTo);
+    return new CursorState(ackFloor, acked, readTo, all, paused, retired, replayedTo)
+        .parking(parked);
   }
 
   private CursorState advanced(CursorAdvanced event) {
+    DeferredSpan.Changes spans = event.parked();
+    PendingMessages changes = event.pending();
+    if (!spans.unfinished().isEmpty()) {
+      // The event that gave these their due times may be lost. As new ones, they are checked again.
+      OffsetRanges unparked = spans.unfinished().without(unfinished()).within(0, readTo);
+      changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
+    }
     return settled(
         event.ackFloor(),
-        acked.union(event.finished()),
+        acked.union(event.finished()).union(spans.covered()).without(spans.unfinished()),
         event.readTo(),
-        event.pending(),
+        changes,
         retired
             .with(
                 event.dead(),
                 event.expired(),
                 event.skipped(),
                 Math.max(ackFloor, event.ackFloor()))
-            .withDropped(event.dropped()));
+            .withDropped(event.dropped()),
+        spans.applyTo(parked));
   }
 
   private CursorState onSeeked(long offset) {
@@ -159,25 +179,32 @@ public record CursorState(
     PendingMessages left = pending.within(floor, tail);
     long read = Math.min(readTo, tail);
     long replayed = Math.min(replayedTo, tail);
-    return new CursorState(floor, finished, read, left, paused, retired.below(tail), replayed);
+    return new CursorState(floor, finished, read, left, paused, retired.below(tail), replayed)
+        .parking(DeferredSpan.within(parked, floor, tail));
   }
 
-  /** Floor and readTo only rise; a floor that touches a finished range moves to its end. */
+  /**
+   * Floor and readTo only rise; a floor that touches a finished range moves to its end, or to the
+   * first parked message.
+   */
   private CursorState settled(
       long newFloor,
       OffsetRanges finished,
       long newReadTo,
       PendingMessages changes,
-      RetiredMessages newRetired) {
+      RetiredMessages newRetired,
+      List<DeferredSpan> spans) {
     long floor = Math.max(ackFloor, newFloor);
+    List<DeferredSpan> left = DeferredSpan.within(spans, floor, Long.MAX_VALUE);
     OffsetRanges above = finished.within(floor, Long.MAX_VALUE);
     if (!above.isEmpty() && above.start(0) == floor) {
-      floor = above.end(0);
+      floor = Math.min(above.end(0), left.isEmpty() ? Long.MAX_VALUE : left.get(0).from());
       above = above.within(floor, Long.MAX_VALUE);
     }
     long read = Math.max(Math.max(readTo, newReadTo), floor);
     PendingMessages merged = pending.merge(changes, floor, above);
-    return new CursorState(floor, above, read, merged, paused, newRetired, replayedTo);
+    return new CursorState(floor, above, read, merged, paused, newRetired, replayedTo)
+        .parking(left);
   }
 
   /** The numbers of REQ commands and of timeouts since the channel was created; they only rise. */
@@ -285,6 +312,24 @@ public record CursorState(
         }
       }
       return pending.build();
+    }
+
+    /** These entries and {@code changes}, which win; unlike {@link #merge}, it removes none. */
+    private PendingMessages overriddenBy(PendingMessages changes) {
+      Builder all = new Builder(size() + changes.size());
+      int own = 0;
+      for (int n = 0; n <= changes.size(); n++) {
+        long next = n < changes.size() ? changes.offsets[n] : Long.MAX_VALUE;
+        for (; own < size() && offsets[own] <= next; own++) {
+          if (offsets[own] < next) {
+            all.append(offsets[own], dueMillis[own], attempts[own], failures[own]);
+          }
+        }
+        if (n < changes.size()) {
+          all.append(next, changes.dueMillis[n], changes.attempts[n], changes.failures[n]);
+        }
+      }
+      return all.build();
     }
 
     public int size() {

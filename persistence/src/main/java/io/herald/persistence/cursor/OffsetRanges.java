@@ -93,6 +93,16 @@ public final class OffsetRanges {
     return builder.build();
   }
 
+  /** The offsets that are not in {@code other}. */
+  public OffsetRanges without(OffsetRanges other) {
+    if (isEmpty() || other.isEmpty()) {
+      return this;
+    }
+    long from = bounds[0];
+    long to = bounds[bounds.length - 1];
+    return gapsWithin(from, to).union(other).gapsWithin(from, to);
+  }
+
   /** The offsets in {@code [from, to)}. */
   public OffsetRanges within(long from, long to) {
     if (isEmpty() || (from <= bounds[0] && bounds[bounds.length - 1] <= to)) {

@@ -12,6 +12,8 @@ import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.serialization.GoldenFilesTest;
 import java.io.NotSerializableException;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
@@ -79,6 +81,35 @@ class CursorRecordsTest extends GoldenFilesTest {
         assertThat(expected).hasMessageStartingWith("cannot read CursorAdvanced");
       }
     }
+  }
+
+  @Test
+  void parkedMessagesKeepTheirLayout() throws NotSerializableException {
+    var span = new DeferredSpan(10, 20, 500, 12, 600, 7, true, OffsetRanges.of(15, 16));
+    OffsetRanges none = OffsetRanges.EMPTY;
+    var changes =
+        new DeferredSpan.Changes(OffsetRanges.of(8, 20), List.of(span), OffsetRanges.of(8, 9));
+    var flush =
+        new CursorAdvanced(
+            8,
+            none,
+            20,
+            PendingMessages.EMPTY,
+            none,
+            none,
+            0,
+            none,
+            0,
+            CursorState.Counters.ZERO,
+            changes);
+    CursorState state = CursorState.START.apply(flush);
+    assertThat(state.parked()).containsExactly(span);
+    assertThat(state.unfinished()).isEqualTo(OffsetRanges.of(8, 9));
+    assertThat(HexFormat.of().formatHex(serializer.toBinary(flush)))
+        .isEqualTo("850810280701080c01ff011428e80718b0090e01010f01010801");
+    assertThat(HexFormat.of().formatHex(serializer.toBinary(state)))
+        .isEqualTo("87021001090b2801ff011428e80718b0090e01010f01");
+    assertThat(serializer.fromBinary(serializer.toBinary(state), "CursorState")).isEqualTo(state);
   }
 
   @Test

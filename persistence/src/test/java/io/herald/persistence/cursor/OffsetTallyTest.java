@@ -63,4 +63,19 @@ class OffsetTallyTest {
     assertThat(tally.below(1005)).isEqualTo(new OffsetTally(50, 1000, OffsetRanges.of(1000, 1005)));
     assertThat(tally.below(900).count()).isZero();
   }
+
+  @Test
+  void anUnfinishedMessageDoesNotMakeItGrow() {
+    OffsetTally tally = OffsetTally.EMPTY;
+    for (long from = 2; from < 100_000; from += 2000) {
+      OffsetRanges.Builder everyOther = new OffsetRanges.Builder(1000);
+      for (long offset = from; offset < from + 2000; offset += 2) {
+        everyOther.append(offset, offset + 1);
+      }
+      tally = tally.with(everyOther.build(), 0);
+      assertThat(tally.recent().rangeCount()).isLessThanOrEqualTo(OffsetTally.OPEN_RANGES_MAX);
+    }
+    assertThat(tally.count()).isEqualTo(50_000);
+    assertThat(tally.with(OffsetRanges.of(0, 1), 1).count()).isEqualTo(50_001);
+  }
 }

@@ -1,0 +1,96 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.channel.OldestMessage.PublishTimes;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.MemoryPressure;
+import io.herald.broker.stats.LogLimit;
+import io.herald.config.HeapBudget;
+import java.time.Duration;
+
+/**
+ * Charges what a channel knows of its messages to {@link HeapBudget#CHANNELS}, limits it by how
+ * full that is, and logs when a limit takes effect. Runs in its {@link Channel}.
+ */
+final class ChannelMemory {
+  private static final HeapBudget BUDGET = HeapBudget.CHANNELS;
+  private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
+  private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
+
+  private final ChannelContext context;
+  private final ChannelLedger ledger;
+  private final DeferredAhead deferred;
+  private final PublishTimes times;
+  private MemoryPressure pressure = MemoryPressure.NONE;
+  private long countedBytes;
+  private boolean isHolding;
+
+  ChannelMemory(
+      ChannelContext context, ChannelLedger ledger, DeferredAhead deferred, PublishTimes times) {
+    this.context = context;
+    this.ledger = ledger;
+    this.deferred = deferred;
+    this.times = times;
+  }
+
+  /** Applies the limits that the budget demands now; called before the channel takes more. */
+  void limit() {
+    MemoryPressure now = MemoryPressure.of(BUDGET.bytes(), BUDGET.bytesMax());
+    if (now != pressure) {
+      pressure = now;
+      boolean isShort = now != MemoryPressure.NONE;
+      ledger.limitMemory(now);
+      deferred.limit(isShort ? DeferredAhead.EXACT_MIN : DeferredAhead.EXACT_MAX);
+      times.limit(isShort);
+    }
+  }
+
+  /** Counts what the channel holds after an event. */
+  void recount(boolean hasUnread) {
+    long bytes = ledger.heapBytes() + deferred.heapBytes() + times.heapBytes();
+    countedBytes = BUDGET.recount(countedBytes, bytes);
+    boolean wasHolding = isHolding;
+    isHolding = hasUnread && ledger.isShortOfMemory();
+    if (isHolding && !wasHolding) {
+      warn(
+          HELD_LOG,
+          "delivering new messages only as earlier ones are finished. Finish messages sooner,"
+              + " lower the consumers' RDY, or give the node a larger heap");
+    }
+  }
+
+  /** Whether new messages wait for memory, which other channels release without notice. */
+  boolean isHolding() {
+    return isHolding;
+  }
+
+  /** A REQ with a delay was refused. */
+  void refusedDelay() {
+    warn(
+        REFUSED_LOG,
+        "refusing REQ with a delay; these messages return after their timeout. Use shorter delays,"
+            + " or raise --max-deferred-per-channel and the heap");
+  }
+
+  private void warn(LogLimit limit, String consequence) {
+    String ending = limit.ending(System.nanoTime());
+    if (ending != null) {
+      context
+          .log()
+          .warn(
+              "{}: {} messages are in flight, {} wait for redelivery and {} are deferred in memory,"
+                  + " and the node's channels use {} of their {} MiB; {}{}",
+              context.spec(),
+              ledger.inFlightCount(),
+              ledger.waitingCount(),
+              ledger.deferredCount(),
+              BUDGET.bytes() >> 20,
+              BUDGET.bytesMax() >> 20,
+              consequence,
+              ending);
+    }
+  }
+
+  void release() {
+    countedBytes = BUDGET.recount(countedBytes, 0);
+  }
+}

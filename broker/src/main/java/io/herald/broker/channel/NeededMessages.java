@@ -1,0 +1,71 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.request.StoredCursor;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The messages of a partition that must stay stored, for one or more channels.
+ *
+ * @param unfinished those that have been read, except parked ones
+ * @param parked the spans of each cursor; only the log shows which messages belong to them
+ * @param readTo all from here on are needed, too
+ */
+public record NeededMessages(
+    OffsetRanges unfinished, List<List<DeferredSpan>> parked, long readTo) {
+
+  /** All messages from an offset on. */
+  public static NeededMessages from(long offset) {
+    return new NeededMessages(OffsetRanges.EMPTY, List.of(), offset);
+  }
+
+  /** After a crash, the channel continues with what is stored, and needs all of that again. */
+  static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
+    if (!stored.isKnown()) {
+      return from(0);
+    }
+    NeededMessages now =
+        new NeededMessages(
+            ledger.view().books().unfinished(),
+            List.of(ledger.parked().spans()),
+            ledger.readOffset());
+    return stored.cursor().map(NeededMessages::of).map(now::and).orElse(now);
+  }
+
+  private static NeededMessages of(CursorState cursor) {
+    return new NeededMessages(cursor.unfinished(), List.of(cursor.parked()), cursor.readTo());
+  }
+
+  public NeededMessages and(NeededMessages other) {
+    return new NeededMessages(
+        unfinished.union(other.unfinished),
+        Stream.concat(parked.stream(), other.parked.stream()).toList(),
+        Math.min(readTo, other.readTo));
+  }
+
+  /** The messages in {@code [from, to)}. */
+  public NeededMessages within(long from, long to) {
+    List<List<DeferredSpan>> spans =
+        parked.stream()
+            .map(each -> DeferredSpan.within(each, from, to))
+            .filter(each -> !each.isEmpty())
+            .distinct()
+            .toList();
+    return new NeededMessages(unfinished.within(from, to), spans, readTo);
+  }
+
+  /** Estimates how many have been read; channels park mostly the same messages. */
+  public long readCount() {
+    return unfinished.offsetCount()
+        + parked.stream().mapToLong(DeferredSpan::count).max().orElse(0);
+  }
+
+  /** Whether a message may be parked; {@code dueMillis} is its due time in the log. */
+  public boolean isParked(long offset, long dueMillis) {
+    return parked.stream().flatMap(List::stream).anyMatch(span -> span.contains(offset, dueMillis));
+  }
+}

@@ -1,0 +1,496 @@
+package io.herald.broker.delivery;
+
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
+
+import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
+ * One {@link DeferredSpan} stands for thousands of them. Shortly before the first of a span is due,
+ * the channel reads the span's offsets again ({@link Scan}); the earliest messages are loaded into
+ * the ledger as ordinary deferred ones, and the span begins at the next due time.
+ *
+ * <pre>
+ *   due ^    p      p  |  p     p |       p = parked
+ *       |  p   p  p    |    p     |
+ *       | -------------|  p    p  |       below a span's line, messages are in the ledger
+ *       |   x    x     | ---------|       or finished
+ *       +--- span -----+-- span --+--> offset
+ * </pre>
+ *
+ * <p>Membership follows from the due time alone. So while the newest span is open, it must take
+ * every message above its line, and its line must stay above every message that it has not taken.
+ */
+public final class ParkedMessages {
+  /** A span is read this long before its first message is due. */
+  static final long LEAD_MILLIS = 1_000;
+
+  /** A scan loads what is due within this part of the span's remaining time, if there is room. */
+  private static final int HORIZON_PARTS = 8;
+
+  private static final long HORIZON_MIN_MILLIS = 10_000;
+
+  /** A scan is worth its cost if it may load this many messages. */
+  private static final int LOAD_MIN = 256;
+
+  /** A span with its entries in the indexes and in the stored cursor. */
+  private static final int SPAN_BYTES = 256;
+
+  private static final int CANCELLED_RANGE_BYTES = 32;
+
+  private final Limits.Parking limits;
+  private final UnfinishedMessages messages;
+  private final Redeliveries redeliveries;
+  private final Dispatcher dispatcher;
+  private final CursorChanges changes;
+  private final TreeMap<Long, DeferredSpan> spans = new TreeMap<>(); // by first offset
+  private final TreeSet<DeferredSpan> byDue =
+      new TreeSet<>(
+          Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from));
+  private final TreeSet<DeferredSpan> byLastDue = // without those that are due completely
+      new TreeSet<>(
+          Comparator.comparingLong(DeferredSpan::lastDueMillis)
+              .thenComparingLong(DeferredSpan::from));
+  private long count;
+  private long dueCount; // in spans that are due completely
+  private long cancelledRanges;
+  private DeferredSpan open; // the last span, while it may grow; otherwise null
+  private DeferredSpan added; // to the open span in the current offer; null = nothing
+  private long outsideDueMillis; // messages since the open span began, up to this, are not in it
+  private Scan scan; // null = none is in progress, or its result is void
+  private OffsetRanges unstored = OffsetRanges.EMPTY;
+
+  /** Takes the parts of the ledger that exist already. */
+  ParkedMessages(ChannelLedger ledger, List<DeferredSpan> recovered) {
+    this.limits = ledger.limits.parking();
+    this.messages = ledger.messages;
+    this.redeliveries = ledger.redeliveries;
+    this.dispatcher = ledger.dispatcher;
+    this.changes = ledger.changes;
+    recovered.forEach(this::put);
+  }
+
+  boolean isEmpty() {
+    return count == 0;
+  }
+
+  /** The number of parked messages, due or not. */
+  public long count() {
+    return count;
+  }
+
+  /** Those that are known to be due. Others may be, in a span with later messages. */
+  public long dueCount(long nowMillis) {
+    while (!byLastDue.isEmpty() && byLastDue.first().lastDueMillis() <= nowMillis) {
+      dueCount += byLastDue.pollFirst().count();
+    }
+    return dueCount;
+  }
+
+  /**
+   * Whether a message is parked.
+   *
+   * @param dueMillis its due time in the log; 0 if it has none, or is for another channel
+   */
+  public boolean contains(long offset, long dueMillis) {
+    Map.Entry<Long, DeferredSpan> span = spans.floorEntry(offset);
+    return span != null && span.getValue().contains(offset, dueMillis);
+  }
+
+  /** All spans, by offset. */
+  public List<DeferredSpan> spans() {
+    return List.copyOf(spans.values());
+  }
+
+  /** No parked message has a lower offset; Long.MAX_VALUE if there is none. */
+  long floor() {
+    return isEmpty() ? Long.MAX_VALUE : spans.firstKey();
+  }
+
+  long heapBytes() {
+    return (long) SPAN_BYTES * spans.size() + CANCELLED_RANGE_BYTES * cancelledRanges;
+  }
+
+  // ---- parking
+
+  /**
+   * Begins an offer. Messages that are due up to the result may be read without asking {@link
+   * #park}.
+   */
+  long passUpTo(long dueMillis) {
+    if (open == null) {
+      return dueMillis;
+    }
+    long passed = Math.min(dueMillis, open.dueMillis() - 1);
+    outsideDueMillis = Math.max(outsideDueMillis, passed);
+    return passed;
+  }
+
+  /** Parks the next unread message, unless it is due or there is room for it in memory. */
+  boolean park(long offset, long due, long now) {
+    MemoryPressure pressure = redeliveries.pressure;
+    if (open != null
+        && offset - open.from() >= limits.spanOffsets()
+        && pressure != MemoryPressure.EXCEEDED) {
+      close();
+    }
+    if (open != null && (due >= lineMillis() || (due > now && due > outsideDueMillis))) {
+      DeferredSpan one = DeferredSpan.of(offset, due);
+      added = added == null ? one : added.and(one);
+    } else if (due <= now || (open != null ? room() > 0 : hasRoomForNew(pressure))) {
+      outsideDueMillis = Math.max(outsideDueMillis, due);
+      return false;
+    } else {
+      close();
+      open = DeferredSpan.of(offset, due);
+      outsideDueMillis = now;
+      put(open);
+      changed(open);
+    }
+    messages.append(1, FINISHED, 0, -1, 0, 0);
+    return true;
+  }
+
+  private long lineMillis() {
+    return added == null ? open.dueMillis() : Math.min(open.dueMillis(), added.dueMillis());
+  }
+
+  private boolean hasRoomForNew(MemoryPressure pressure) {
+    return redeliveries.untriedCount() < Math.min(limits.after(), pressure.deferredMax / 4);
+  }
+
+  /** Ends an offer. The indexes are updated only now, once for the whole batch. */
+  void offered() {
+    if (added == null) {
+      return;
+    }
+    if (scan != null && scan.span.from() == open.from()) {
+      scan.added = scan.added == null ? added : scan.added.and(added);
+    }
+    DeferredSpan grown = open.and(added);
+    added = null;
+    replace(open, grown);
+  }
+
+  /** No span takes further messages; needed before a message is passed without its due time. */
+  void close() {
+    offered();
+    open = null;
+  }
+
+  // ---- loading
+
+  /** How many more messages may be loaded before a consumer needs them. */
+  private int room() {
+    MemoryPressure pressure = redeliveries.pressure;
+    int wanted = dispatcher.consumerCount() == 0 ? 2 * limits.after() : limits.loadedMax();
+    return pressure == MemoryPressure.EXCEEDED
+        ? 0
+        : Math.min(wanted, pressure.deferredMax) - redeliveries.untriedCount();
+  }
+
+  private int loadMin() {
+    return Math.min(Math.min(LOAD_MIN, limits.after()), redeliveries.pressure.activeMax);
+  }
+
+  /** When the next scan should begin; Long.MAX_VALUE = not before something else has changed. */
+  private long nextScanMillis() {
+    if (isEmpty() || scan != null) {
+      return Long.MAX_VALUE;
+    }
+    long due = byDue.first().dueMillis();
+    if (room() >= loadMin()) {
+      return due - LEAD_MILLIS;
+    }
+    // Without room, a few are still loaded when they are due and consumers would run out of them.
+    boolean isNeeded = dispatcher.consumerCount() > 0 && redeliveries.needsUntried(loadMin());
+    return isNeeded ? due : Long.MAX_VALUE;
+  }
+
+  /** The next scan, or the next change of {@link #dueCount}. */
+  long nextWakeMillis(boolean isPaused) {
+    long counted = byLastDue.isEmpty() ? Long.MAX_VALUE : byLastDue.first().lastDueMillis();
+    return isPaused ? counted : Math.min(counted, nextScanMillis());
+  }
+
+  /**
+   * Begins to load messages of the span that is due first; null if it is not time for that. Report
+   * the outcome with {@link #load} or {@link #abandon}.
+   */
+  public Scan beginScan(long nowMillis) {
+    if (nextScanMillis() > nowMillis) {
+      return null;
+    }
+    DeferredSpan span = byDue.first();
+    int room = room();
+    if (room < loadMin()) {
+      scan = new Scan(span, nowMillis, loadMin(), nowMillis, 0);
+    } else {
+      long ahead = (span.lastDueMillis() - nowMillis) / HORIZON_PARTS;
+      long horizon = nowMillis + Math.max(HORIZON_MIN_MILLIS, ahead);
+      int max = Math.min(room, limits.spanOffsets());
+      scan = new Scan(span, nowMillis + 2 * LEAD_MILLIS, max, horizon, room / spans.size());
+    }
+    return scan;
+  }
+
+  /** The scan has failed; another one may begin. */
+  public void abandon(Scan failed) {
+    if (failed.equals(scan)) {
+      scan = null;
+    }
+  }
+
+  /**
+   * Loads the earliest messages that a scan has found, unless their span was changed meanwhile.
+   *
+   * @param done has been given all batches of its span that the log has
+   * @return the number of messages that were missing from the log
+   */
+  public long load(Scan done) {
+    if (!done.equals(scan)) {
+      return 0;
+    }
+    scan = null;
+    long missing = done.span.isEstimate() ? 0 : Math.max(0, done.span.count() - done.foundCount);
+    List<DeferredSpan> taken = done.take();
+    messages.insertDeferred(taken.stream().mapToLong(DeferredSpan::from).toArray());
+    for (DeferredSpan message : taken) {
+      redeliveries.deferAnew(message.from(), message.dueMillis());
+      changes.changed(message.from());
+      outsideDueMillis =
+          isOpen(done.span) ? Math.max(outsideDueMillis, message.dueMillis()) : outsideDueMillis;
+    }
+    DeferredSpan current = spans.get(done.span.from());
+    DeferredSpan rest = done.rest;
+    if (isOpen(current) && !current.cancelled().isEmpty()) {
+      open = null; // it could grow again over cancelled messages that it forgets now
+    }
+    replace(current, rest == null ? null : withCancelled(rest, current.cancelled()));
+    return missing;
+  }
+
+  private static DeferredSpan withCancelled(DeferredSpan span, OffsetRanges cancelled) {
+    return new DeferredSpan(
+        span.from(),
+        span.to(),
+        span.dueMillis(),
+        span.dueOffset(),
+        span.lastDueMillis(),
+        span.count(),
+        false,
+        cancelled.within(span.from(), span.to()));
+  }
+
+  // ---- removing
+
+  boolean hasRoomToCancel() {
+    return cancelledRanges < redeliveries.pressure.deferredMax;
+  }
+
+  /** Cancels a parked message. */
+  void cancel(long offset) {
+    DeferredSpan span = spans.floorEntry(offset).getValue();
+    voidScanOf(span);
+    replace(span, span.count() == 1 && !span.isEstimate() ? null : span.without(offset));
+  }
+
+  /** The number of messages below an offset; an estimate if that lies within a span. */
+  long countBelow(long offset) {
+    return count - DeferredSpan.count(DeferredSpan.within(spans(), offset, Long.MAX_VALUE));
+  }
+
+  void removeBelow(long floor) {
+    while (floor() < floor) {
+      DeferredSpan span = spans.firstEntry().getValue();
+      voidScanOf(span);
+      if (span.to() > floor) {
+        replace(span, span.within(floor, Long.MAX_VALUE));
+      } else {
+        open = isOpen(span) ? null : open;
+        remove(span); // the ack floor stores this
+      }
+    }
+    unstored = unstored.within(floor, Long.MAX_VALUE);
+  }
+
+  private void voidScanOf(DeferredSpan span) {
+    if (scan != null && scan.span.from() == span.from()) {
+      scan = null;
+    }
+  }
+
+  // ---- indexes
+
+  private boolean isOpen(DeferredSpan span) {
+    return open != null && open.from() == span.from();
+  }
+
+  /** Replaces a span; {@code next} is null if nothing is left of it. */
+  private void replace(DeferredSpan span, DeferredSpan next) {
+    open = isOpen(span) ? next : open;
+    remove(span);
+    changed(span);
+    if (next != null) {
+      put(next);
+      changed(next);
+    }
+  }
+
+  private void put(DeferredSpan span) {
+    spans.put(span.from(), span);
+    byDue.add(span);
+    byLastDue.add(span);
+    count += span.count();
+    cancelledRanges += span.cancelled().rangeCount();
+  }
+
+  private void remove(DeferredSpan span) {
+    spans.remove(span.from());
+    byDue.remove(span);
+    dueCount -= byLastDue.remove(span) ? 0 : span.count();
+    count -= span.count();
+    cancelledRanges -= span.cancelled().rangeCount();
+  }
+
+  // ---- storing
+
+  private void changed(DeferredSpan span) {
+    unstored(OffsetRanges.of(span.from(), span.to()));
+  }
+
+  /** Makes the state of these offsets part of the next flush. */
+  void unstored(OffsetRanges offsets) {
+    unstored = unstored.union(offsets);
+  }
+
+  boolean hasUnstored() {
+    return !unstored.isEmpty();
+  }
+
+  /** Takes the changes since the last flush. */
+  DeferredSpan.Changes drain() {
+    if (unstored.isEmpty()) {
+      return DeferredSpan.Changes.NONE;
+    }
+    OffsetRanges covered = unstored;
+    unstored = OffsetRanges.EMPTY;
+    List<DeferredSpan> changed = new ArrayList<>();
+    for (int range = 0; range < covered.rangeCount(); range++) {
+      changed.addAll(spans.subMap(covered.start(range), covered.end(range)).values());
+    }
+    OffsetRanges.Builder unfinished = new OffsetRanges.Builder(0);
+    messages.forEach(
+        (offset, slots, index) -> {
+          if (covered.contains(offset)) {
+            unfinished.append(offset, offset + 1);
+          }
+        });
+    return new DeferredSpan.Changes(covered, List.copyOf(changed), unfinished.build());
+  }
+
+  /**
+   * Finds the earliest messages of one span, with memory for only those. Another thread may feed
+   * it, one at a time.
+   */
+  public static final class Scan {
+    private static final Comparator<DeferredSpan> BY_DUE =
+        Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);
+
+    private final DeferredSpan span; // as it was at the beginning
+    private final long soonMillis;
+    private final int max;
+    private final long horizonMillis;
+    private final int aheadMax;
+    private final PriorityQueue<DeferredSpan> earliest = new PriorityQueue<>(BY_DUE.reversed());
+    private DeferredSpan rest; // the other messages; null = none
+    private DeferredSpan added; // parked in the span meanwhile; null = none
+    private long position;
+    private long foundCount;
+
+    /** Takes {@code max} messages that are due soon, or {@code aheadMax} up to the horizon. */
+    private Scan(DeferredSpan span, long soonMillis, int max, long horizonMillis, int aheadMax) {
+      this.span = span;
+      this.soonMillis = soonMillis;
+      this.max = max;
+      this.horizonMillis = horizonMillis;
+      this.aheadMax = aheadMax;
+      this.position = span.from();
+    }
+
+    /** The first offset of the span. */
+    public long from() {
+      return span.from();
+    }
+
+    /** The next offset to read. */
+    public long position() {
+      return position;
+    }
+
+    public boolean isComplete() {
+      return position >= span.to();
+    }
+
+    /** Continues at an offset, because the log has no messages for this channel before it. */
+    public void skipTo(long offset) {
+      position = Math.max(position, offset);
+    }
+
+    /** Adds a batch for this channel; it may begin before the position. */
+    public void add(MessageBatch batch) {
+      Deferrals deferrals = batch.deferrals();
+      long end = Math.min(batch.endOffset(), span.to());
+      int first = deferrals.nextWaiting(0, Math.max(position, batch.baseOffset()), 0);
+      for (int n = first; n < deferrals.size() && deferrals.offset(n) < end; n++) {
+        if (span.contains(deferrals.offset(n), deferrals.dueMillis(n))) {
+          add(DeferredSpan.of(deferrals.offset(n), deferrals.dueMillis(n)));
+        }
+      }
+      skipTo(batch.endOffset());
+    }
+
+    private void add(DeferredSpan message) {
+      foundCount++;
+      if (message.dueMillis() > horizonMillis
+          || (earliest.size() == max && BY_DUE.compare(message, earliest.element()) > 0)) {
+        leave(message);
+        return;
+      }
+      earliest.add(message);
+      if (earliest.size() > max) {
+        leave(earliest.remove());
+      }
+    }
+
+    private void leave(DeferredSpan messages) {
+      rest = rest == null ? messages : rest.and(messages);
+    }
+
+    /** The messages to load, by offset. All of them come before all that are left. */
+    private List<DeferredSpan> take() {
+      if (added != null) {
+        leave(added);
+      }
+      while (!earliest.isEmpty() && !isWanted(earliest.element())) {
+        leave(earliest.remove());
+      }
+      return earliest.stream().sorted(Comparator.comparingLong(DeferredSpan::from)).toList();
+    }
+
+    private boolean isWanted(DeferredSpan latest) {
+      return (latest.dueMillis() <= soonMillis || earliest.size() <= aheadMax)
+          && (added == null || added.isBefore(latest.from(), latest.dueMillis()));
+    }
+  }
+}

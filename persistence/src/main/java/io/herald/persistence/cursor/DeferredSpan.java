@@ -1,0 +1,129 @@
+package io.herald.persistence.cursor;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * Stands for many messages that were published as deferred. The log has their due times, so the
+ * span only says where they are and from which due time on they belong to it. Other messages may
+ * lie between them.
+ *
+ * @param from no message of the span has a lower offset
+ * @param to all have a lower offset
+ * @param dueMillis none is due earlier, in milliseconds since 1970
+ * @param dueOffset of the messages that are due exactly then, none has a lower offset
+ * @param lastDueMillis none is due later
+ * @param count number of messages, at least 1
+ * @param isEstimate whether the count is a guess, because the span was cut
+ * @param cancelled messages that do not belong to the span although everything else fits
+ */
+public record DeferredSpan(
+    long from,
+    long to,
+    long dueMillis,
+    long dueOffset,
+    long lastDueMillis,
+    long count,
+    boolean isEstimate,
+    OffsetRanges cancelled) {
+
+  /** A span of one message. */
+  public static DeferredSpan of(long offset, long dueMillis) {
+    return new DeferredSpan(
+        offset, offset + 1, dueMillis, offset, dueMillis, 1, false, OffsetRanges.EMPTY);
+  }
+
+  /** Whether a message belongs to the span; {@code due} is its due time in the log, or 0. */
+  public boolean contains(long offset, long due) {
+    return offset >= from && offset < to && !isBefore(offset, due) && !cancelled.contains(offset);
+  }
+
+  /** Whether a message comes before all of the span, ordered by due time and then by offset. */
+  public boolean isBefore(long offset, long due) {
+    return due < dueMillis || (due == dueMillis && offset < dueOffset);
+  }
+
+  /** The smallest span with the messages of both, which must have none in common. */
+  public DeferredSpan and(DeferredSpan other) {
+    DeferredSpan first = isBefore(other.dueOffset, other.dueMillis) ? other : this;
+    return new DeferredSpan(
+        Math.min(from, other.from),
+        Math.max(to, other.to),
+        first.dueMillis,
+        first.dueOffset,
+        Math.max(lastDueMillis, other.lastDueMillis),
+        count + other.count,
+        isEstimate || other.isEstimate,
+        cancelled.union(other.cancelled));
+  }
+
+  /** The span without one of its messages; it must have another one, unless that is unknown. */
+  public DeferredSpan without(long offset) {
+    OffsetRanges all = cancelled.union(OffsetRanges.of(offset, offset + 1));
+    return new DeferredSpan(
+        from, to, dueMillis, dueOffset, lastDueMillis, Math.max(1, count - 1), isEstimate, all);
+  }
+
+  /** The part in {@code [start, end)}, which must overlap the span. */
+  public DeferredSpan within(long start, long end) {
+    long first = Math.max(from, start);
+    long last = Math.min(to, end);
+    if (first == from && last == to) {
+      return this;
+    }
+    long share = Math.max(1, Math.round((double) count * (last - first) / (to - from)));
+    OffsetRanges left = cancelled.within(first, last);
+    return new DeferredSpan(first, last, dueMillis, dueOffset, lastDueMillis, share, true, left);
+  }
+
+  /** The parts of spans in {@code [start, end)}. */
+  public static List<DeferredSpan> within(List<DeferredSpan> spans, long start, long end) {
+    return spans.isEmpty()
+        ? spans
+        : spans.stream()
+            .filter(span -> span.from < end && span.to > start && start < end)
+            .map(span -> span.within(start, end))
+            .toList();
+  }
+
+  /** The number of messages in all spans. */
+  public static long count(List<DeferredSpan> spans) {
+    return spans.stream().mapToLong(DeferredSpan::count).sum();
+  }
+
+  /** All offsets from the first to the last message of each span; spans are sorted by offset. */
+  public static OffsetRanges offsets(List<DeferredSpan> spans) {
+    OffsetRanges.Builder all = new OffsetRanges.Builder(spans.size());
+    spans.forEach(span -> all.append(span.from, span.to));
+    return all.build();
+  }
+
+  /**
+   * The complete state of the offsets in which spans have changed. It replaces what was known of
+   * them, so no message is lost if earlier changes were lost or arrive late.
+   *
+   * @param covered the offsets; those that the other components do not name are finished
+   * @param spans all spans among them, by offset
+   * @param unfinished the unfinished messages among them that belong to no span
+   */
+  public record Changes(OffsetRanges covered, List<DeferredSpan> spans, OffsetRanges unfinished) {
+    public static final Changes NONE =
+        new Changes(OffsetRanges.EMPTY, List.of(), OffsetRanges.EMPTY);
+
+    List<DeferredSpan> applyTo(List<DeferredSpan> old) {
+      if (covered.isEmpty()) {
+        return old;
+      }
+      List<DeferredSpan> all = new ArrayList<>(spans);
+      for (DeferredSpan span : old) {
+        OffsetRanges kept = covered.gapsWithin(span.from, span.to);
+        for (int range = 0; range < kept.rangeCount(); range++) {
+          all.add(span.within(kept.start(range), kept.end(range)));
+        }
+      }
+      all.sort(Comparator.comparingLong(DeferredSpan::from));
+      return List.copyOf(all);
+    }
+  }
+}
