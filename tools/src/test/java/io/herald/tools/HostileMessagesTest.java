@@ -110,7 +110,7 @@ class HostileMessagesTest {
   @BeforeAll
   static void start() throws IOException {
     system = ActorSystem.create("hostile-messages");
-    InetAddress local = InetAddress.getByName("127.0.0.1");
+    InetAddress local = InetAddress.getLoopbackAddress();
     datagrams = new DatagramSocket(0, local);
     server = HttpServer.create(new InetSocketAddress(local, 0), 0);
     server.createContext(
