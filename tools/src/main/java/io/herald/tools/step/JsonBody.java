@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -45,10 +46,18 @@ public final class JsonBody {
           .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
           .build();
 
+  private static final ObjectReader LENIENT = JSON.readerFor(JsonNode.class);
+  private static final ObjectReader STRICT =
+      LENIENT.with(DeserializationFeature.FAIL_ON_READING_DUP_TREE_KEY);
+
   private JsonBody() {}
 
   /** The object, or null if the body is something else. */
   public static ObjectNode find(Item item) {
+    return find(item, LENIENT);
+  }
+
+  private static ObjectNode find(Item item, ObjectReader reader) {
     byte[] body = item.body();
     int at = 0;
     while (at < body.length && body[at] <= ' ' && body[at] >= 0) {
@@ -58,7 +67,7 @@ public final class JsonBody {
       return null; // lines of text cost no exception
     }
     try {
-      JsonNode node = JSON.readTree(body);
+      JsonNode node = reader.readValue(body);
       return node instanceof ObjectNode object ? object : null;
     } catch (IOException e) {
       return null;
@@ -81,13 +90,14 @@ public final class JsonBody {
    * @throws ImpossibleException if the message is damaged JSON, or has two values for such a key
    */
   static ObjectNode unambiguous(Item item, Set<String> names) throws ImpossibleException {
-    ObjectNode object = find(item);
+    ObjectNode unique = find(item, STRICT); // so most messages are parsed once
+    ObjectNode object = unique == null ? find(item) : unique;
     if (object == null || item.isWrapped()) {
       String text = object == null ? item.text() : object.path(TEXT_FIELD).asText();
       if (OBJECT_START.matcher(text).lookingAt()) {
         throw new ImpossibleException("the message is not valid JSON");
       }
-    } else if (repeatsAny(item.body(), names)) {
+    } else if (unique == null && repeatsAny(item.body(), names)) {
       throw new ImpossibleException("the message has two values for a field of the filter");
     }
     return object;
