@@ -63,8 +63,11 @@ start() {
   echo $! >"$work/$name.pid"
 }
 
+HERALD_CLUSTER_SECRET=$(od -An -N16 -tx1 /dev/urandom | tr -d ' ')
+export HERALD_CLUSTER_SECRET
+
 start_copy() {
-  start "$1" --store=replicated --cluster-secret=only-for-this-test --cluster-address="$(host "$1"):4550" \
+  start "$1" --store=replicated --cluster-address="$(host "$1"):4550" \
     --cluster-seed="$(host 384)" --cluster-seed="$(host 512)" --cluster-seed="$(host 1024)"
 }
 

@@ -138,7 +138,7 @@ END
 cat >>/etc/herald/herald.conf <<END
 herald.store = replicated
 herald.cluster-seed = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
-herald.cluster-secret = only-for-this-test
+herald.cluster-secret = "7f3c9a1e5b8d2046e1a7"
 END
 echo 'HERALD_BROADCAST_ADDRESS=10.0.0.1' >>/etc/default/herald
 systemctl restart --no-block herald

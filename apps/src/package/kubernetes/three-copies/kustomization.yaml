@@ -1,5 +1,5 @@
 # Three nodes, each with a copy of every message. They recognize each other by a secret, so first:
-#   kubectl create secret generic herald-cluster --from-literal=secret="$(openssl rand -hex 16)"
+#   openssl rand -hex 16 | kubectl create secret generic herald-cluster --from-file=secret=/dev/stdin
 #   kubectl apply -k three-copies
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -84,7 +84,9 @@ final class ClusterKeys {
     String kind = word.isEmpty() ? OPEN : SECRET;
     CompletableFuture<Keys> made = // while the node starts
         CompletableFuture.supplyAsync(
-            () -> new Keys(SharedSecret.identity(word, kind), Optional.empty()));
+            () ->
+                new Keys(
+                    SharedSecret.identity(word, settings.clusterName(), kind), Optional.empty()));
     return new ClusterKeys(kind, made::join);
   }
 
@@ -128,7 +130,7 @@ final class ClusterKeys {
       String advice =
           kind.isEmpty()
               ? "Both nodes need a certificate that is signed by a CA in the other's ca.pem"
-              : "All nodes of a cluster need the same --cluster-secret";
+              : "All nodes of a cluster need the same --cluster-secret and --cluster-name";
       if (reason.contains("timed out")) {
         advice = "If the other side is a node, the network or one of the machines is overloaded";
       }
@@ -183,7 +185,7 @@ final class ClusterKeys {
     }
     if (name.equals(SECRET)) {
       return kind.equals(SECRET)
-          ? "it has another --cluster-secret than this node"
+          ? "it has another --cluster-secret or --cluster-name than this node"
           : "it has a --cluster-secret, and this node has none";
     }
     return "it shows a certificate, as with --cluster-tls-path, which this node does not have";

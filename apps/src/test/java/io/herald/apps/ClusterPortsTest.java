@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Strangers at both ports of nodes that keep copies, and certificates that are renewed. */
 class ClusterPortsTest {
-  private static final String SECRET = "correct horse battery staple";
+  private static final String SECRET = "7f3c9a1e5b8d2046e1a7";
   private static final int BYTES_MAX = 300;
 
   private static final Duration RAFT_PATIENCE = Duration.ofMinutes(3);

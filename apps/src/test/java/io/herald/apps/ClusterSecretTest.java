@@ -38,7 +38,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("long")
 @Isolated("reads the whole log")
 class ClusterSecretTest {
-  private static final String SECRET = "--cluster-secret=correct horse battery staple";
+  private static final String SECRET = "--cluster-secret=7f3c9a1e5b8d2046e1a7";
+  private static final String DIFFERENT =
+      "it has another --cluster-secret or --cluster-name than this node";
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
   private final SeenLog log = new SeenLog();
@@ -81,18 +83,20 @@ class ClusterSecretTest {
 
   @ParameterizedTest
   @CsvSource({
-    "--cluster-secret=incorrect horse battery, it has another --cluster-secret than this node",
+    "--cluster-secret=incorrect horse battery, " + DIFFERENT,
+    SECRET + " --cluster-name=blue, " + DIFFERENT,
     "--cluster-open, 'it has a --cluster-secret, and this node has none'"
   })
-  void anotherSecretOrNoneIsNamedInBothLogs(String flag, String reason) {
-    try (ClusterNode node = ClusterNode.start(flag)) {
+  void anotherSecretOrNoneIsNamedInBothLogs(String flags, String reason) {
+    try (ClusterNode node = ClusterNode.start(flags.split(" (?=--)", -1))) {
       node.join(seed);
       expectLine(
           "WARN: Cannot use the node at %s, because %s; retrying"
               .formatted(seed.endpoint(), reason));
       expectLine(
           "WARN: Refused a connection to the cluster port: the other side does not accept this"
-              + " node's key. All nodes of a cluster need the same --cluster-secret");
+              + " node's key. All nodes of a cluster need the same --cluster-secret and"
+              + " --cluster-name");
       assertThat(node.members()).isEmpty();
       assertThat(seed.members()).containsExactly(seed.address());
     }

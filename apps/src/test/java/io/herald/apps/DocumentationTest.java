@@ -48,6 +48,23 @@ class DocumentationTest {
   private static final Set<String> ELSEWHERE =
       Set.of("build", "release", "bench", "bench-micro", "pipe", "help");
 
+  private static final String SECRET = "HERALD_CLUSTER_SECRET";
+
+  /** Every user of a machine can read these in the process list. */
+  private static final Pattern SECRET_IN_FLAG =
+      Pattern.compile(
+          "--(cluster-secret|cassandra-password|token|api-key|user)[= ](?!@)|auth_secret,(?!@)"
+              + "|--from-literal|-H .Authorization");
+
+  @Test
+  void noExamplePassesASecretAsAFlag() throws IOException {
+    for (Path page : pages()) {
+      assertThat(Files.readAllLines(page))
+          .as("%s", page)
+          .noneMatch(line -> line.startsWith("$ ") && SECRET_IN_FLAG.matcher(line).find());
+    }
+  }
+
   @Test
   void everyCommandIsUnderstood() throws IOException {
     List<String> problems = new ArrayList<>();
@@ -59,8 +76,11 @@ class DocumentationTest {
         if (!lines.get(i).startsWith("$ ") || isRefused) {
           continue;
         }
+        boolean hasSecret = i > 0 && lines.get(i - 1).startsWith("$ export " + SECRET + "=");
+        Map<String, String> variables =
+            hasSecret ? Map.of(SECRET, "7f3c9a1e5b8d2046e1a7") : Map.of();
         for (Matcher found = COMMAND.matcher(lines.get(i)); found.find(); count++) {
-          String problem = problem(words(found.group(1)));
+          String problem = problem(words(found.group(1)), variables);
           if (!problem.isEmpty()) {
             problems.add(ROOT.relativize(page) + ": " + found.group().strip() + ": " + problem);
           }
@@ -180,13 +200,13 @@ class DocumentationTest {
   }
 
   /** What is wrong with a command line that is not run; empty if nothing is. */
-  private static String problem(List<String> words) {
+  private static String problem(List<String> words, Map<String, String> variables) {
     if (words.isEmpty() || ELSEWHERE.contains(words.get(0))) {
       return "";
     }
     boolean isConfig = words.get(0).equals("config");
     if (isConfig || words.get(0).equals("start")) {
-      return refusal(words.subList(isConfig ? 2 : 1, words.size()));
+      return refusal(words.subList(isConfig ? 2 : 1, words.size()), variables);
     }
     CommandLine herald =
         HeraldCommand.complete(new PrintStream(new ByteArrayOutputStream(), true, UTF_8));
@@ -202,15 +222,14 @@ class DocumentationTest {
     }
   }
 
-  private static String refusal(List<String> flags) {
+  private static String refusal(List<String> flags, Map<String, String> variables) {
     List<String> settings =
         flags.stream()
             .filter(flag -> !flag.startsWith("--config=")) // there is no such file
             .map(flag -> flag.replace("10.0.0.1", "127.0.0.1")) // this machine is one of the seeds
-            .map(flag -> flag.replace("=WORD", "=0123456789abcdef")) // nodes refuse the placeholder
             .toList();
     try {
-      SettingsLoader.load(Program.HERALD, settings, Map.of());
+      SettingsLoader.load(Program.HERALD, settings, variables);
       return "";
     } catch (SettingException refused) {
       return refused.getMessage();

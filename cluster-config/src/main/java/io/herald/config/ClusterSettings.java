@@ -31,9 +31,6 @@ public record ClusterSettings(
   /** How many nodes can share a store with {@code --store=replicated}. */
   public static final int REPLICATED_NODES_MAX = 9;
 
-  /** Shorter words can be guessed. */
-  private static final int SECRET_LENGTH_MIN = 16;
-
   static final Duration YEAR = Duration.ofDays(365);
 
   private static final Endpoint ANY_PORT = new Endpoint("127.0.0.1", 0);
@@ -58,10 +55,11 @@ public record ClusterSettings(
   static final Setting<String> CLUSTER_SECRET =
       Setting.of("cluster-secret", SECRET, "")
           .matching(
-              word -> word.isEmpty() || word.strip().length() >= SECRET_LENGTH_MIN,
+              word -> word.isEmpty() || !SecretStrength.isWeak(word),
               "at least "
-                  + SECRET_LENGTH_MIN
-                  + " characters long and hard to guess. Make one with: openssl rand -hex 16")
+                  + SecretStrength.LENGTH_MIN
+                  + " characters long and hard to guess, without repetitions, sequences or common"
+                  + " words. Make one with: openssl rand -hex 16")
           .meaning(
               "Random word, the same on all nodes, without which nobody can use the ports for other"
                   + " nodes. Make one with: openssl rand -hex 16. Prefer the variable"
@@ -90,7 +88,9 @@ public record ClusterSettings(
 
   static final Setting<String> CLUSTER_NAME =
       Setting.of("cluster-name", TEXT, "herald")
-          .meaning("Name of the cluster; nodes with another name are refused.");
+          .meaning(
+              "Name of the cluster; nodes with another name are refused. It salts the key that is"
+                  + " derived from --cluster-secret.");
 
   static final Setting<Duration> CLUSTER_JOIN_TIMEOUT =
       Setting.of("cluster-join-timeout", DURATION, Duration.ofMinutes(2))

@@ -77,8 +77,8 @@ final class SettingRules {
     if (isOpen && cluster.listenAddress().isForOtherMachines()) {
       throw refuse(
           ClusterSettings.CLUSTER_ADDRESS,
-          "other machines can reach this port, so add --cluster-secret=WORD, the same on all nodes"
-              + " (openssl rand -hex 16 makes a good one), or --cluster-open to let everybody in");
+          "other machines can reach this port, so set HERALD_CLUSTER_SECRET, the same on all nodes"
+              + " (openssl rand -hex 16 makes a good one), or add --cluster-open to let everybody in");
     }
   }
 

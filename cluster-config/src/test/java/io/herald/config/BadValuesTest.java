@@ -111,7 +111,7 @@ class BadValuesTest {
             + " --store=replicated (flag): needs three to nine different --cluster-seed: the nodes"
             + " that keep the copies, this one included",
         "--cluster-secret=short | --cluster-secret=******** (flag): must be at least 16 characters"
-            + " long and hard to guess. Make one with: openssl rand -hex 16",
+            + " long and hard to guess, without repetitions, sequences or common words. Make one with: openssl rand -hex 16",
         "--http-auth=token | --http-auth=token (flag): also needs --http-auth-file",
         "--http-auth=certificate --http-auth-file=f --tls-cert=c --tls-key=k"
             + " --tls-client-auth-policy=require | --http-auth=certificate (flag): also needs"
@@ -197,11 +197,12 @@ class BadValuesTest {
     assertThat(refusal(List.of(split(flags))))
         .startsWith("--cluster-address=")
         .endsWith(
-            "other machines can reach this port, so add --cluster-secret=WORD, the same on all"
-                + " nodes (openssl rand -hex 16 makes a good one), or --cluster-open to let"
+            "other machines can reach this port, so set HERALD_CLUSTER_SECRET, the same on all"
+                + " nodes (openssl rand -hex 16 makes a good one), or add --cluster-open to let"
                 + " everybody in");
     for (String more :
-        List.of("--cluster-open", "--cluster-tls-path=/tls", "--cluster-secret=0123456789abcdef")) {
+        List.of(
+            "--cluster-open", "--cluster-tls-path=/tls", "--cluster-secret=7f3c9a1e5b8d2046e1a7")) {
       assertThat(Settings.ofFlags(split(flags + " " + more))).isNotNull();
     }
   }

@@ -106,7 +106,7 @@ final class Samples {
       cluster-stable-after 6s
       default-partitions  3
       rebalance-interval  2s
-      cluster-secret      0123456789abcdef
+      cluster-secret      7f3c9a1e5b8d2046e1a7
       cluster-open        true
       cassandra           10.0.0.2:9042
       cassandra-keyspace  orders

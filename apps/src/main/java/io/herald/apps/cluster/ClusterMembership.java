@@ -100,7 +100,9 @@ final class ClusterMembership {
     if (!settings.clusterTlsPath().isEmpty()) {
       return "uses --cluster-tls-path with a certificate of the same CA";
     }
-    return settings.isClosed() ? "has the same --cluster-secret" : "has no --cluster-secret either";
+    return settings.isClosed()
+        ? "has the same --cluster-secret and --cluster-name"
+        : "has no --cluster-secret either";
   }
 
   /** The delay before this seed may begin a cluster: one failover time for each seed before it. */

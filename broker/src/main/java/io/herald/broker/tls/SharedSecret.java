@@ -1,6 +1,5 @@
 package io.herald.broker.tls;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.math.BigInteger;
@@ -29,7 +28,7 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
  * Derives a key pair from a shared secret word:
  *
  * <pre>
- *   word ─ scrypt ─► 48 bytes ─ FIPS 186-5, A.2.1 ─► private key on P-256 ─► certificate
+ *   word, cluster name ─ scrypt ─► 48 bytes ─ FIPS 186-5, A.2.1 ─► private key on P-256 ─► certificate
  * </pre>
  *
  * <p>A server shows its public key to anybody, who can then try out words. So each try costs 16 MiB
@@ -38,7 +37,7 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
  * <p>The certificate is valid for ever, because clocks may be wrong.
  */
 public final class SharedSecret {
-  private static final byte[] SALT = "herald cluster secret".getBytes(US_ASCII);
+  private static final String SALT = "herald cluster secret";
   private static final int COST = 1 << 14;
   private static final int BLOCK = 8;
   private static final int ROUNDS = 2;
@@ -50,14 +49,17 @@ public final class SharedSecret {
   private SharedSecret() {}
 
   /**
-   * The same key for the same word, on all machines.
+   * The same key for the same word and cluster name, on all machines.
    *
    * @param word empty for a publicly known key; then this is quick
+   * @param cluster part of the salt, so that a table of guesses fits only clusters of one name;
+   *     ignored without a word
    * @param name the certificate's common name
    */
-  public static KeyMaterial.Identity identity(String word, String name) {
+  public static KeyMaterial.Identity identity(String word, String cluster, String name) {
     int cost = word.isEmpty() ? 2 : COST;
-    byte[] seed = SCrypt.generate(word.getBytes(UTF_8), SALT, cost, BLOCK, ROUNDS, SEED_BYTES);
+    byte[] salt = (word.isEmpty() ? SALT : SALT + ":" + cluster).getBytes(UTF_8);
+    byte[] seed = SCrypt.generate(word.getBytes(UTF_8), salt, cost, BLOCK, ROUNDS, SEED_BYTES);
     try {
       KeyPair pair = keyPair(new BigInteger(1, seed));
       X500Name owner = new X500Name("CN=" + name);
