@@ -19,6 +19,7 @@ import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
 import io.herald.protocol.text.Printable;
+import io.herald.protocol.text.Terminal;
 import io.herald.tools.PipeCommand;
 import io.herald.tools.Tools;
 import io.herald.tools.pipe.PartOptions;
@@ -90,14 +91,22 @@ final class HeraldCommand implements Runnable {
     this.out = out;
   }
 
-  /** Runs a command line; returns the exit code. */
+  /**
+   * Runs a command line; returns the exit code. Commands print names and errors that clients and
+   * other servers have chosen, so all their text is escaped here.
+   */
   static int run(
+      RunningNode.Starter starter, PrintStream out, PrintStream err, String... arguments) {
+    return execute(starter, Terminal.escaping(out), Terminal.escaping(err), arguments);
+  }
+
+  private static int execute(
       RunningNode.Starter starter, PrintStream out, PrintStream err, String... arguments) {
     List<String> words = List.of(arguments);
     if (!words.isEmpty() && words.get(0).equals("help")) {
       String[] asked = Arrays.copyOfRange(arguments, 1, words.size() + 1);
       asked[words.size() - 1] = "--help";
-      return run(starter, out, err, asked);
+      return execute(starter, out, err, asked);
     }
     Optional<Program> program = program(words);
     if (program.isPresent()) {
@@ -176,7 +185,8 @@ final class HeraldCommand implements Runnable {
             refuse(err, refusal.getMessage());
             return refusal.exitCode();
           }
-          throw failure;
+          failure.printStackTrace(err); // picocli would not escape its message
+          return FAILED;
         });
     return herald.execute(
         Stream.of(arguments).map(HeraldCommand::spelledOut).toArray(String[]::new));

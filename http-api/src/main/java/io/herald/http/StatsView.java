@@ -23,6 +23,7 @@ import io.herald.http.answer.HeraldJson;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.Duration;
@@ -408,9 +409,9 @@ record StatsView(
       String who =
           "%s:%s %s"
               .formatted(
-                  client.identity().hostname(),
+                  Printable.of(client.identity().hostname()),
                   address.substring(address.lastIndexOf(':') + 1),
-                  client.identity().userAgent());
+                  Printable.of(client.identity().userAgent()));
       String connected =
           goText(Duration.between(client.connectedAt(), now).truncatedTo(ChronoUnit.SECONDS));
       List<Map.Entry<TopicName, AtomicLong>> published = view.published(client);

@@ -3,6 +3,7 @@ package io.herald.tools;
 import akka.actor.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.protocol.text.Terminal;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Output;
@@ -14,9 +15,9 @@ import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import io.prometheus.metrics.exporter.httpserver.HTTPServer;
 import io.prometheus.metrics.model.registry.Collector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
-import java.io.Console;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
@@ -154,7 +155,7 @@ final class PipeRun implements AutoCloseable {
     private final PrintStream err;
     private final Supplier<Pipe.Stats> stats;
     private final long everyNanos;
-    private final boolean isTerminal = isTerminal(System.console());
+    private final boolean isTerminal = Terminal.isInteractive();
     private long lastStored;
     private long lastNanos = System.nanoTime();
 
@@ -165,23 +166,11 @@ final class PipeRun implements AutoCloseable {
       this.stats = stats;
     }
 
-    /**
-     * Java has a console only if it is a terminal; from Java 22 on always, and that can be asked.
-     */
-    private static boolean isTerminal(Console console) {
-      try {
-        return console != null && (boolean) Console.class.getMethod("isTerminal").invoke(console);
-      } catch (NoSuchMethodException olderJava) {
-        return true;
-      } catch (ReflectiveOperationException impossible) {
-        throw new IllegalStateException(impossible);
-      }
-    }
-
     /** To be called every second. */
     void show() {
       if (isTerminal) {
-        err.print(START_OF_LINE + line());
+        clearLine();
+        err.print(line());
         err.flush();
       } else if (everyNanos > 0 && System.nanoTime() - lastNanos >= everyNanos) {
         err.println(Instant.now().truncatedTo(ChronoUnit.SECONDS) + " " + line());
@@ -190,10 +179,16 @@ final class PipeRun implements AutoCloseable {
 
     void end() {
       if (isTerminal) {
-        err.println(START_OF_LINE + line());
+        clearLine();
+        err.println(line());
       } else if (everyNanos > 0) {
         err.println(Instant.now().truncatedTo(ChronoUnit.SECONDS) + " " + line());
       }
+    }
+
+    /** As bytes, because the stream escapes control characters in text. */
+    private void clearLine() {
+      err.writeBytes(START_OF_LINE.getBytes(StandardCharsets.US_ASCII));
     }
 
     /** {@code 1,204,332 stored, 60,210/s, 0.3 s behind, 12 refused}. */

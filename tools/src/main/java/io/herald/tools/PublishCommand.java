@@ -64,7 +64,7 @@ final class PublishCommand extends Tool {
   @Option(
       names = "--producer-opt",
       paramLabel = "NAME,VALUE",
-      description = "Client setting, as in go-nsq; repeatable.")
+      description = BrokerOptions.SETTING_HELP)
   private final List<String> options = new ArrayList<>();
 
   private final List<Producer> producers = new ArrayList<>();

@@ -83,7 +83,7 @@ final class PubsubCommand extends Tool {
   @Option(
       names = "--consumer-opt",
       paramLabel = "NAME,VALUE",
-      description = "Client setting, as in go-nsq; repeatable.")
+      description = BrokerOptions.SETTING_HELP)
   private final List<String> options = new ArrayList<>();
 
   private final LongAdder sent = new LongAdder();

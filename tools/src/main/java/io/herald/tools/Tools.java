@@ -219,7 +219,7 @@ public final class Tools {
     @Option(
         names = "--producer-opt",
         paramLabel = "NAME,VALUE",
-        description = "Client setting, as in go-nsq; repeatable.")
+        description = BrokerOptions.SETTING_HELP)
     private final List<String> options = new ArrayList<>();
 
     @Option(

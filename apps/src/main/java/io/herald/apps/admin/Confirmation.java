@@ -1,6 +1,6 @@
 package io.herald.apps.admin;
 
-import java.io.Console;
+import io.herald.protocol.text.Terminal;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Model.CommandSpec;
@@ -23,20 +23,9 @@ public final class Confirmation {
   public static Confirmation atConsole() {
     return new Confirmation(
         Optional.ofNullable(System.console())
-            .filter(Confirmation::isTerminal)
+            .filter(console -> Terminal.isInteractive())
             .map(console -> (UnaryOperator<String>) question -> console.readLine("%s", question))
             .orElse(null));
-  }
-
-  /** Java has a console only if it is a terminal; from Java 22 on always, and that can be asked. */
-  private static boolean isTerminal(Console console) {
-    try {
-      return (boolean) Console.class.getMethod("isTerminal").invoke(console);
-    } catch (NoSuchMethodException olderJava) {
-      return true;
-    } catch (ReflectiveOperationException impossible) {
-      throw new IllegalStateException(impossible);
-    }
   }
 
   /**

@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.answer.HeraldJson;
+import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.util.Collection;
 import java.util.List;
@@ -50,7 +51,7 @@ final class NodeOptions extends HttpOptions {
     if (json) {
       out.println(answer);
     } else {
-      lines.forEach(out::println);
+      lines.stream().map(Printable::of).forEach(out::println);
     }
   }
 

@@ -3,6 +3,9 @@ package io.herald.tools.pipe;
 import com.google.re2j.Pattern;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.RegexSet;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import picocli.CommandLine;
 
@@ -19,6 +22,26 @@ public final class PartOptions {
         .registerConverter(HostPort.class, HostPort::parse)
         .registerConverter(TopicPattern.class, TopicPattern::new)
         .setCaseInsensitiveEnumValuesAllowed(true);
+  }
+
+  /**
+   * An option's value or, for {@code @FILE}, the text of that file, which the process list does not
+   * show.
+   *
+   * @throws IllegalArgumentException if the file cannot be read
+   */
+  public static String secret(String given) {
+    if (!given.startsWith("@")) {
+      return given;
+    }
+    try {
+      return Files.readString(Path.of(given.substring(1))).strip();
+    } catch (IOException unreadable) {
+      throw new IllegalArgumentException(
+          "cannot read %s (%s)"
+              .formatted(given.substring(1), unreadable.getClass().getSimpleName()),
+          unreadable);
+    }
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
+import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonParser;
@@ -21,7 +22,6 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -168,10 +168,6 @@ public final class ElasticsearchOutput implements Output {
     check();
     targets = new HttpTargets(urls.stream().map(url -> url.replaceAll("/+$", "")).toList(), false);
     client = HttpTargets.client(timeout, authority).build();
-  }
-
-  private static String secret(String given) throws IOException {
-    return given.startsWith("@") ? Files.readString(Path.of(given.substring(1))).strip() : given;
   }
 
   @Override

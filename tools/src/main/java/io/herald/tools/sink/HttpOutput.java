@@ -1,6 +1,7 @@
 package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
+import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.protocol.http.HttpUrl;
@@ -126,7 +127,8 @@ public final class HttpOutput implements Output {
   @Option(
       names = "--header",
       paramLabel = "NAME:VALUE",
-      description = "Header for each request; repeatable.")
+      description =
+          "Header for each request; repeatable. @FILE reads one, such as a token, from a file.")
   private final List<String> headers = new ArrayList<>();
 
   @Option(
@@ -209,7 +211,7 @@ public final class HttpOutput implements Output {
   }
 
   private static Map.Entry<String, String> header(String line) {
-    String[] words = line.split(":", 2);
+    String[] words = secret(line).split(":", 2);
     require(
         words.length == 2 && !words[0].isBlank() && !words[1].isBlank(),
         "--header value format should be 'key: value'");

@@ -1,5 +1,6 @@
 package io.herald.tools.sink;
 
+import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -74,7 +75,9 @@ public final class KafkaOutput extends BlockingOutput {
   @Option(
       names = "--kafka-opt",
       paramLabel = "NAME=VALUE",
-      description = "Kafka producer setting, such as compression.type=zstd; repeatable.")
+      description =
+          "Kafka producer setting, such as compression.type=zstd; repeatable."
+              + " NAME=@FILE reads a secret from a file.")
   private final Map<String, String> settings = new LinkedHashMap<>();
 
   private JsonPath keyPath;
@@ -98,7 +101,7 @@ public final class KafkaOutput extends BlockingOutput {
                 ProducerConfig.REQUEST_TIMEOUT_MS_CONFIG, "10000",
                 ProducerConfig.DELIVERY_TIMEOUT_MS_CONFIG, "30000",
                 ProducerConfig.MAX_BLOCK_MS_CONFIG, "10000"));
-    all.putAll(settings);
+    settings.forEach((name, value) -> all.put(name, secret(value)));
     return new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
   }
 

@@ -1,5 +1,9 @@
 package io.herald.tools.sink;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.protocol.text.Printable;
+import io.herald.protocol.text.Terminal;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedOutputStream;
@@ -7,26 +11,34 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Prints each message and a line feed, as nsq_tail does. */
+/**
+ * Prints each message and a line feed, as nsq_tail does. Control characters are escaped for a
+ * terminal; files and pipes get the exact bytes.
+ */
 @Command(name = "stdout", description = "Print messages to standard output, one per line.")
 public final class StdoutOutput extends BlockingOutput {
   private static final int BUFFER_BYTES = 64 << 10;
 
   private final OutputStream out;
+  private final boolean isTerminal;
 
   @Option(names = "--print-topic", description = "Print the topic before each message.")
   private boolean printTopic;
 
   public StdoutOutput() {
-    this(new FileOutputStream(FileDescriptor.out));
+    this(new FileOutputStream(FileDescriptor.out), Terminal.isOutput());
   }
 
   public StdoutOutput(OutputStream out) {
+    this(out, false);
+  }
+
+  StdoutOutput(OutputStream out, boolean isTerminal) {
+    this.isTerminal = isTerminal;
     this.out = new BufferedOutputStream(out, BUFFER_BYTES);
   }
 
@@ -46,9 +58,9 @@ public final class StdoutOutput extends BlockingOutput {
   /** Adds a message to what the next {@link #flush} shows. */
   public void print(String topic, byte[] body) throws IOException {
     if (printTopic) {
-      out.write((topic + " | ").getBytes(StandardCharsets.UTF_8));
+      out.write((Printable.of(topic) + " | ").getBytes(UTF_8));
     }
-    out.write(body);
+    out.write(isTerminal ? Printable.escaped(new String(body, UTF_8)).getBytes(UTF_8) : body);
     out.write('\n');
   }
 

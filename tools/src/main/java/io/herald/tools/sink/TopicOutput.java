@@ -44,7 +44,7 @@ public final class TopicOutput implements Output {
   @Option(
       names = "--producer-opt",
       paramLabel = "NAME,VALUE",
-      description = "Client setting, as in go-nsq; repeatable.")
+      description = BrokerOptions.SETTING_HELP)
   private final List<String> options;
 
   private final String userAgent;

@@ -7,6 +7,7 @@ import io.herald.client.Consumer;
 import io.herald.client.Lookup;
 import io.herald.client.Producer;
 import io.herald.tools.pipe.HostPort;
+import io.herald.tools.pipe.PartOptions;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -15,6 +16,10 @@ import picocli.CommandLine.Option;
 
 /** The addresses of brokers or lookups, with the flags of NSQ's tools. */
 public final class BrokerOptions {
+  /** The help of {@code --consumer-opt} and {@code --producer-opt}. */
+  public static final String SETTING_HELP =
+      "Client setting, as in go-nsq; repeatable. auth_secret,@FILE reads the secret from a file.";
+
   private static final String LOCAL_BROKER = "127.0.0.1:4150";
   private static final String LOCAL_LOOKUP = "127.0.0.1:4161";
   private static final int CONNECT_MILLIS = 2000;
@@ -143,10 +148,10 @@ public final class BrokerOptions {
     ClientSettings changed = settings;
     for (String option : options) {
       int comma = option.indexOf(',');
+      String name = comma < 0 ? option : option.substring(0, comma);
+      String value = comma < 0 ? "true" : option.substring(comma + 1);
       changed =
-          comma < 0
-              ? changed.with(option, "true")
-              : changed.with(option.substring(0, comma), option.substring(comma + 1));
+          changed.with(name, name.matches("auth[_-]secret") ? PartOptions.secret(value) : value);
     }
     return changed;
   }

@@ -82,7 +82,7 @@ public final class TopicInput implements Input {
   @Option(
       names = "--consumer-opt",
       paramLabel = "NAME,VALUE",
-      description = "Client setting, as in go-nsq; repeatable.")
+      description = BrokerOptions.SETTING_HELP)
   private final List<String> consumerOptions = new ArrayList<>();
 
   @Mixin private LineOptions.RankOption rank;
