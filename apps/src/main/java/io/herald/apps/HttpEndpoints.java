@@ -17,6 +17,7 @@ import io.herald.http.NodeStatus;
 import io.herald.http.NsqdRoutes;
 import io.herald.http.access.CallerFile;
 import io.herald.http.route.HttpGate;
+import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpPort;
 import io.herald.http.server.HttpPort.Scheme;
@@ -105,8 +106,9 @@ final class HttpEndpoints {
       throws Exception {
     HttpRuntime runtime = HttpRuntime.of(system);
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
-    HttpSite own = new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
-    HttpSite nsqlookupd = HttpSite.lazy(() -> lookups(runtime, gate, registry, status));
+    NsqdRoutes own =
+        new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
+    Lazy<RouteTable> nsqlookupd = new Lazy<>(() -> lookups(runtime, gate, registry, status));
     Lazy<ConsoleSite> site =
         new Lazy<>(
             () ->
@@ -118,7 +120,7 @@ final class HttpEndpoints {
                     registry,
                     self,
                     status::cluster,
-                    own,
+                    own::routes,
                     nsqlookupd,
                     () -> tls.map(ServerTls::client).orElseGet(withoutCertificate)));
     nsqd = AllNodes.besides(own, site, topic -> runsElsewhere(broker, topic));
@@ -132,9 +134,8 @@ final class HttpEndpoints {
     boolean isReadPlainly = HttpPort.LOOKUP.demands(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
     HttpGate strict = gate.needingTlsToChange(this::lookup);
     HttpSite lookups =
-        isReadPlainly
-            ? HttpSite.lazy(() -> lookups(runtime, strict, registry, status))
-            : nsqlookupd;
+        HttpSite.lazy(
+            () -> isReadPlainly ? lookups(runtime, strict, registry, status) : nsqlookupd.get());
     lookup = open(server, HttpPort.LOOKUP, settings.lookup().lookupHttpAddress(), lookups);
     openConsole(server, request -> site.get().handle(request));
     if (console != null) {
@@ -146,7 +147,7 @@ final class HttpEndpoints {
     return settings.store().store().isShared() && !broker.stats().topics().containsKey(topic);
   }
 
-  private HttpSite lookups(
+  private RouteTable lookups(
       HttpRuntime runtime, HttpGate callers, LookupRegistry registry, NodeStatus status) {
     return new LookupRoutes(runtime, callers, registry, status).withTopics(nsqd);
   }

@@ -38,7 +38,8 @@ final class DeadLetters implements AutoCloseable {
             message.attempts(),
             reason,
             Instant.now(),
-            message.body());
+            message.body(),
+            DeadLetterTopic.isDefault(topic)); // nsqd does not say who has published it
     Producer producer = producer(message.broker());
     return producer
         .send(target, letter.toJson())

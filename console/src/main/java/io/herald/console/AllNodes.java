@@ -71,8 +71,10 @@ public final class AllNodes {
     };
   }
 
+  /** Matches only what {@link #ask} removes, or nodes would forward a request to each other. */
   private static boolean isForAll(HttpRequest request) {
-    return request.getUri().rawQueryString().orElse("").contains(FOR_ALL + "=true");
+    String query = request.getUri().rawQueryString().orElse("");
+    return ("&" + query + "&").contains("&" + FOR_ALL + "=true&");
   }
 
   /** The topic of a request for {@code /stats} that is not limited to this node. */

@@ -1,5 +1,7 @@
 package io.herald.console;
 
+import io.herald.http.answer.HttpError;
+import io.herald.http.route.QueryParameters;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -73,6 +75,16 @@ final class AuditTrail {
       return Duration.between(earlier, at).abs().compareTo(limit) <= 0;
     }
 
+    /** Other endpoints ignore {@code dry_run}, so it must not hide what they did. */
+    private boolean isPreview() {
+      try {
+        return what.matches("POST /channel/(seek|setoffset|redrive)")
+            && QueryParameters.parse(query).isTrue("dry_run");
+      } catch (HttpError malformed) {
+        return false;
+      }
+    }
+
     private boolean isDone() {
       return result < 400;
     }
@@ -98,7 +110,7 @@ final class AuditTrail {
     List<List<Entry>> actions = new ArrayList<>();
     Map<List<String>, List<Entry>> latest = new HashMap<>(); // by caller and subject
     entries.stream()
-        .filter(entry -> !entry.query().contains("dry_run=true"))
+        .filter(entry -> !entry.isPreview())
         .sorted(Comparator.comparing(Entry::at).reversed())
         .forEach(
             entry -> {

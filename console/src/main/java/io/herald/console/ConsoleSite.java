@@ -21,6 +21,7 @@ import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpPort;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
@@ -109,8 +110,8 @@ public final class ConsoleSite implements HttpSite {
       LookupRegistry registry,
       Supplier<ProducerInfo> self,
       Supplier<ClusterAnswer> cluster,
-      HttpSite nsqd,
-      HttpSite nsqlookupd,
+      Supplier<RouteTable> nsqd,
+      Supplier<RouteTable> nsqlookupd,
       Supplier<ClientTls> tls) {
     this(
         runtime,
@@ -118,8 +119,9 @@ public final class ConsoleSite implements HttpSite {
         settings,
         new Nodes.Place(
             Optional.of(self),
-            nsqd,
-            nsqlookupd,
+            request -> nsqd.get().handle(request),
+            request -> nsqlookupd.get().handle(request),
+            new Forwarding(List.of(nsqd, nsqlookupd)),
             registry,
             cluster,
             () -> settings.store().store().isShared()),
@@ -147,6 +149,7 @@ public final class ConsoleSite implements HttpSite {
                 Optional.empty(),
                 config,
                 upstream,
+                new Forwarding(List.of()),
                 upstream,
                 upstream::cluster,
                 () -> !upstream.cluster().leader().isEmpty()),
@@ -244,7 +247,7 @@ public final class ConsoleSite implements HttpSite {
       request.discardEntityBytes(runtime.materializer());
       answer = CompletableFuture.failedStage(refusal);
     }
-    return answer.exceptionally(failure -> Answer.problem(HttpError.of(failure)));
+    return answer.exceptionally(failure -> Answer.problem(audited(request, HttpError.of(failure))));
   }
 
   /** Completes this node's answer to {@code /stats} for a topic that runs on other nodes. */
@@ -277,13 +280,20 @@ public final class ConsoleSite implements HttpSite {
       LOG.error("{} {} failed", request.method(), request.getUri(), cause);
     }
     if (error.code().startsWith("FOREIGN_")) { // a person needs the explanation
-      HttpGate.refused("", request, runtime, error.status());
-      return Answer.problem(error);
+      return Answer.problem(audited(request, error));
     }
     String path = request.getUri().getPathString();
     return path.startsWith(root + "api/") || path.startsWith(root + "config/")
         ? Answer.error(new HttpError(error.status(), error.code()))
         : Answer.problem(error);
+  }
+
+  /** Audits the refusal of another site's page; routes audit their refusals themselves. */
+  private HttpError audited(HttpRequest request, HttpError error) {
+    if (error.code().startsWith("FOREIGN_")) {
+      HttpGate.refused("", request, runtime, error.status());
+    }
+    return error;
   }
 
   /** The path below the console's root. */
@@ -414,7 +424,7 @@ public final class ConsoleSite implements HttpSite {
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
     Visitor visitor = visitor(request);
-    visitor.requireRead();
+    visitor.requireReadAll(); // Graphite's expressions can name any topic
     return graphite.render(visitor.rawQuery());
   }
 

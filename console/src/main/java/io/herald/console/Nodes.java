@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toMap;
 import static java.util.stream.Collectors.toSet;
 
+import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -94,6 +95,12 @@ final class Nodes {
   }
 
   record Reply(int status, byte[] body) {
+    /** A refusal of this node, whose body is in memory. */
+    static Reply of(akka.http.javadsl.model.HttpResponse refusal) {
+      HttpEntity.Strict body = (HttpEntity.Strict) refusal.entity();
+      return new Reply(refusal.status().intValue(), body.getData().toArray());
+    }
+
     boolean isOk() {
       return status >= 200 && status < 300;
     }
@@ -158,6 +165,7 @@ final class Nodes {
    *     console on its own
    * @param own that node's nsqd endpoints
    * @param lookups take changes of the directory
+   * @param forwarding authorizes requests to other nodes
    * @param cluster Herald's nodes
    * @param isStoreShared whether every Herald node can answer for the topics of all
    */
@@ -165,6 +173,7 @@ final class Nodes {
       Optional<Supplier<ProducerInfo>> self,
       HttpSite own,
       HttpSite lookups,
+      Forwarding forwarding,
       Directory directory,
       Supplier<ClusterAnswer> cluster,
       BooleanSupplier isStoreShared) {}
@@ -438,12 +447,22 @@ final class Nodes {
     return ask(node, visitor, method, target, new byte[0], timeout);
   }
 
-  /** Sends a request in the visitor's name; fails only if there is no answer. */
+  /** Sends a request in the visitor's name, if authorized; fails if there is no usable answer. */
   CompletionStage<Reply> ask(
       Node node, Visitor visitor, String method, String target, byte[] body, Duration timeout) {
-    return node.isSelf()
-        ? ask(place.own(), visitor.ask(method, target, body))
-        : askOther(node, visitor, method, ownShare(target), body, timeout);
+    if (node.isSelf()) {
+      return ask(place.own(), visitor.ask(method, target, body));
+    }
+    String sent = ownShare(target);
+    return place
+        .forwarding()
+        .forward(
+            node,
+            visitor,
+            method,
+            sent,
+            body,
+            () -> askOther(node, visitor, method, sent, body, timeout));
   }
 
   /** The console adds the nodes' statistics up, so each must report only its own partitions. */

@@ -104,7 +104,10 @@ record NsqadminApi(
       case "GET nodes" -> completedFuture(new NodeList(listed(visitor), warning(silentLookups())));
       case "GET nodes/*" -> node(visitor, first);
       case "GET counter" -> counters(visitor);
-      case "GET graphite" -> graphite.rate(query);
+      case "GET graphite" -> {
+        visitor.requireReadAll(); // the target can name any topic
+        yield graphite.rate(query);
+      }
       case "POST topics" -> create(visitor, read(body));
       case "POST topics/*", "POST topics/*/*" -> act(visitor, first, second, read(body));
       case "DELETE topics/*", "DELETE topics/*/*" -> delete(visitor, first, second);
@@ -265,9 +268,7 @@ record NsqadminApi(
   }
 
   private CompletionStage<NodeTopics> node(Visitor visitor, String name) {
-    if (visitor.caller().isLimited()) {
-      throw new HttpError(403, "FORBIDDEN");
-    }
+    visitor.requireReadAll();
     nodes.named(name);
     return stats(visitor, Set.of(name), "").thenApply(all -> NodeTopics.of(name, all(all)));
   }
@@ -335,13 +336,20 @@ record NsqadminApi(
     if (!ACTIONS.contains(action)) {
       throw new HttpError(400, "INVALID_ACTION");
     }
-    known(topic);
+    requireKnown(visitor, topic);
     return change(visitor, (channel.isEmpty() ? "topic/" : "channel/") + action, topic, channel);
   }
 
   private CompletionStage<Done> delete(Visitor visitor, String topic, String channel) {
-    known(topic);
+    requireKnown(visitor, topic);
     return change(visitor, channel.isEmpty() ? "topic/delete" : "channel/delete", topic, channel);
+  }
+
+  /** Others do not learn whether the topic exists: the route refuses and audits their change. */
+  private void requireKnown(Visitor visitor, String topic) {
+    if (visitor.maySee(topic)) {
+      known(topic);
+    }
   }
 
   /**

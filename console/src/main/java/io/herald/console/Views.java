@@ -248,7 +248,7 @@ final class Views {
               node -> nodes.ask(node, visitor, "GET", "/verify", Nodes.LONG_TIMEOUT))
           .thenAccept(gathered -> books.set(new Books(now, unbalanced(gathered))));
     }
-    return last.unbalanced();
+    return last.unbalanced().stream().filter(visitor::maySee).toList();
   }
 
   private static List<String> unbalanced(Gathered<Nodes.Reply> verified) {

@@ -71,6 +71,14 @@ record Visitor(HttpRequest request, Caller caller) {
     }
   }
 
+  /** 403 unless the visitor may read all topics. */
+  void requireReadAll() {
+    requireRead();
+    if (caller.isLimited()) {
+      throw new HttpError(403, "FORBIDDEN");
+    }
+  }
+
   boolean maySee(String topic) {
     return caller.may(Role.READ) && caller.mayUse(topic);
   }

@@ -55,6 +55,14 @@ class AuditTrailTest {
   }
 
   @Test
+  void aChangeCannotPassForAPreview() {
+    assertThat(told(false, everywhere(0, "/channel/delete", "dry_run=true"))).hasSize(1);
+    assertThat(told(false, everywhere(0, "/channel/redrive", "x=dry_run=true"))).hasSize(1);
+    assertThat(told(false, everywhere(0, "/channel/seek", "dry_run=false&dry_run=true")))
+        .hasSize(1);
+  }
+
+  @Test
   void itIsSaidWhereAndWhetherItWorked() {
     Stream<Entry> entries =
         Stream.of(

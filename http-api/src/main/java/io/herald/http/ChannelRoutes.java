@@ -38,6 +38,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.ToLongFunction;
 
 /**
@@ -49,14 +50,14 @@ record ChannelRoutes(Broker broker) {
   private static final int CANCEL_IDS_MAX = 100;
   private static final int REDRIVE_LIMIT_DEFAULT = 1000;
 
-  static void addTo(RouteTable routes, Broker broker) {
-    ChannelRoutes channels = new ChannelRoutes(broker);
+  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
+    Function<Exchange, ChannelRoutes> of = it -> new ChannelRoutes(brokers.apply(it));
     routes
-        .add("POST", "/channel/create", ADMIN_TOPIC, channels::create)
-        .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, channels::setOffset)
-        .addOwn("POST", "/channel/seek", ADMIN_TOPIC, channels::seek)
-        .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, channels::cancel)
-        .addOwn("POST", "/channel/redrive", ADMIN_TOPIC, channels::redrive);
+        .add("POST", "/channel/create", ADMIN_TOPIC, it -> of.apply(it).create(it))
+        .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
+        .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
+        .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
+        .addOwn("POST", "/channel/redrive", ADMIN_TOPIC, it -> of.apply(it).redrive(it));
   }
 
   /**

@@ -20,6 +20,7 @@ import io.herald.http.answer.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -28,6 +29,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Shows and changes the settings of a topic or channel: /topic/config, /channel/config, and
@@ -35,18 +38,48 @@ import java.util.concurrent.CompletionStage;
  * from a declaration.
  */
 record ConfigureRoutes(Broker broker) {
-  private static final int DECLARATION_BYTES_MAX = 64 << 10;
+  private static final String DEAD_LETTER_TOPIC = "dead-letter-topic";
 
-  static void addTo(RouteTable routes, Broker broker) {
-    ConfigureRoutes configure = new ConfigureRoutes(broker);
+  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
+    Function<Exchange, ConfigureRoutes> of = it -> new ConfigureRoutes(brokers.apply(it));
     routes
-        .addOwn("GET", "/topic/config", READ_TOPIC, it -> configure.show(it, TOPIC))
-        .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> configure.change(it, TOPIC))
-        .addOwnReading("POST", "/topic/apply", ADMIN_TOPIC, configure::apply)
-        .addOwn("GET", "/channel/config", READ_TOPIC, it -> configure.show(it, CHANNEL))
-        .addOwn("POST", "/channel/config", ADMIN_TOPIC, it -> configure.change(it, CHANNEL))
-        .addOwn("POST", "/message/trace/enable", ADMIN_TOPIC, it -> configure.trace(it, oneIn(it)))
-        .addOwn("POST", "/message/trace/disable", ADMIN_TOPIC, it -> configure.trace(it, "0"));
+        .addOwn("GET", "/topic/config", READ_TOPIC, it -> of.apply(it).show(it, TOPIC))
+        .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))
+        .addOwnNaming(
+            "POST",
+            "/topic/apply",
+            ADMIN_TOPIC,
+            ConfigureRoutes::topicsInBody,
+            (it, body) -> of.apply(it).apply(it, body))
+        .addOwn("GET", "/channel/config", READ_TOPIC, it -> of.apply(it).show(it, CHANNEL))
+        .addOwnNaming(
+            "POST",
+            "/channel/config",
+            ADMIN_TOPIC,
+            ConfigureRoutes::topicsInQuery,
+            (it, body) -> of.apply(it).change(it, CHANNEL))
+        .addOwn(
+            "POST", "/message/trace/enable", ADMIN_TOPIC, it -> of.apply(it).trace(it, oneIn(it)))
+        .addOwn("POST", "/message/trace/disable", ADMIN_TOPIC, it -> of.apply(it).trace(it, "0"));
+  }
+
+  private static Stream<TopicName> topicsInQuery(Exchange exchange, byte[] unusedBody) {
+    return topicsOf(exchange.topic(), exchange.channel(), values(exchange.query(), CHANNEL));
+  }
+
+  private static Stream<TopicName> topicsInBody(Exchange exchange, byte[] body) {
+    return DeclarationBody.read(body).channels().entrySet().stream()
+        .flatMap(channel -> topicsOf(exchange.topic(), channel.getKey(), channel.getValue()));
+  }
+
+  /** The topics that a channel creates and publishes to because of these settings. */
+  private static Stream<TopicName> topicsOf(
+      TopicName topic, ChannelName channel, Map<String, String> settings) {
+    boolean limitsAttempts = !settings.getOrDefault("max-attempts", "").matches("0?");
+    return limitsAttempts || settings.containsKey(DEAD_LETTER_TOPIC)
+        ? Stream.of(
+            DeadLetterTopic.of(topic, channel, settings.getOrDefault(DEAD_LETTER_TOPIC, "")))
+        : Stream.empty();
   }
 
   private CompletionStage<Config> show(Exchange exchange, RuntimeSettings settings) {
@@ -72,11 +105,13 @@ record ConfigureRoutes(Broker broker) {
   }
 
   /** Creates the topic and its channels unless they exist, and applies the declared settings. */
-  private CompletionStage<Declared> apply(Exchange exchange) {
-    TopicName topic = exchange.topic();
-    return exchange
-        .body(DECLARATION_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
-        .thenCompose(body -> apply(topic, DeclarationBody.read(body)));
+  private CompletionStage<Declared> apply(Exchange exchange, byte[] body) {
+    return apply(exchange.topic(), DeclarationBody.read(body))
+        .thenApply(
+            declared -> {
+              exchange.remark(String.join(",", declared.changes())); // the query does not show them
+              return declared;
+            });
   }
 
   private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
@@ -120,7 +155,7 @@ record ConfigureRoutes(Broker broker) {
   }
 
   private CompletionStage<Void> refuseCircle(TopicName topic, ConfigChange change) {
-    String deadLetterTopic = change.values().get("dead-letter-topic");
+    String deadLetterTopic = change.values().get(DEAD_LETTER_TOPIC);
     if (deadLetterTopic == null) {
       return CompletableFuture.completedFuture(null);
     }

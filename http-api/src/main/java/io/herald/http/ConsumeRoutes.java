@@ -100,13 +100,16 @@ record ConsumeRoutes(Broker broker) {
   /** Messages that one request has received from one partition. */
   private record Holding(int partition, long holder) {}
 
-  static void addTo(RouteTable routes, Broker broker) {
-    ConsumeRoutes consume = new ConsumeRoutes(broker);
+  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
+    Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it));
     routes
-        .addOwn("POST", "/channel/receive", CONSUME, consume::receive)
-        .addOwnReading("POST", "/channel/finish", CONSUME, consume.settling(Settlement.FINISH))
-        .addOwnReading("POST", "/channel/requeue", CONSUME, consume.settling(Settlement.REQUEUE))
-        .addOwnReading("POST", "/channel/touch", CONSUME, consume.settling(Settlement.TOUCH));
+        .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).receive(it))
+        .addOwnReading(
+            "POST", "/channel/finish", CONSUME, it -> of.apply(it).settle(it, Settlement.FINISH))
+        .addOwnReading(
+            "POST", "/channel/requeue", CONSUME, it -> of.apply(it).settle(it, Settlement.REQUEUE))
+        .addOwnReading(
+            "POST", "/channel/touch", CONSUME, it -> of.apply(it).settle(it, Settlement.TOUCH));
   }
 
   private CompletionStage<Messages> receive(Exchange exchange) {
@@ -143,10 +146,6 @@ record ConsumeRoutes(Broker broker) {
             NodeClock.instant());
     client.phase(SessionPhase.SUBSCRIBED);
     return client;
-  }
-
-  private Function<Exchange, CompletionStage<?>> settling(byte kind) {
-    return exchange -> settle(exchange, kind);
   }
 
   private CompletionStage<Outcome> settle(Exchange exchange, byte kind) {

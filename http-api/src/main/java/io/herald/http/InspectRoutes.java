@@ -50,7 +50,6 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
-import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -79,16 +78,16 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   /** Enough to recognize a message by, little enough for a thousand of them. */
   private static final int PREVIEW_BYTES = 1024;
 
-  static void addTo(RouteTable routes, Broker broker, HttpRuntime runtime) {
-    InspectRoutes inspect = new InspectRoutes(broker, runtime);
+  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers, HttpRuntime runtime) {
+    Function<Exchange, InspectRoutes> of = it -> new InspectRoutes(brokers.apply(it), runtime);
     routes
-        .addOwn("GET", "/topic/describe", READ_TOPIC, inspect::describe)
-        .addOwn("GET", "/verify", SEARCH_TOPIC, inspect::verify)
-        .addOwn("GET", "/verify/copies", SEARCH_NODE, inspect::verifyCopies)
-        .addOwn("GET", "/message/trace", SEARCH_TOPIC, inspect::trace)
-        .addOwn("GET", "/message/search", SEARCH_TOPIC, inspect::search)
-        .addOwn("GET", "/message/read", SEARCH_TOPIC, inspect::read)
-        .addOwn("GET", "/channel/peek", SEARCH_TOPIC, inspect::peek);
+        .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
+        .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
+        .addOwn("GET", "/verify/copies", SEARCH_NODE, it -> of.apply(it).verifyCopies(it))
+        .addOwn("GET", "/message/trace", SEARCH_TOPIC, it -> of.apply(it).trace(it))
+        .addOwn("GET", "/message/search", SEARCH_TOPIC, it -> of.apply(it).search(it))
+        .addOwn("GET", "/message/read", SEARCH_TOPIC, it -> of.apply(it).read(it))
+        .addOwn("GET", "/channel/peek", SEARCH_TOPIC, it -> of.apply(it).peek(it));
   }
 
   /** Partitions answer on the event loops; everything that follows runs on HTTP's threads. */
@@ -220,7 +219,9 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
                     peek,
                     letters,
                     entry ->
-                        DeadLetter.parse(entry.message().body())
+                        entry
+                            .message()
+                            .deadLetter()
                             .filter(letter -> Redrive.isOf(letter, topic, channel))
                             .map(
                                 letter ->

@@ -7,7 +7,6 @@ import static io.herald.http.route.Access.READ_ANY;
 import static io.herald.http.route.Access.READ_NODE;
 import static io.herald.http.route.Access.READ_OWN_TOPICS;
 import static io.herald.http.route.Access.READ_TOPIC;
-import static io.herald.http.route.Access.READ_TOPICS;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
@@ -31,6 +30,7 @@ import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
 import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.route.AuditLog;
+import io.herald.http.route.CallerBroker;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
@@ -104,7 +104,7 @@ public final class NsqdRoutes implements HttpSite {
         new RouteTable(runtime, gate)
             .addNow("GET", "/info", READ_ANY, exchange -> info())
             .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
-            .addOwn("GET", "/stats/history", READ_TOPICS, this::statsHistory)
+            .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
             .add("GET", "/metrics", READ_TOPIC, metrics::metrics)
             .addReading("POST", "/pub", PUBLISH, publish::pub)
             .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
@@ -130,10 +130,11 @@ public final class NsqdRoutes implements HttpSite {
             .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
             .addNow("PUT", "/debug/setblockrate", ADMIN_NODE, DebugRoutes::setBlockRate)
             .addNow("POST", "/debug/freememory", ADMIN_NODE, DebugRoutes::freeMemory);
-    ChannelRoutes.addTo(routes, broker);
-    ConsumeRoutes.addTo(routes, broker);
-    ConfigureRoutes.addTo(routes, broker);
-    InspectRoutes.addTo(routes, broker, runtime);
+    Function<Exchange, Broker> brokers = CallerBroker.of(broker);
+    ChannelRoutes.addTo(routes, brokers);
+    ConsumeRoutes.addTo(routes, brokers);
+    ConfigureRoutes.addTo(routes, brokers);
+    InspectRoutes.addTo(routes, brokers, runtime);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyBecause);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
     return routes;
@@ -169,7 +170,8 @@ public final class NsqdRoutes implements HttpSite {
         runtime.executor());
   }
 
-  RouteTable routes() {
+  /** The routes, which also authorize requests that are forwarded to other nodes. */
+  public RouteTable routes() {
     return routes.get();
   }
 

@@ -94,6 +94,11 @@ class AccessMatrixTest {
     assertThat(askAs("limited", site, method, target.replace("TOPIC", "other")))
         .as("another topic")
         .isEqualTo(other);
+    for (String twice : List.of("own&topic=other", "other&topic=own", "own&%74opic=other")) {
+      assertThat(askAs("limited", site, method, target.replace("TOPIC", twice)))
+          .as(twice)
+          .isEqualTo(other);
+    }
     assertThat(
             askAs(
                 "limited",

@@ -118,6 +118,17 @@ class AuditLogTest {
   }
 
   @Test
+  void repeatedAndMalformedNamesAreShown() {
+    nsqd.probe().post("/topic/delete?topic=a&topic=b", "");
+    nsqd.probe().post("/topic/delete?topic=a&x=;", "");
+
+    assertThat(lines())
+        .satisfiesExactly(
+            line -> assertThat(line).contains(" topic=a channel=- query=\"topic=b\" "),
+            line -> assertThat(line).contains(" topic=- channel=- query=\"topic=a&x=;\" "));
+  }
+
+  @Test
   void questionsAndMessagesAreNoLines() {
     nsqd.probe().get("/stats");
     nsqd.probe().get("/config/log_level");

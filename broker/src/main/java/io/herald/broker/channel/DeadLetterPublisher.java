@@ -112,7 +112,8 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
             deadLetters.attempts(offset),
             deadLetters.why(offset),
             Instant.ofEpochMilli(NodeClock.millis()),
-            Arrays.copyOfRange(frames, bodyAt, MessageFrame.next(frames, position)));
+            Arrays.copyOfRange(frames, bodyAt, MessageFrame.next(frames, position)),
+            batch.isDeadLetter(offset));
     if (letter.rounds() > DeadLetter.ROUNDS_MAX) {
       deferCircular(offset, letter);
       return;

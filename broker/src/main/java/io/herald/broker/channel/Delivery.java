@@ -53,6 +53,9 @@ final class Delivery {
    */
   private static final int FAILURES_MAX = 10;
 
+  /** Delay of a message that its consumer may not dead-letter; it would fail again at once. */
+  private static final long DENIED_DELAY_MILLIS = 60_000;
+
   private static final int NO_LIMIT = Integer.MAX_VALUE;
 
   /** How long a consumer may be disconnected before its messages count as unwanted. */
@@ -84,6 +87,7 @@ final class Delivery {
   private final RateLimit bytesPerSecond = new RateLimit();
   private int failuresMax = NO_LIMIT;
   private long ttlMillis; // 0 = messages never expire
+  private boolean hasDeadLetterSettings;
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
@@ -185,6 +189,8 @@ final class Delivery {
     messagesPerSecond.set(settings.rateLimit());
     bytesPerSecond.set(settings.rateLimitBytes());
     isSkipping = settings.skip();
+    hasDeadLetterSettings =
+        settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
     failuresMax =
         name.isEphemeral() || settings.maxAttempts().isPresent() ? NO_LIMIT : FAILURES_MAX;
   }
@@ -624,8 +630,12 @@ final class Delivery {
         }
       }
       case Settlement.REQUEUE -> {
-        if (requeue(consumer, offset, argument, settlement.why(n), now)) {
+        boolean isDenied = outbox.consumer.isDeadLetterDenied() && !hasDeadLetterSettings;
+        if (requeue(consumer, offset, argument, settlement.why(n), isDenied, now)) {
           outbox.stats.add(REQUEUED, 1);
+          if (isDenied && argument == Settlement.NEVER) {
+            failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
+          }
         } else if (ledger.holds(consumer, offset)) {
           memory.refusedDelay();
           failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
@@ -648,7 +658,12 @@ final class Delivery {
     }
   }
 
-  private boolean requeue(long consumer, long offset, long delay, String why, long now) {
+  private boolean requeue(
+      long consumer, long offset, long delay, String why, boolean isDenied, long now) {
+    if (isDenied) {
+      long millis = delay == Settlement.NEVER ? DENIED_DELAY_MILLIS : delay;
+      return ledger.requeue(consumer, offset, millis, NO_LIMIT, why, now);
+    }
     int attemptsMax = delay == Settlement.NEVER ? 1 : why.isEmpty() ? NO_LIMIT : failuresMax;
     return ledger.requeue(consumer, offset, Math.max(0, delay), attemptsMax, why, now);
   }

@@ -11,6 +11,8 @@ import io.herald.protocol.message.Headers;
  * @param messageTimeoutMillis time after which an unfinished message is requeued
  * @param headers the form in which it receives headers
  * @param isPolled whether it has no connection, so that its messages are settled by requests
+ * @param isDeadLetterDenied whether it lacks the permission to publish to the channel's default
+ *     dead-letter topic, so that it causes dead letters only where an admin has configured them
  */
 public record Subscriber(
     long id,
@@ -19,7 +21,8 @@ public record Subscriber(
     long messageTimeoutMillis,
     Headers.Layout headers,
     HeaderFilter filter,
-    boolean isPolled) {
+    boolean isPolled,
+    boolean isDeadLetterDenied) {
   /** Bytes of messages that may wait to be written to a connection; then delivery stops. */
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
@@ -28,6 +31,18 @@ public record Subscriber(
 
   /** After so many written bytes, a connection reports to the channel, which may have stopped. */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
+
+  /** A consumer that no auth server restricts. */
+  public Subscriber(
+      long id,
+      ActorRef<ConnectionMessage> connection,
+      ClientStats stats,
+      long messageTimeoutMillis,
+      Headers.Layout headers,
+      HeaderFilter filter,
+      boolean isPolled) {
+    this(id, connection, stats, messageTimeoutMillis, headers, filter, isPolled, false);
+  }
 
   /** Percentage of the messages to deliver; 0 = all. */
   int sampleRate() {
@@ -41,11 +56,19 @@ public record Subscriber(
 
   Subscriber with(ClientStats otherStats) {
     return new Subscriber(
-        id, connection, otherStats, messageTimeoutMillis, headers, filter, isPolled);
+        id,
+        connection,
+        otherStats,
+        messageTimeoutMillis,
+        headers,
+        filter,
+        isPolled,
+        isDeadLetterDenied);
   }
 
   /** A copy that receives its messages through another actor. */
   public Subscriber at(ActorRef<ConnectionMessage> relay) {
-    return new Subscriber(id, relay, stats, messageTimeoutMillis, headers, filter, isPolled);
+    return new Subscriber(
+        id, relay, stats, messageTimeoutMillis, headers, filter, isPolled, isDeadLetterDenied);
   }
 }

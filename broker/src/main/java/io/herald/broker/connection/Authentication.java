@@ -12,6 +12,7 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Sub;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
@@ -113,6 +114,11 @@ final class Authentication {
       throw unauthorized(sub, sub.topic().value(), sub.channel().value());
     }
     return true;
+  }
+
+  /** Whether an admitted subscriber may also publish to its channel's default dead-letter topic. */
+  boolean allowsDeadLetters(Sub sub) {
+    return grant.allowsPublish(DeadLetterTopic.of(sub.topic(), sub.channel(), "").value());
   }
 
   /** Refuses a command of a client that had to authenticate first. */

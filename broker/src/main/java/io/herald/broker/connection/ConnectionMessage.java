@@ -131,6 +131,15 @@ public sealed interface ConnectionMessage {
       String text = "REQ " + MessageId.toString(messageId) + " failed too many deferred messages";
       return new Failure(ErrorCode.E_REQ_FAILED, text);
     }
+
+    /** The client may not make a dead letter of the message, which is requeued instead. */
+    public static Failure deadLetterDenied(long messageId) {
+      return new Failure(
+          ErrorCode.E_REQ_FAILED,
+          "REQ "
+              + MessageId.toString(messageId)
+              + " failed no permission to publish to the dead-letter topic; requeued instead");
+    }
   }
 
   /**

@@ -433,7 +433,8 @@ final class ConnectionSession {
             client.messageTimeoutMillis(),
             client.headers(),
             client.validFilter(),
-            false);
+            false,
+            authentication != null && !authentication.allowsDeadLetters(sub));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
     context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
   }

@@ -3,6 +3,7 @@ package io.herald.broker.inspect;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionAccess;
+import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -47,6 +48,14 @@ public record StoredMessage(
 
   public Instant publishedAt() {
     return Instant.ofEpochSecond(0, timestampNanos);
+  }
+
+  /**
+   * The dead letter in the whole body; empty if a client has published the message, whatever it
+   * looks like. See {@link MessageBatch#isDeadLetter}.
+   */
+  public Optional<DeadLetter> deadLetter() {
+    return publishedBy.isEmpty() && audience.isEmpty() ? DeadLetter.parse(body) : Optional.empty();
   }
 
   public boolean isFor(ChannelName channel) {

@@ -219,7 +219,7 @@ public final class Redrive {
           break;
         }
         Optional<DeadLetter> letter =
-            DeadLetter.parse(message.body()).filter(each -> Redrive.isOf(each, topic, channel));
+            message.deadLetter().filter(each -> Redrive.isOf(each, topic, channel));
         if (letter.isPresent() && filter.matches(letter.get(), message.id())) {
           int cameFrom = MessageId.partition(letter.get().id());
           lots.computeIfAbsent(cameFrom, Lot::new)

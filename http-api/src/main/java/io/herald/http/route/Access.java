@@ -17,12 +17,10 @@ public enum Access {
   FIND_TOPIC(null, true, false),
   /** Reading, also by callers who are limited to some topics. */
   READ_ANY(Role.READ, false, false),
-  /** Reading the query's topic, or all topics without one. */
+  /** Reading the query's topics, or the whole node if it names none. */
   READ_TOPIC(Role.READ, true, false),
   /** The same, but without a topic the route answers with those that the caller may use. */
   READ_OWN_TOPICS(Role.READ, true, false),
-  /** Reading all topics that the query names, or the whole node if it names none. */
-  READ_TOPICS(Role.READ, true, false),
   /** Reading node-wide data. */
   READ_NODE(Role.READ, false, true),
   /** Reading messages of the query's topic, or counting them, which may read much from the disk. */
@@ -67,7 +65,7 @@ public enum Access {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, PUBLISH -> true;
-      case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_TOPICS, READ_NODE -> true;
+      case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_NODE -> true;
     };
   }
 

@@ -20,8 +20,10 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.HashSet;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -115,10 +117,12 @@ public final class Exchange {
     }
   }
 
-  /** The raw query without topic and channel. */
+  /** The raw query without the first topic and channel; of a malformed query, everything. */
   String otherQuery() {
+    Set<String> shown = new HashSet<>(Set.of("topic", "channel"));
+    shown.removeIf(key -> queryOrEmpty(key).isEmpty());
     return Stream.of(request.getUri().rawQueryString().orElse("").split("&", -1))
-        .filter(pair -> !pair.matches("(topic|channel)(=.*)?") && !pair.isEmpty())
+        .filter(pair -> !pair.isEmpty() && !shown.remove(pair.split("=", 2)[0]))
         .collect(Collectors.joining("&"));
   }
 

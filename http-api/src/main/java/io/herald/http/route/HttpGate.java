@@ -17,6 +17,7 @@ import io.herald.http.answer.Answer;
 import io.herald.http.answer.HttpError;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -191,20 +192,34 @@ public final class HttpGate implements AutoCloseable {
         .orElseGet(() -> refuse("", exchange, Answer.tlsRequired(httpsPort.getAsInt())));
   }
 
-  private static Optional<HttpResponse> refusalOf(Caller caller, Exchange exchange, Access access) {
+  /** Checks the roles and topics of a caller who is authenticated already. */
+  static Optional<HttpResponse> refusalOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
-    List<String> topics = caller.isLimited() ? topics(exchange, access) : List.of("");
+    List<String> topics = caller.isLimited() ? topics(exchange) : List.of("");
     return topics.stream().allMatch(topic -> access.isGranted(caller, topic))
         ? Optional.empty()
         : refuse(caller.name(), exchange, exchange.refusal(new HttpError(403, "FORBIDDEN")));
   }
 
-  /** The topics that the route will use; one empty name if the query has none. */
-  private static List<String> topics(Exchange exchange, Access access) {
-    String first = exchange.queryOrEmpty("topic");
-    return access == Access.READ_TOPICS && !first.isEmpty()
-        ? exchange.query().all("topic")
-        : List.of(first);
+  /**
+   * Every value of the parameter, so that it does not matter which one a route or another server
+   * takes; one empty name if there is none.
+   */
+  private static List<String> topics(Exchange exchange) {
+    try {
+      List<String> topics = exchange.query().all("topic");
+      return topics.isEmpty() ? List.of("") : topics;
+    } catch (HttpError malformed) {
+      return List.of("");
+    }
+  }
+
+  /** The refusal of a request that would use another topic besides that of its query. */
+  static HttpError forbidden(TopicName topic) {
+    return new HttpError(
+        403,
+        "FORBIDDEN",
+        "the request also uses topic " + topic + ", to which this caller has no access");
   }
 
   private static Optional<HttpResponse> refuse(String who, Exchange exchange, HttpResponse answer) {

@@ -11,6 +11,7 @@ import io.herald.http.answer.Answer;
 import io.herald.http.answer.HttpError;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.protocol.name.TopicName;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -23,7 +24,9 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,9 +46,20 @@ public class RouteTable implements HttpSite {
   /** The number of copies of an answer in memory while it is built. */
   private static final int COPIES = 4;
 
+  /** Largest body of a route that names other topics. */
+  private static final int NAMING_BODY_BYTES_MAX = 64 << 10;
+
+  private static final int FORBIDDEN = 403;
+
   /** Handles a request; an {@link HttpError}, thrown or in the stage, becomes the response. */
   private interface Handler {
     CompletionStage<HttpResponse> handle(Exchange exchange);
+  }
+
+  /** Finds the topics that a request uses besides those in the parameter {@code topic}. */
+  public interface OtherTopics {
+    /** The topics; throws an {@link HttpError} if the request is invalid. */
+    Stream<TopicName> of(Exchange exchange, byte[] body);
   }
 
   /**
@@ -54,10 +68,19 @@ public class RouteTable implements HttpSite {
    * @param wanted the memory that a recent long answer needed while it was built
    */
   private record Route(
-      Access access, Handler handler, boolean readsBody, boolean isOwn, AtomicLong wanted) {
+      Access access,
+      Handler handler,
+      boolean readsBody,
+      boolean isOwn,
+      OtherTopics others,
+      AtomicLong wanted) {
 
     Route(Access access, Handler handler, boolean readsBody, boolean isOwn) {
-      this(access, handler, readsBody, isOwn, new AtomicLong(wantedAtLeast(access)));
+      this(access, handler, readsBody, isOwn, (exchange, body) -> Stream.empty());
+    }
+
+    Route(Access access, Handler handler, boolean readsBody, boolean isOwn, OtherTopics others) {
+      this(access, handler, readsBody, isOwn, others, new AtomicLong(wantedAtLeast(access)));
     }
 
     /** Handles a query once memory for its answer is reserved. */
@@ -131,6 +154,42 @@ public class RouteTable implements HttpSite {
     return add(method, path, new Route(access, answering(question), true, true));
   }
 
+  /**
+   * Adds one of Herald's own routes whose settings or body name further topics. The caller needs
+   * access to all of them before the request is handled or forwarded.
+   *
+   * @param action gets the request and its body, of at most 64 KiB
+   */
+  public final RouteTable addOwnNaming(
+      String method,
+      String path,
+      Access access,
+      OtherTopics others,
+      BiFunction<Exchange, byte[], CompletionStage<?>> action) {
+    Handler handler =
+        answering(
+            exchange ->
+                exchange
+                    .body(NAMING_BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
+                    .thenCompose(
+                        body -> {
+                          authorize(exchange, others, body);
+                          return action.apply(exchange, body);
+                        }));
+    return add(method, path, new Route(access, handler, true, true, others));
+  }
+
+  private static void authorize(Exchange exchange, OtherTopics others, byte[] body) {
+    Caller caller = exchange.caller().orElse(Caller.ANYBODY);
+    if (caller.isLimited()) {
+      Optional<TopicName> denied =
+          others.of(exchange, body).filter(topic -> !caller.mayUse(topic.value())).findFirst();
+      if (denied.isPresent()) {
+        throw HttpGate.forbidden(denied.get());
+      }
+    }
+  }
+
   /** The broker completes on its event loop, so the response is built on HTTP's threads. */
   private Handler answering(Function<Exchange, CompletionStage<?>> question) {
     return exchange ->
@@ -159,13 +218,8 @@ public class RouteTable implements HttpSite {
 
   @Override
   public final CompletionStage<HttpResponse> handle(HttpRequest request) {
-    String path = request.getUri().getPathString();
-    String pattern = patternOf(path);
-    Exchange exchange = new Exchange(request, runtime, path.substring(path.lastIndexOf('/') + 1));
-    Route route = byPath.getOrDefault(pattern, Map.of()).get(exchange.method());
-    if (route != null && route.isOwn) {
-      exchange.isOwn();
-    }
+    Route route = routeOf(request);
+    Exchange exchange = exchange(request, route);
     answerInTime(exchange);
     // unknown callers must not learn which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
@@ -173,13 +227,71 @@ public class RouteTable implements HttpSite {
     if (refusal.isPresent()) {
       return exchange.drainRest().handle((done, failure) -> refusal.get());
     }
-    CompletionStage<HttpResponse> answer = answer(exchange, route, pattern);
-    return access.isAudited() ? answer.thenApply(made -> audited(exchange, made)) : answer;
+    return answer(exchange, route)
+        .thenApply(
+            answer -> {
+              audit(exchange, access, answer.status().intValue());
+              return answer;
+            });
   }
 
-  private CompletionStage<HttpResponse> answer(Exchange exchange, Route route, String pattern) {
+  /** Whether there is a route for the method and exact path of a request. */
+  public final boolean has(HttpRequest request) {
+    return routeOf(request) != null;
+  }
+
+  /**
+   * Authorizes a request without handling it, before it is forwarded. A refusal is audited.
+   *
+   * @param request one that this table {@link #has} a route for
+   * @return the refusal; empty if the caller may have the request forwarded
+   */
+  public final Optional<HttpResponse> refusal(HttpRequest request, Caller caller, byte[] body) {
+    Route route = routeOf(request);
+    Exchange exchange = exchange(request, route);
+    try {
+      Optional<HttpResponse> refusal = HttpGate.refusalOf(caller, exchange, route.access);
+      if (refusal.isEmpty()) {
+        authorize(exchange, route.others, body);
+      }
+      return refusal;
+    } catch (HttpError refused) {
+      audit(exchange, route.access, refused.status());
+      return Optional.of(exchange.refusal(refused));
+    }
+  }
+
+  /**
+   * Audits a request that was forwarded to a server without an audit log.
+   *
+   * @param request one that this table {@link #has} a route for
+   * @param status of that server's answer
+   */
+  public final void auditForwarded(HttpRequest request, Caller caller, int status) {
+    Route route = routeOf(request);
+    if (route.access.isAudited()) {
+      AuditLog.acted(caller.name(), exchange(request, route), status);
+    }
+  }
+
+  /** The route of a request; null if there is none. */
+  private Route routeOf(HttpRequest request) {
+    String pattern = patternOf(request.getUri().getPathString());
+    return byPath.getOrDefault(pattern, Map.of()).get(request.method().value());
+  }
+
+  private Exchange exchange(HttpRequest request, Route route) {
+    String path = request.getUri().getPathString();
+    Exchange exchange = new Exchange(request, runtime, path.substring(path.lastIndexOf('/') + 1));
+    if (route != null && route.isOwn) {
+      exchange.isOwn();
+    }
+    return exchange;
+  }
+
+  private CompletionStage<HttpResponse> answer(Exchange exchange, Route route) {
     if (route == null) {
-      HttpResponse answer = unrouted(exchange, pattern);
+      HttpResponse answer = unrouted(exchange, patternOf(exchange.path()));
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
     }
     if (!route.readsBody) {
@@ -219,10 +331,13 @@ public class RouteTable implements HttpSite {
     return answer;
   }
 
-  private static HttpResponse audited(Exchange exchange, HttpResponse answer) {
+  private static void audit(Exchange exchange, Access access, int status) {
     String who = exchange.caller().map(Caller::name).orElse("");
-    AuditLog.acted(who, exchange, answer.status().intValue());
-    return answer;
+    if (status == FORBIDDEN) {
+      AuditLog.refused(who, exchange, status);
+    } else if (access.isAudited()) {
+      AuditLog.acted(who, exchange, status);
+    }
   }
 
   private static HttpResponse refuse(Exchange exchange, Throwable failure) {

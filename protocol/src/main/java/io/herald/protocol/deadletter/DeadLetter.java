@@ -61,13 +61,14 @@ public record DeadLetter(
   /** A letter that has failed so often stays where it is, because it may be going round. */
   public static final int ROUNDS_MAX = 5;
 
-  private static final byte[] BEGIN = "{\"topic\":".getBytes(StandardCharsets.UTF_8);
   private static final ObjectMapper MAPPER = new ObjectMapper();
 
   /**
    * The dead letter of a message that may be a dead letter itself.
    *
    * @param failed the body of the message
+   * @param isDeadLetter whether the message is known to be one. Anybody can imitate the format, so
+   *     any other body is kept as it is
    */
   public static DeadLetter of(
       String topic,
@@ -77,11 +78,12 @@ public record DeadLetter(
       int attempts,
       String reason,
       Instant at,
-      byte[] failed) {
+      byte[] failed,
+      boolean isDeadLetter) {
     Optional<DeadLetter> before =
-        Arrays.mismatch(failed, BEGIN) < BEGIN.length
-            ? Optional.empty()
-            : parse(failed).filter(letter -> Arrays.equals(letter.toJson(), failed));
+        isDeadLetter
+            ? parse(failed).filter(letter -> Arrays.equals(letter.toJson(), failed))
+            : Optional.empty();
     return new DeadLetter(
         topic,
         channel,

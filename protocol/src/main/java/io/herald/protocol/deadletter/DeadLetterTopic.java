@@ -37,6 +37,11 @@ public final class DeadLetterTopic {
     return new TopicName(source.substring(0, kept) + hash + SUFFIX);
   }
 
+  /** Whether a topic is named like the default dead-letter topic of a channel. */
+  public static boolean isDefault(TopicName topic) {
+    return topic.value().endsWith(SUFFIX);
+  }
+
   private static String durable(String name) {
     return name.endsWith(EPHEMERAL) ? name.substring(0, name.length() - EPHEMERAL.length()) : name;
   }

@@ -59,6 +59,14 @@ public record MessageBatch(
     return metadata.publishers().of((int) (offset - baseOffset));
   }
 
+  /**
+   * Whether a broker itself has stored the message as a dead letter. Only those have neither a
+   * publisher, as everything from clients has, nor an audience, as redriven messages have.
+   */
+  public boolean isDeadLetter(long offset) {
+    return metadata.audience().isEmpty() && publisher(offset).isEmpty();
+  }
+
   /** When the first message was published, in milliseconds since 1970. */
   public long publishedMillis() {
     return MessageFrame.timestampNanos(bytes, from) / 1_000_000;

@@ -24,7 +24,7 @@ class DeadLetterTest {
 
   private static DeadLetter letter(String topic, String channel, Instant at, byte[] failed) {
     return DeadLetter.of(
-        topic, channel, ID, 1_794_000_000_000_000_001L, 5, "timed out", at, failed);
+        topic, channel, ID, 1_794_000_000_000_000_001L, 5, "timed out", at, failed, true);
   }
 
   private static String topic(String topic, String channel, String configured) {
@@ -90,6 +90,17 @@ class DeadLetterTest {
     byte[] similar = letter.replace("\"attempts\"", "\"note\":1,\"attempts\"").getBytes(UTF_8);
     assertThat(letter(similar).body()).isEqualTo(similar);
     assertThat(letter(similar).failed()).isEqualTo(similar);
+  }
+
+  @Test
+  void anExactImitationIsKeptAsItIs() {
+    byte[] imitation =
+        letter("failed", "mail", Instant.EPOCH, letter(new byte[] {'x'}).toJson()).toJson();
+    DeadLetter letter =
+        DeadLetter.of("shop", "c", ID, 1, 1, "requeued", Instant.EPOCH, imitation, false);
+    assertThat(letter.body()).isEqualTo(imitation);
+    assertThat(letter.rounds()).isEqualTo(1);
+    assertThat(letter.first()).isEmpty();
   }
 
   @Test

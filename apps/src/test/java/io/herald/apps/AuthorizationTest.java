@@ -1,0 +1,421 @@
+package io.herald.apps;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import io.herald.config.Endpoint;
+import io.herald.config.RuntimeSettings;
+import io.herald.config.Setting;
+import io.herald.config.SettingException;
+import io.herald.http.access.BearerToken;
+import io.herald.http.access.CallerFile;
+import io.herald.http.route.AuditLog;
+import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import java.io.ByteArrayOutputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Access rules beyond a request's first name, on a node with tokens, an auth server and a
+ * registered nsqd: forwarded requests, dead-letter topics, and what the nsqd sends to a terminal.
+ */
+class AuthorizationTest {
+  private static final String STATS =
+      """
+      {"version":"1.3.0","health":"OK\\u001b[2J","start_time":1,"topics":[
+       {"topic_name":"shop","channels":[{"channel_name":"c\\u001b]0;x\\u0007\\u009b\\nforged",
+        "clients":[]},{"channel_name":"c","clients":[{"client_id":"\\u001b[2J\\u009b2J",
+        "hostname":"\\u202e\\u001b[H","user_agent":"\\u001b[5m\\r"}]}]},
+       {"topic_name":"payments","channels":[]},{"topic_name":"t\\u001b[2J\\u009b\\nforged"}],
+       "producers":[{"client_id":"bank","pub_counts":[{"topic":"payments","count":1}]}]}""";
+
+  private static final HttpClient HTTP = HttpClient.newHttpClient();
+  private static final Map<String, String> TOKENS = new HashMap<>();
+
+  /** Every request that has reached the nsqd, such as {@code POST /topic/delete?topic=t}. */
+  private static final List<String> FORWARDED = new CopyOnWriteArrayList<>();
+
+  private static HttpServer server; // both the nsqd and the auth server
+  private static Socket registration;
+  private static NodeUnderTest node;
+  private static String nsqd;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) throws Exception {
+    server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext("/", AuthorizationTest::answerAsNsqd);
+    server.createContext("/auth", AuthorizationTest::answerAsAuthServer);
+    server.start();
+    nsqd = "127.0.0.1:" + server.getAddress().getPort();
+    List<String> callers =
+        List.of(
+            caller("root", "admin"),
+            caller("reader", "read"),
+            caller("worker", "publish,consume"),
+            caller("shop", "admin", "shop"),
+            caller("team", "admin", "shop.*"));
+    node =
+        new NodeUnderTest(
+            directory.resolve("data"),
+            "--console-address=127.0.0.1:0",
+            "--auth-http-address=" + nsqd,
+            "--http-auth=token",
+            "--http-auth-file=" + Files.write(directory.resolve("callers"), callers));
+    register();
+  }
+
+  private static String caller(String name, String roles, String... topics) {
+    TOKENS.put(name, BearerToken.random());
+    return CallerFile.line(name, BearerToken.hashText(TOKENS.get(name)), roles, List.of(topics));
+  }
+
+  private static void register() throws Exception {
+    Endpoint lookup = node.running().lookupTcp();
+    registration = new Socket(InetAddress.getLoopbackAddress(), lookup.port());
+    byte[] identity =
+        """
+        {"broadcast_address":"127.0.0.1","hostname":"x","tcp_port":1,"http_port":%d,"version":"1.3.0"}"""
+            .formatted(server.getAddress().getPort())
+            .getBytes(UTF_8);
+    DataOutputStream out = new DataOutputStream(registration.getOutputStream());
+    out.writeBytes("  V1IDENTIFY\n");
+    out.writeInt(identity.length);
+    out.write(identity);
+    out.writeBytes("REGISTER shop c\nREGISTER doomed\nREGISTER payments c\n");
+    Await.until(
+        "the nsqd is registered",
+        () -> send("root", "lookup GET /lookup?topic=payments").body().contains("\"tcp_port\":1,"));
+  }
+
+  private static void answerAsNsqd(HttpExchange exchange) throws IOException {
+    FORWARDED.add(exchange.getRequestMethod() + " " + exchange.getRequestURI());
+    answer(exchange, exchange.getRequestURI().getPath().equals("/stats") ? STATS : "{}");
+  }
+
+  /** Every secret may subscribe to everything; {@code trusted} may also publish dead letters. */
+  private static void answerAsAuthServer(HttpExchange exchange) throws IOException {
+    String published = exchange.getRequestURI().getQuery().contains("trusted") ? "dead$" : "^$";
+    answer(
+        exchange,
+        """
+        {"ttl":3600,"authorizations":[{"topic":".*","channels":[".*"],"permissions":["subscribe"]},
+         {"topic":"%s","channels":[".*"],"permissions":["publish"]}]}"""
+            .formatted(published));
+  }
+
+  private static void answer(HttpExchange exchange, String json) throws IOException {
+    byte[] body = json.getBytes(UTF_8);
+    exchange.sendResponseHeaders(200, body.length);
+    exchange.getResponseBody().write(body);
+    exchange.close();
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    registration.close();
+    node.stop();
+    server.stop(0);
+  }
+
+  /** Every change in the route matrix of {@code http-api}, by each way that forwards it. */
+  @Test
+  void noChangeIsForwardedForACallerWhoMayNotMakeIt() throws Exception {
+    List<String> requests =
+        new ArrayList<>(
+            List.of(
+                "console DELETE /api/topics/payments",
+                "console DELETE /api/topics/payments/c",
+                "console DELETE /api/nodes/" + nsqd + " {\"topic\":\"payments\"}",
+                "console POST /api/topics {\"topic\":\"payments\",\"channel\":\"c\"}",
+                "console POST /api/topics/payments {\"action\":\"empty\"}",
+                "console POST /api/topics/payments/c {\"action\":\"pause\"}"));
+    for (String row :
+        Files.readAllLines(Path.of("../http-api/src/test/resources/access-matrix.csv"))) {
+      String[] columns = row.split("\\|", -1);
+      boolean isForAdmins = columns[3].equals("403") && columns[4].equals("403");
+      if (isForAdmins && !columns[2].matches("/channel/(receive|finish|requeue|touch).*")) {
+        for (String topic : List.of("payments", "shop&topic=payments", "shop&%74opic=payments")) {
+          String target = columns[2].replace("TOPIC", topic);
+          requests.add("nsqd " + columns[1] + " " + target + "&cluster=true");
+          requests.add("nsqd " + columns[1] + " " + target + "&cluster=true&node=" + nsqd);
+          if (!columns[1].equals("GET")) {
+            requests.add("console " + columns[1] + " /do" + target);
+            requests.add("console " + columns[1] + " /do" + target + "&node=" + nsqd);
+          }
+        }
+      }
+    }
+    FORWARDED.clear();
+    for (String caller : List.of("reader", "worker", "team")) {
+      for (String request : requests) {
+        int status = send(caller, request).statusCode();
+        assertThat(changes()).as("%s: %s", caller, request).isEmpty();
+        assertThat(status).as("%s: %s", caller, request).isGreaterThanOrEqualTo(400);
+      }
+    }
+    assertThat(send("reader", "nsqd POST /pub?topic=payments&cluster=true x").statusCode())
+        .isEqualTo(403);
+    assertThat(send("team", "console POST /do/pub?topic=payments x").statusCode()).isEqualTo(403);
+    assertThat(changes()).isEmpty();
+  }
+
+  private static List<String> changes() {
+    return FORWARDED.stream().filter(request -> !request.startsWith("GET ")).toList();
+  }
+
+  @Test
+  void anAuthorizedChangeOnAnNsqdIsMadeAndAudited() throws Exception {
+    expect(200, "root", "nsqd POST /topic/delete?topic=doomed&cluster=true");
+
+    assertThat(changes()).contains("POST /topic/delete?topic=doomed");
+    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+        .filteredOn(entry -> entry.topic().equals("doomed") && entry.query().startsWith("node="))
+        .singleElement()
+        .satisfies(entry -> assertThat(entry.who() + " " + entry.result()).isEqualTo("root 200"));
+  }
+
+  @Test
+  void anNsqdShowsCallersOnlyTheirTopics() throws Exception {
+    String stats = "nsqd GET /stats?cluster=true&node=" + nsqd;
+    assertThat(send("reader", stats + "&format=json").body()).contains("payments", "bank");
+    assertThat(send("team", stats + "&format=json").body())
+        .contains("shop")
+        .doesNotContain("payments", "bank");
+    expect(403, "team", stats + "&topic=payments");
+    expect(403, "worker", stats);
+    expect(403, "team", "console GET /render?target=nsq.*");
+    expect(403, "team", "console GET /api/graphite?metric=rate&target=nsq.*");
+  }
+
+  /** Such a request used to keep the text, and to go back and forth between two nodes. */
+  @Test
+  void onlyTheParameterClusterForwardsARequest() throws Exception {
+    assertThat(send("root", "nsqd GET /stats?format=json&xcluster=true").body())
+        .doesNotContain("answers");
+  }
+
+  /** Whichever setting takes a topic's name, now or in a later version. */
+  @Test
+  void noSettingNamesAnotherCallersTopic() throws Exception {
+    List<String> requests = new ArrayList<>();
+    for (String name : takingATopic(RuntimeSettings.TOPIC)) {
+      requests.add("/topic/config?topic=shop&" + name + "=payments");
+      requests.add("/topic/apply?topic=shop {\"" + name + "\":\"payments\"}");
+    }
+    for (String name : takingATopic(RuntimeSettings.CHANNEL)) {
+      String other = name.replace('-', '_');
+      requests.add("/channel/config?topic=shop&channel=c&" + name + "=payments");
+      requests.add(
+          "/channel/config?topic=shop&channel=c&" + name + "=shop2&" + other + "=%70ayments");
+      requests.add(
+          "/topic/apply?topic=shop {\"channels\":{\"b\":{},\"c\":{\""
+              + other
+              + "\":\"payments\"}}}");
+    }
+    assertThat(requests).isNotEmpty();
+    FORWARDED.clear();
+    for (String request : requests) {
+      String forAll = request.replace("?", "?cluster=true&");
+      for (String way :
+          List.of("nsqd POST " + request, "nsqd POST " + forAll, "console POST /do" + request)) {
+        assertThat(expect(403, "team", way)).contains("topic payments");
+      }
+      if (request.startsWith("/topic/apply")) {
+        expect(403, "team", "lookup POST " + request);
+      }
+    }
+    assertThat(changes()).isEmpty();
+    expect(404, "root", "nsqd GET /topic/config?topic=shop"); // not even created
+  }
+
+  private static List<String> takingATopic(RuntimeSettings settings) {
+    return settings.all().stream()
+        .map(Setting::name)
+        .filter(
+            name -> {
+              try {
+                return settings.checkGiven(name, "payments").equals("payments");
+              } catch (SettingException otherType) {
+                return false;
+              }
+            })
+        .toList();
+  }
+
+  @Test
+  void deadLettersNeedAccessToTheirTopic() throws Exception {
+    assertThat(expect(403, "shop", "nsqd POST /channel/config?topic=shop&channel=c&max-attempts=1"))
+        .contains("topic shop.c.dead");
+    expect(403, "shop", "nsqd POST /channel/config?topic=shop&channel=c&dead-letter-topic=");
+    declare("team", "shop1", "\"max-attempts\":1");
+    expect(200, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
+
+    declare("root", "shop1", "\"dead-letter-topic\":\"all.dead\"");
+    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+        .anyMatch(entry -> entry.value().equals("channel c: dead-letter-topic=all.dead"));
+    expect(403, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
+    expect(403, "team", "nsqd GET /channel/peek?topic=shop1&channel=c&state=dead");
+  }
+
+  @Test
+  void aSubscriberCreatesNoDeadLetterTopic() throws Exception {
+    declare("root", "jobs", "");
+    expect(200, "root", "nsqd POST /pub?topic=jobs x");
+    try (NsqConnection consumer = consumer("guest", "jobs")) {
+      for (int attempt = 0; attempt < 11; attempt++) { // more than the default limit
+        consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 why=no\n");
+      }
+      consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 dead=no\n");
+      assertThat(consumer.reply().text()).startsWith("E_REQ_FAILED ").contains("no permission");
+    }
+    expect(404, "root", "nsqd GET /topic/config?topic=jobs.c.dead");
+    assertThat(json("/channel/peek?topic=jobs&channel=c&state=deferred").path("total").asInt())
+        .isOne();
+  }
+
+  @Test
+  void aSubscriberMakesDeadLettersIfPermittedOrConfigured() throws Exception {
+    declare("root", "permitted", "");
+    assertThat(deadLetterOf("trusted", "permitted", "x").reason()).isEqualTo("no");
+    declare("root", "configured", "\"max-attempts\":5");
+    assertThat(deadLetterOf("guest", "configured", "x").reason()).isEqualTo("no");
+  }
+
+  @Test
+  void anImitatedDeadLetterIsAnOrdinaryMessage() throws Exception {
+    declare("root", "forged", "");
+    DeadLetter real = deadLetterOf("trusted", "forged", "x");
+    String imitation = new String(real.toJson(), UTF_8);
+    expect(200, "worker", "nsqd POST /pub?topic=forged.c.dead " + imitation);
+
+    assertThat(json("/channel/peek?topic=forged&channel=c&state=dead").path("messages")).hasSize(1);
+    assertThat(expect(200, "root", "nsqd POST /channel/redrive?topic=forged&channel=c"))
+        .contains("\"redriven\":1,\"left\":1");
+
+    String lastRound = imitation.replace(",\"body\"", ",\"rounds\":5,\"body\"");
+    declare("root", "wrapped", "");
+    DeadLetter wrapped = deadLetterOf("trusted", "wrapped", lastRound);
+    assertThat(wrapped.rounds()).isOne();
+    assertThat(new String(wrapped.body(), UTF_8)).isEqualTo(lastRound);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "topic list",
+        "topic list --json",
+        "channel list shop",
+        "channel list shop --json",
+        "channel describe shop c",
+        "channel describe shop c --json"
+      })
+  void nothingFromAnNsqdControlsTheTerminal(String command) {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream both = new PrintStream(printed, true, UTF_8);
+    String line = command + " --http=" + node.running().http() + " --token=" + TOKENS.get("root");
+
+    assertThat(HeraldCommand.run(Main.NODE, both, both, line.split(" ", -1)))
+        .as("%s", printed)
+        .isZero();
+    assertThat(printed.toString(UTF_8))
+        .doesNotContainPattern("[\\p{Cc}\\p{Cf}&&[^\\n]]")
+        .doesNotContain("\nforged");
+  }
+
+  @Test
+  void nothingFromAClientControlsTheTerminalOfCurl() throws Exception {
+    try (NsqConnection client = node.connection()) {
+      client.identify("{\"hostname\":\"\\u001b[2Jevil\",\"user_agent\":\"\\nforged\"}");
+      client.auth("guest");
+      client.sub("seen", "c");
+      assertThat(expect(200, "root", "nsqd GET /stats?topic=seen"))
+          .contains("evil")
+          .doesNotContain("\u001b", "\nforged");
+    }
+  }
+
+  private static void declare(String caller, String topic, String settings) throws Exception {
+    expect(
+        200,
+        caller,
+        "nsqd POST /topic/apply?topic=" + topic + " {\"channels\":{\"c\":{" + settings + "}}}");
+  }
+
+  private static NsqConnection consumer(String secret, String topic) throws IOException {
+    NsqConnection consumer = node.connection().readTimeout(NodeUnderTest.PATIENCE);
+    consumer.auth(secret);
+    consumer.sub(topic, "c");
+    consumer.rdy(1);
+    return consumer;
+  }
+
+  /** Publishes a message, which a consumer dead-letters. */
+  private static DeadLetter deadLetterOf(String secret, String topic, String body)
+      throws Exception {
+    expect(200, "root", "nsqd POST /pub?topic=" + topic + " " + body);
+    try (NsqConnection consumer = consumer(secret, topic)) {
+      consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 dead=no\n");
+      String peek = "/channel/peek?body=full&channel=redrive&topic=" + topic + ".c.dead";
+      Await.until("the dead letter is stored", () -> !json(peek).path("messages").isEmpty());
+      return DeadLetter.parse(json(peek).at("/messages/0/body").asText().getBytes(UTF_8))
+          .orElseThrow();
+    }
+  }
+
+  private static JsonNode json(String target) throws Exception {
+    return new ObjectMapper().readTree(send("root", "nsqd GET " + target).body());
+  }
+
+  private static String expect(int status, String caller, String request) throws Exception {
+    HttpResponse<String> answer = send(caller, request);
+    assertThat(answer.statusCode()).as("%s: %s", request, answer.body()).isEqualTo(status);
+    return answer.body();
+  }
+
+  /** Sends {@code PORT METHOD TARGET [BODY]}. */
+  private static HttpResponse<String> send(String caller, String request) throws Exception {
+    String[] words = request.split(" ", 4);
+    Endpoint port =
+        switch (words[0]) {
+          case "console" -> node.running().console().orElseThrow();
+          case "lookup" -> node.running().lookupHttp();
+          default -> node.running().http();
+        };
+    return HTTP.send(
+        HttpRequest.newBuilder(URI.create("http://" + port + words[2]))
+            .header("Authorization", "Bearer " + TOKENS.get(caller))
+            .method(words[1], BodyPublishers.ofString(words.length > 3 ? words[3] : ""))
+            .timeout(Await.patience(NodeUnderTest.PATIENCE))
+            .build(),
+        BodyHandlers.ofString());
+  }
+}

@@ -1,0 +1,142 @@
+package io.herald.http.route;
+
+import akka.Done;
+import io.herald.broker.Broker;
+import io.herald.broker.CopyReport;
+import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
+import io.herald.broker.connection.PolledConsumer.Received;
+import io.herald.broker.request.Change;
+import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.Published;
+import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.topic.Publisher;
+import io.herald.http.access.Caller;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * The broker as one caller may use it: an operation on a topic outside the caller's fails with 403.
+ * This covers topics that a handler only finds while it runs, such as a channel's dead-letter
+ * topic. {@link #stats} is not filtered.
+ */
+public final class CallerBroker implements Broker {
+  private final Broker broker;
+  private final Caller caller;
+
+  private CallerBroker(Broker broker, Caller caller) {
+    this.broker = broker;
+    this.caller = caller;
+  }
+
+  /** The broker for each request. Route classes get this instead of the broker itself. */
+  public static Function<Exchange, Broker> of(Broker broker) {
+    return exchange ->
+        exchange
+            .caller()
+            .filter(Caller::isLimited)
+            .<Broker>map(caller -> new CallerBroker(broker, caller))
+            .orElse(broker);
+  }
+
+  private <T> CompletionStage<T> on(TopicName topic, Supplier<CompletionStage<T>> operation) {
+    return caller.mayUse(topic.value())
+        ? operation.get()
+        : CompletableFuture.failedFuture(HttpGate.forbidden(topic));
+  }
+
+  @Override
+  public CompletionStage<Published> publish(
+      TopicName topic,
+      String key,
+      List<byte[]> bodies,
+      long deferMillis,
+      PublishMetadata metadata) {
+    return on(topic, () -> broker.publish(topic, key, bodies, deferMillis, metadata));
+  }
+
+  @Override
+  public CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages) {
+    return on(topic, () -> broker.publish(topic, messages));
+  }
+
+  @Override
+  public CompletionStage<Published> publishTo(
+      TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata) {
+    return on(topic, () -> broker.publishTo(topic, partition, bodies, metadata));
+  }
+
+  @Override
+  public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
+    return on(topic, () -> broker.createTopic(topic, partitions, isOrdered));
+  }
+
+  @Override
+  public CompletionStage<Done> expandTopic(TopicName topic, int partitions) {
+    return on(topic, () -> broker.expandTopic(topic, partitions));
+  }
+
+  @Override
+  public CompletionStage<Done> deleteTopic(TopicName topic) {
+    return on(topic, () -> broker.deleteTopic(topic));
+  }
+
+  @Override
+  public CompletionStage<List<Received>> receive(ReceiveRequest request) {
+    return on(request.topic(), () -> broker.receive(request));
+  }
+
+  @Override
+  public CompletionStage<PartitionAnswers> ask(TopicName topic, TopicRequest request) {
+    return on(topic, () -> broker.ask(topic, request));
+  }
+
+  @Override
+  public CompletionStage<Done> change(TopicName topic, Change change) {
+    return on(topic, () -> broker.change(topic, change));
+  }
+
+  @Override
+  public CompletionStage<Set<TopicName>> topics() {
+    return broker
+        .topics()
+        .thenApply(
+            all ->
+                all.stream()
+                    .filter(each -> caller.mayUse(each.value()))
+                    .collect(Collectors.toSet()));
+  }
+
+  @Override
+  public CompletionStage<Done> recovered() {
+    return broker.recovered();
+  }
+
+  @Override
+  public CompletionStage<Done> counted() {
+    return broker.counted();
+  }
+
+  @Override
+  public BrokerStats stats() {
+    return broker.stats();
+  }
+
+  @Override
+  public Optional<CopyReport> compareCopies(boolean isNew) {
+    return broker.compareCopies(isNew);
+  }
+
+  @Override
+  public Optional<String> unhealthyBecause() {
+    return broker.unhealthyBecause();
+  }
+}
