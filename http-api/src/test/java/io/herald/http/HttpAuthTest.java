@@ -114,6 +114,7 @@ class HttpAuthTest {
   @ValueSource(
       strings = {
         "topic=secret&topic=orders",
+        "topic=orders&topic=secret",
         "topic=secret%26topic=orders",
         "Topic=orders&topic=secret",
         "topic=",
@@ -141,7 +142,7 @@ class HttpAuthTest {
 
   @Test
   void aLimitedCallerReachesHisOwnTopics() {
-    assertThat(asOrders("POST", "/pub?topic=orders&topic=secret", "x").text()).isEqualTo("OK");
+    assertThat(asOrders("POST", "/pub?topic=orders&topic=orders.eu", "x").text()).isEqualTo("OK");
     assertThat(asOrders("POST", "/pub?topic=%6frders", "x").text()).isEqualTo("OK");
     assertThat(asOrders("POST", "/mpub?topic=orders.eu", "x\ny").text()).isEqualTo("OK");
     assertThat(node.broker.publishes)
