@@ -23,6 +23,7 @@ import io.herald.persistence.cassandra.CassandraPurge;
 import io.herald.persistence.cassandra.CassandraSchema;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.lease.Leases;
 import java.io.InputStream;
@@ -41,6 +42,7 @@ final class CassandraNodeStore implements NodeStore {
   private final int writeBytesMax;
   private final CassandraHealth health;
   private final NodeLeases leases;
+  private final long restoredMillis;
 
   private CassandraNodeStore(
       CassandraConnection connection,
@@ -56,6 +58,7 @@ final class CassandraNodeStore implements NodeStore {
     this.warnings = warnings;
     this.writeBytesMax = writeBytesMax;
     this.health = new CassandraHealth(connection);
+    this.restoredMillis = RestoreMark.millis(directory.path());
     this.leases = new NodeLeases(new CassandraLeaseTable(connection), settings, directory.path());
   }
 
@@ -122,6 +125,7 @@ final class CassandraNodeStore implements NodeStore {
         DiskSpace.UNLIMITED,
         begun,
         Optional.empty(),
+        restoredMillis,
         this::unhealthyBecause);
   }
 

@@ -16,6 +16,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RepairReport;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.SoleOwner;
@@ -65,6 +66,9 @@ final class EmbeddedNodeStore implements NodeStore {
         DiskSpace.of(store.dataDirectory()),
         leases,
         replicas.map(all -> all),
+        Math.max(
+            RestoreMark.millis(store.dataDirectory().path()),
+            replicas.map(Replicas::restoredMillis).orElse(0L)),
         () -> {
           StoreHealth health = store.health();
           return health.isHealthy()

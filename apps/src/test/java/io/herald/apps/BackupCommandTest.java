@@ -10,6 +10,7 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -75,6 +76,32 @@ class BackupCommandTest {
     }
     copy.publish("t", "it goes on");
     copy.stop();
+  }
+
+  @Test
+  void noIdIsIssuedTwiceHoweverOftenABackupIsRestored() throws Exception {
+    Path file = directory.resolve("today");
+    NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));
+    node.post("/topic/create?topic=t");
+    node.post("/channel/create?topic=t&channel=c");
+    node.herald("backup", file.toString());
+    Set<String> ids = new TreeSet<>(Set.of(nextId(node)));
+    for (String name : List.of("first", "second")) {
+      Path restored = directory.resolve(name);
+      assertThat(run("restore", file.toString(), "--data-path=" + restored)).isEmpty();
+      ids.add(nextId(new NodeUnderTest(restored)));
+    }
+    assertThat(ids).hasSize(3);
+  }
+
+  /** Publishes a message, and stops the node. */
+  private static String nextId(NodeUnderTest node) throws Exception {
+    node.publish("t", "new");
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) {
+      return NodeUnderTest.next(consumer).id();
+    } finally {
+      node.stop();
+    }
   }
 
   private static void publish(NodeUnderTest node, AtomicBoolean isEnding) {

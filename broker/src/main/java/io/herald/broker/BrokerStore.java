@@ -18,6 +18,7 @@ import java.util.function.Supplier;
  * @param purge deletes all data of a persistence id
  * @param leases determine which node owns a partition
  * @param parts of the store, if some are nearer to this node than others
+ * @param restoredMillis when it was last restored from a backup, since 1970; 0 = never
  * @param trouble the last failure if the store is unhealthy; else empty
  */
 public record BrokerStore(
@@ -28,6 +29,7 @@ public record BrokerStore(
     DiskSpace disk,
     Leases leases,
     Optional<StoreParts> parts,
+    long restoredMillis,
     Supplier<Optional<String>> trouble) {
 
   /** The read journal, which must have this capability. */

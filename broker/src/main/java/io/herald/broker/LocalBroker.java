@@ -175,7 +175,8 @@ public final class LocalBroker implements Broker {
         store.query(CurrentEventsByPersistenceIdQuery.class),
         listener,
         knownChannels,
-        loops.count());
+        loops.count(),
+        store.restoredMillis());
   }
 
   /** Must run before there are partitions, which need the keeper. */

@@ -70,7 +70,8 @@ public final class Rehearsal implements AutoCloseable {
             node.history(),
             TopicListener.NOBODY,
             KnownChannels.NONE,
-            node.loops());
+            node.loops(),
+            0);
     Connections connections = new Connections(ClientMemory.ofThisProcess());
     ActorRef<Topics.Command> topics =
         system.systemActorOf(

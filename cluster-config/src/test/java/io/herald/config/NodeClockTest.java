@@ -6,12 +6,16 @@ import static org.assertj.core.api.Assertions.within;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("fast")
 class NodeClockTest {
   private static final long MILLI = Duration.ofMillis(1).toNanos();
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
   private static final long MINUTE = 60 * SECOND;
+
+  private static final long YEAR_SECONDS = 365 * 86_400L;
 
   private long system = 1_800_000_000 * SECOND;
   private long monotonic = 77;
@@ -84,6 +88,29 @@ class NodeClockTest {
     pass(MINUTE);
     assertThat(clock.now()).isEqualTo(system);
     pass(SECOND);
+    assertThat(clock.now()).isEqualTo(system);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {600, YEAR_SECONDS, -YEAR_SECONDS})
+  void aJumpIsIgnoredUntilItHasLastedAMinute(long seconds) {
+    long right = system;
+    for (int twice = 0; twice < 2; twice++) {
+      system += seconds * SECOND;
+      for (int second = 0; second < 50; second++) {
+        pass(SECOND);
+        right += SECOND;
+        assertThat(clock.now()).isEqualTo(right);
+      }
+      system -= seconds * SECOND;
+      pass(SECOND);
+      right += SECOND;
+      assertThat(clock.now()).isEqualTo(right);
+    }
+    system += seconds * SECOND;
+    pass(SECOND);
+    clock.now();
+    pass(MINUTE);
     assertThat(clock.now()).isEqualTo(system);
   }
 

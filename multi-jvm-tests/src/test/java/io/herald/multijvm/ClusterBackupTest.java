@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -125,6 +127,7 @@ class ClusterBackupTest {
       isEnding.set(true);
       publisher.join();
     }
+    Map<Integer, Long> issued = nextOffsets(nodes.get(0));
     killAll();
     for (int node = 0; node < NODES; node++) {
       String target = "--data-path=" + files.resolve("restored" + node);
@@ -140,6 +143,24 @@ class ClusterBackupTest {
     WorkDirectory.delete(files.resolve("restored2"));
     startCluster(3, "restored"); // of another size, with what the first one has
     assertDelivers(nodes.get(2), unfinished);
+    // Also the nodes that only copied the backup know that it is one.
+    nextOffsets(nodes.get(2))
+        .forEach((partition, next) -> assertThat(next).isGreaterThan(issued.get(partition)));
+  }
+
+  private static Map<Integer, Long> nextOffsets(BrokerProcess node) {
+    HttpProbe http = new HttpProbe(node.http());
+    Map<Integer, Long> next = new TreeMap<>();
+    Await.until(
+        node::logTail,
+        LIMIT,
+        () -> {
+          for (var each : http.get("/topic/describe?topic=t").json().path("partitions")) {
+            next.put(each.path("partition").asInt(), each.path("next_offset").asLong());
+          }
+          return next.size() == 8;
+        });
+    return next;
   }
 
   private static void assertDelivers(BrokerProcess node, Set<String> expected) throws IOException {

@@ -6,6 +6,7 @@ import io.herald.broker.history.ReadReply;
 import io.herald.config.NodeClock;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
@@ -37,6 +38,7 @@ final class BatchSource {
   private final ChannelContext context;
   private final ChannelName name;
   private final ChannelLedger ledger;
+  private final Restores restores;
   private final ForeignMessages foreign;
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
@@ -59,6 +61,7 @@ final class BatchSource {
     this.context = context;
     this.name = context.spec().name();
     this.ledger = ledger;
+    this.restores = context.spec().restores();
     this.foreign = foreign;
     this.deferred = deferred;
     this.readableTo = ledger.readOffset();
@@ -75,7 +78,7 @@ final class BatchSource {
    * @return number of the others
    */
   long makeReadable(long offset, long foreignCount) {
-    long added = Math.max(0, offset - readableTo - foreignCount);
+    long added = Math.max(0, restores.count(readableTo, offset) - foreignCount);
     readableTo = offset;
     discardReadDeferrals();
     return added;
@@ -89,7 +92,7 @@ final class BatchSource {
 
   /** Number of unread messages, without those known to be deferred or for other channels. */
   long unread() {
-    long ahead = readableTo - ledger.readOffset();
+    long ahead = restores.count(ledger.readOffset(), readableTo);
     return ahead <= 0 ? 0 : ahead - foreign.behind(ledger.readOffset()) - unreadDeferred();
   }
 
@@ -111,6 +114,7 @@ final class BatchSource {
             .toList();
     return DeferredSpan.offsets(later)
         .union(foreign.known())
+        .union(restores.gaps())
         .gapsWithin(ledger.readOffset(), readableTo);
   }
 
@@ -179,6 +183,7 @@ final class BatchSource {
         return batch;
       }
     }
+    lose(restores.advance(ledger.readOffset(), 0)); // skips a gap, which has no messages to lose
     discardReadDeferrals();
     return null;
   }
@@ -189,11 +194,11 @@ final class BatchSource {
    */
   private void lose(long upTo) {
     long end = Math.min(upTo, readableTo);
-    long lost = end - ledger.readOffset();
+    long lost = restores.count(ledger.readOffset(), end);
     if (lost > 0) {
       context.spec().logSkipped(context.log(), lost, ledger.readOffset());
-      ledger.skipUnread(end);
     }
+    ledger.skipUnread(end);
   }
 
   /**

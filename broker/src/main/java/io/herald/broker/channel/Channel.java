@@ -47,6 +47,7 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
@@ -658,6 +659,11 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     @Override
     public ChannelLedger ledger() {
       return ledger;
+    }
+
+    @Override
+    public Restores restores() {
+      return spec.restores();
     }
 
     @Override

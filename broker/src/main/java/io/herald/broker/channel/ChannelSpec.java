@@ -1,6 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import org.slf4j.Logger;
 
@@ -11,6 +12,7 @@ import org.slf4j.Logger;
  * @param replayedTo end of the history that a new channel replays; 0 if it replays none
  * @param isVolatile whether its progress is only kept in memory
  * @param isOrdered whether it delivers one message at a time, in order
+ * @param restores of the partition, whose gaps the channel skips
  */
 public record ChannelSpec(
     PartitionId partition,
@@ -18,7 +20,8 @@ public record ChannelSpec(
     long startOffset,
     long replayedTo,
     boolean isVolatile,
-    boolean isOrdered) {
+    boolean isOrdered,
+    Restores restores) {
 
   /** For the log: {@code topic orders, channel billing, partition 0}. */
   @Override

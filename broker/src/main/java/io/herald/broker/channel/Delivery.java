@@ -23,6 +23,8 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Unwanted;
 import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
@@ -64,6 +66,7 @@ final class Delivery {
   private final int partition; // its index
   private final ChannelName name;
   private final ChannelLedger ledger;
+  private final Restores restores;
   private final Counts stats;
   private final LatencyWindow finishDelays;
   private final LatencyWindow latency; // null unless it is measured
@@ -119,6 +122,7 @@ final class Delivery {
     this.partition = context.spec().partition().index();
     this.name = context.spec().name();
     this.ledger = ledger;
+    this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
     this.stats = stats.partition(partition);
     this.finishDelays = stats.finishDelays;
@@ -247,7 +251,8 @@ final class Delivery {
   /** Continues the counters of the channel's previous owner; called after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
     publishStats(); // this node may still have the numbers of an earlier run
-    stats.continueFrom(MESSAGES, batches.readableTo() - startOffset - ledger.skippedCount());
+    stats.continueFrom(
+        MESSAGES, restores.count(startOffset, batches.readableTo()) - ledger.skippedCount());
     stats.continueFrom(REQUEUED, ledger.counters().requeued());
     stats.continueFrom(TIMED_OUT, ledger.counters().timedOut());
   }
@@ -327,7 +332,14 @@ final class Delivery {
   /** Drops all readable messages below {@code upTo}; returns how many were unfinished. */
   long dropBelow(long upTo) {
     boolean isReadingThere = ledger.readOffset() < upTo;
-    long dropped = ledger.dropBelow(Math.min(upTo, batches.readableTo()), batches.foreign());
+    long end = Math.min(upTo, batches.readableTo());
+    OffsetRanges gaps = restores.gaps().within(ledger.readOffset(), end);
+    long dropped = 0;
+    for (int n = 0; n < gaps.rangeCount(); n++) { // these must not count as dropped
+      dropped += ledger.dropBelow(gaps.start(n), batches.foreign());
+      ledger.skipUnread(gaps.end(n));
+    }
+    dropped += ledger.dropBelow(end, batches.foreign());
     if (isReadingThere) {
       batches.clear();
     }

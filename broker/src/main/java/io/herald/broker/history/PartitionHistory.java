@@ -1,6 +1,7 @@
 package io.herald.broker.history;
 
 import akka.Done;
+import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
@@ -25,15 +26,19 @@ import java.util.function.Predicate;
 public final class PartitionHistory {
   private final PartitionId id;
   private final HistoryReader reader;
-  private final long firstEver;
+  private final ManifestState manifest;
   private final long firstOffset;
   private final List<Segment> segments; // without empty or open ones
 
   public PartitionHistory(
-      PartitionId id, HistoryReader reader, LogExtent extent, long firstEver, long firstOffset) {
+      PartitionId id,
+      HistoryReader reader,
+      LogExtent extent,
+      ManifestState manifest,
+      long firstOffset) {
     this.id = id;
     this.reader = reader;
-    this.firstEver = firstEver;
+    this.manifest = manifest;
     this.firstOffset = firstOffset;
     this.segments =
         extent.segments().stream()
@@ -41,9 +46,9 @@ public final class PartitionHistory {
             .toList();
   }
 
-  /** The first offset of the partition, even if deleted. */
-  public long firstEver() {
-    return firstEver;
+  /** The offset of the message that has so many before it, including deleted ones. */
+  public long offsetAfter(long messages) {
+    return manifest.restores().advance(manifest.firstOffset(), messages);
   }
 
   /** The first stored offset; the end if there is none. */

@@ -38,7 +38,10 @@ public record SegmentAges(
     return sinceMillis + ageMillis <= nowMillis && mayExpire.test(ageMillis);
   }
 
+  /** For retention, which begins again with a restore: backups are restored for their history. */
   boolean isOlder(Segment segment, long ageMillis) {
-    return hasPassed(writtenMillis(segment), ageMillis);
+    long restored = manifest.restores().lastMillis();
+    long since = NodeClock.isFuture(restored, nowMillis) ? 0 : restored;
+    return hasPassed(Math.max(writtenMillis(segment), since), ageMillis);
   }
 }

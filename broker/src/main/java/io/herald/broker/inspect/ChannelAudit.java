@@ -12,6 +12,7 @@ import io.herald.broker.request.StoredCursor;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,7 +50,9 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
   private static ChannelAudit of(ChannelName name, ChannelAccess channel, StoredCursor stored) {
     LedgerBooks ledger = channel.ledger().view().books();
     long from = Math.min(channel.startOffset(), ledger.ackFloor());
-    long finished = ledger.finishedFrom(from);
+    Restores restores = channel.restores();
+    long finished =
+        ledger.finishedFrom(from) - restores.gaps().within(from, ledger.readOffset()).offsetCount();
     long dead = channel.ledger().deadLetteredCount();
     long expired = channel.ledger().expiredCount();
     long skipped = channel.ledger().skippedCount();
@@ -61,8 +64,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
       found = ledger.against(cursor, stored.isCurrent());
       if (stored.isCurrent()) {
         finished =
-            cursor.readTo()
-                - from
+            restores.count(from, cursor.readTo())
                 - cursor.unfinished().offsetCount()
                 - DeferredSpan.count(cursor.parked());
         compare("dead-lettered", dead, cursor.retired().dead().count(), differences);
@@ -75,7 +77,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     long byClients = finished - retired;
     long unfinished = ledger.waiting() + ledger.inFlight() + ledger.deferred() + ledger.burying();
     found.forEach(each -> differences.add(difference(each)));
-    compare("read", finished + unfinished, ledger.readOffset() - from, differences);
+    compare("read", finished + unfinished, restores.count(from, ledger.readOffset()), differences);
 
     long readableTo = channel.readableTo();
     return new ChannelAudit(
@@ -87,17 +89,17 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
           return new ChannelBooks(
               name,
               from,
-              tail - from,
+              restores.count(from, tail),
               byClients,
               dropped,
-              readableTo - ledger.readOffset() + ledger.waiting(),
+              restores.count(ledger.readOffset(), readableTo) + ledger.waiting(),
               ledger.inFlight(),
               ledger.deferred(),
               ledger.burying(),
               dead,
               expired,
               skipped,
-              tail - readableTo,
+              restores.count(readableTo, tail),
               cursor(stored),
               differences);
         });

@@ -132,7 +132,7 @@ public record CheckBooks() implements PartitionRequest, Repeatable {
               partition.releasedTo(),
               readableTo));
     }
-    if (audit.isStored() && audit.oldestUnfinished() < first) {
+    if (audit.isStored() && partition.restores().count(audit.oldestUnfinished(), first) > 0) {
       found.add(
           BookDifference.of("not finished, but not in the log", audit.oldestUnfinished(), first));
     }

@@ -11,6 +11,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Repeatable;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenFull;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.time.Instant;
@@ -61,6 +62,7 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
    *
    * @param firstOffset of the oldest message that is kept; the next offset if there is none
    * @param nextOffset that the next message gets
+   * @param messages that are kept; fewer than the offsets between them after a restore
    * @param bytes of frames
    * @param segments that they are in
    * @param held messages not yet passed to channels, because the topic is paused or has no channel
@@ -70,6 +72,7 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
   public record PartitionContents(
       long firstOffset,
       long nextOffset,
+      long messages,
       long bytes,
       int segments,
       long held,
@@ -163,9 +166,12 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
   private static void readTimes(PartitionAccess partition, List<Seen> channels, Asker asker) {
     long first = partition.firstOffset();
     long tail = partition.tail();
-    long held = tail - Math.max(first, partition.releasedTo()); // before more is published
+    Restores restores = partition.restores();
+    // Counted before more is published.
+    long held = restores.count(Math.max(first, partition.releasedTo()), tail);
     long[] offsets =
         LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
+            .map(offset -> restores.advance(offset, 0))
             .filter(offset -> offset >= first && offset < tail)
             .sorted()
             .distinct()
@@ -182,22 +188,26 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
                   new PartitionContents(
                       first,
                       tail,
+                      restores.count(first, tail),
                       extent.bytes(),
                       extent.segments().size(),
                       held,
-                      Optional.ofNullable(times.get(first)),
-                      channels.stream().map(seen -> lag(seen, tail, times, extent)).toList());
+                      Optional.ofNullable(times.get(restores.advance(first, 0))),
+                      channels.stream()
+                          .map(seen -> lag(seen, tail, times, extent, restores))
+                          .toList());
               asker.answer(
                   new PartitionDescription(
                       partition.isPaused(), AppliedSettings.of(partition), contents));
             });
   }
 
-  private static ChannelLag lag(Seen seen, long tail, Map<Long, Instant> times, LogExtent extent) {
-    long unread = Math.max(0, tail - seen.readOffset());
+  private static ChannelLag lag(
+      Seen seen, long tail, Map<Long, Instant> times, LogExtent extent, Restores restores) {
+    long unread = Math.max(0, restores.count(seen.readOffset(), tail));
     long unreadBytes = extent.bytesFrom(seen.readOffset());
     long readBytes = extent.bytesFrom(seen.ackFloor()) - unreadBytes;
-    long read = Math.max(1, seen.readOffset() - seen.ackFloor());
+    long read = Math.max(1, restores.count(seen.ackFloor(), seen.readOffset()));
     return new ChannelLag(
         seen.name(),
         seen.isPaused(),

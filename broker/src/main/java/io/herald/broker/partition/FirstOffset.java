@@ -15,10 +15,20 @@ package io.herald.broker.partition;
 final class FirstOffset {
   private static final long EPOCH_MILLIS = 1_704_067_200_000L;
 
+  private static final long BLIND_GAP = 1L << 32;
+
   private FirstOffset() {}
 
   /** The first offset of a topic created at {@code millis} since 1970. */
   static long of(long millis) {
     return Math.max(0, millis - EPOCH_MILLIS) >> 4 << 12;
+  }
+
+  /**
+   * The offset at which a partition continues after a restore. It is beyond all that were issued
+   * since the backup, for the same reason. If the clock is of no use, it is a guess.
+   */
+  static long afterRestore(long tail, long nowMillis) {
+    return of(nowMillis) > tail ? of(nowMillis) : tail + BLIND_GAP;
   }
 }

@@ -12,6 +12,7 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -68,6 +69,20 @@ final class LogCleaner {
 
   Retention retention() {
     return retention;
+  }
+
+  /** Tells the operator until when the history in a backup is kept. */
+  void warnOfRestoredHistory(long nowMillis) {
+    if (log.storedBytes() > 0) {
+      context
+          .getLog()
+          .warn(
+              "partition {} was restored from a backup. Its finished messages are kept for another"
+                  + " retention-age, until {}; raise that setting to keep them longer. Message IDs"
+                  + " skip ahead, so that none is issued twice",
+              id,
+              Instant.ofEpochSecond((nowMillis + retention.ageMillis()) / 1000));
+    }
   }
 
   boolean isBeingDeleted(Segment segment) {

@@ -305,12 +305,14 @@ final class PartitionChannels {
 
   private void run(ChannelName name, long startOffset, long replayedTo) {
     PartitionChannel channel = new PartitionChannel(startOffset);
+    channel.unused.used(log.restores().lastMillis()); // it may have been used after the backup
     channels.put(name, channel);
     ActorRef<Channel.Command> actor =
         context.spawnAnonymous(
             Channel.create(
                 shared,
-                new ChannelSpec(id, name, startOffset, replayedTo, isVolatile(name), isOrdered),
+                new ChannelSpec(
+                    id, name, startOffset, replayedTo, isVolatile(name), isOrdered, log.restores()),
                 configured(name),
                 channel.progress,
                 ownership,
@@ -664,7 +666,7 @@ final class PartitionChannels {
 
   /** Drops all messages below {@code upTo}, because the topic is full. */
   void drop(long upTo) {
-    long gone = isHeld() ? Math.max(0, upTo - heldFrom) : 0;
+    long gone = isHeld() ? log.restores().count(heldFrom, upTo) : 0;
     if (gone > 0) {
       holdFrom(upTo, () -> {});
       context

@@ -32,6 +32,7 @@ import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -314,7 +315,18 @@ final class PartitionLog {
 
   /** Late writes, and what a longer copy has, come after the end of a closed segment. */
   private boolean needsOwnSegment() {
-    return isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId)));
+    return isRestoring()
+        || (isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId))));
+  }
+
+  /** Whether the log is from a backup, and has yet to skip the offsets issued after that. */
+  boolean isRestoring() {
+    return !isEphemeral
+        && shared.restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
+  }
+
+  Restores restores() {
+    return manifest.state().restores();
   }
 
   KeyLog keys() {
@@ -356,7 +368,7 @@ final class PartitionLog {
   }
 
   PartitionHistory history(HistoryReader reader) {
-    return new PartitionHistory(id, reader, extent(), manifest.state().firstOffset(), firstKept());
+    return new PartitionHistory(id, reader, extent(), manifest.state(), firstKept());
   }
 
   LogExtent extent() {
@@ -381,7 +393,7 @@ final class PartitionLog {
 
   /** The number of messages that were ever published to the partition. */
   long publishedCount() {
-    return tail - manifest.state().firstOffset();
+    return restores().count(manifest.state().firstOffset(), tail);
   }
 
   /** The size of their bodies; too large by about the size of their headers, if they have any. */
@@ -391,7 +403,7 @@ final class PartitionLog {
   }
 
   long storedCount() {
-    return isEphemeral ? 0 : tail - oldestOffset;
+    return isEphemeral ? 0 : restores().count(oldestOffset, tail);
   }
 
   boolean isWritable() {
@@ -584,7 +596,14 @@ final class PartitionLog {
     events.add(
         new ManifestEvent.SegmentSealed(
             tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
-    events.add(new ManifestEvent.SegmentOpened(manifest.state().nextSegment(), tail));
+    long base = tail;
+    if (isRestoring()) {
+      long now = Math.max(NodeClock.millis(), shared.restoredMillis());
+      base = FirstOffset.afterRestore(tail, now);
+      events.add(new ManifestEvent.PartitionRestored(now, tail, base));
+      cleaner.warnOfRestoredHistory(now);
+    }
+    events.add(new ManifestEvent.SegmentOpened(manifest.state().nextSegment(), base));
     KeyLog keys = keys();
     if (keys.size() > 0 || manifest.state().keys().size() > 0) {
       events.add(new ManifestEvent.PublishKeysKept(keys));

@@ -44,6 +44,7 @@ import io.herald.config.NodeClock;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.topic.TopicConfig;
@@ -524,7 +525,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void onSegmentRecovered(SegmentRecovered segment) {
     log.segmentRecovered(segment);
     appends.recovered(log.keys(), NodeClock.millis());
-    if (!isReady) {
+    if (!isReady && !log.isRestoring()) {
       isReady = true;
       if (log.isShared()) { // a single node starts at zero, as nsqd does
         stats.continueFrom(MESSAGES, log.publishedCount());
@@ -615,7 +616,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (!isReady) {
       return;
     }
-    stats.set(DEPTH, log.tail() - Math.max(channels.releasedTo(), log.firstOffset()));
+    stats.set(
+        DEPTH,
+        log.restores().count(Math.max(channels.releasedTo(), log.firstOffset()), log.tail()));
     stats.set(STORED_BYTES, log.storedBytes());
     stats.set(STORED, log.storedCount());
   }
@@ -705,6 +708,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public long tail() {
       return log.tail();
+    }
+
+    @Override
+    public Restores restores() {
+      return log.restores();
     }
 
     @Override

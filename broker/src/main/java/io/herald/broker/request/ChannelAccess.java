@@ -7,6 +7,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.stats.ClientStats;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,9 @@ public interface ChannelAccess {
 
   /** The first offset that the channel may not read. */
   long readableTo();
+
+  /** Counts the messages between offsets. */
+  Restores restores();
 
   /** Unread messages that are known to be deferred. The log may contain more of them. */
   List<DeferredSpan> unreadDeferred();

@@ -6,6 +6,7 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
@@ -26,6 +27,9 @@ public interface PartitionAccess {
 
   /** The offset that the next message gets. */
   long tail();
+
+  /** Counts the messages between offsets. */
+  Restores restores();
 
   /**
    * The first offset that the channels may not read: less than the tail while messages are held.

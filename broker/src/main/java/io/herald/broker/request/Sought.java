@@ -1,6 +1,7 @@
 package io.herald.broker.request;
 
 import io.herald.broker.delivery.SeekEffect;
+import io.herald.persistence.cursor.OffsetRanges;
 
 /**
  * The effect of moving a channel in one partition.
@@ -18,12 +19,14 @@ public record Sought(long was, long offset, long end, long replayed, long skippe
   /** The effect of moving this channel, without moving it. */
   public static Sought from(ChannelAccess channel, long offset) {
     SeekEffect effect = channel.ledger().seekEffect(offset);
+    long read = channel.ledger().readOffset();
+    OffsetRanges gaps = channel.restores().gaps();
     return new Sought(
         channel.ledger().ackFloor(),
         offset,
         channel.readableTo(),
-        effect.replayed(),
-        effect.skipped(),
+        effect.replayed() - gaps.within(offset, read).offsetCount(),
+        effect.skipped() - gaps.within(read, offset).offsetCount(),
         effect.dropped());
   }
 }

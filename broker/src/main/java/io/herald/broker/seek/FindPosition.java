@@ -58,7 +58,7 @@ public record FindPosition(SeekTarget target, int partition)
       case BEGINNING -> CompletableFuture.completedFuture(first);
       case END -> CompletableFuture.completedFuture(end);
       case OFFSET -> CompletableFuture.completedFuture(target.value());
-      case COUNT -> CompletableFuture.completedFuture(history.firstEver() + target.value());
+      case COUNT -> CompletableFuture.completedFuture(history.offsetAfter(target.value()));
       case TIME -> firstFrom(target.nanos(), history, first, end);
       case MESSAGE ->
           target.isOffsetIn(index)

@@ -22,6 +22,7 @@ import java.util.Optional;
  * @param history reads stored messages
  * @param listener is informed of new and deleted topics and channels
  * @param knownChannels the channels with which a new topic starts
+ * @param restoredMillis when the store was last restored from a backup, since 1970; 0 = never
  */
 public record TopicContext(
     BrokerSettings broker,
@@ -36,4 +37,5 @@ public record TopicContext(
     CurrentEventsByPersistenceIdQuery history,
     TopicListener listener,
     KnownChannels knownChannels,
-    int loops) {}
+    int loops,
+    long restoredMillis) {}

@@ -13,6 +13,7 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -78,7 +79,7 @@ class BatchSourceTest {
     return world.kit.spawn(
         Channel.create(
             world.shared,
-            new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false),
+            new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false, Restores.NONE),
             new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
             new AtomicLong(),
             SoleOwner.INSTANCE,

@@ -19,6 +19,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.util.List;
@@ -54,7 +55,7 @@ class OpeningChannelTest {
         world.kit.spawn(
             Channel.create(
                 world.shared,
-                new ChannelSpec(world.id, NAME, 0, 0, false, false),
+                new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
                 new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleOwner.INSTANCE,

@@ -23,6 +23,7 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
@@ -60,7 +61,7 @@ class TimelineRecorderTest {
             null,
             "orders",
             Limits.WIDE)) {
-      ChannelSpec spec = new ChannelSpec(world.id, NAME, 0, 0, false, false);
+      ChannelSpec spec = new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE);
       PersistenceTestKit.create(kit.system()).failNextNReads(spec.timelinePersistenceId(), 100);
       ActorRef<Channel.Command> channel =
           kit.spawn(

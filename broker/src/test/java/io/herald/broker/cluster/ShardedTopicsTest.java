@@ -132,7 +132,8 @@ class ShardedTopicsTest {
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
             announced,
             KnownChannels.NONE,
-            1);
+            1,
+            0);
     sharding =
         TopicSharding.start(
             kit.system(), shared, new AwayStore(released), Optional.empty(), () -> storeTrouble);

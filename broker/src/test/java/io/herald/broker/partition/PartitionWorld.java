@@ -67,7 +67,7 @@ public final class PartitionWorld implements AutoCloseable {
   private static final String SNAPSHOTS = "herald.persistence.embedded-snapshot-store";
 
   public final ActorTestKit kit;
-  public final TopicContext shared;
+  public TopicContext shared;
   public final PartitionId id;
   public final TestProbe<AppendReply> publisher;
   public final TestProbe<StatusReply<Done>> admin;
@@ -157,7 +157,8 @@ public final class PartitionWorld implements AutoCloseable {
             history,
             TopicListener.NOBODY,
             KnownChannels.NONE,
-            1);
+            1,
+            0);
     this.publisher = kit.createTestProbe();
     this.admin = kit.createTestProbe();
     this.topic = kit.createTestProbe();
@@ -167,6 +168,26 @@ public final class PartitionWorld implements AutoCloseable {
   public PartitionWorld ordered() {
     isOrdered = true;
     return this;
+  }
+
+  /** The store counts as restored from a backup at this time, from the next start on. */
+  void restoredAt(long millis) {
+    shared =
+        new TopicContext(
+            shared.broker(),
+            shared.store(),
+            shared.plugins(),
+            shared.eventWriter(),
+            shared.purge(),
+            shared.directory(),
+            shared.stats(),
+            shared.cacheBudget(),
+            shared.reserve(),
+            shared.history(),
+            shared.listener(),
+            shared.knownChannels(),
+            shared.loops(),
+            millis);
   }
 
   public PartitionWorld ownedBy(Ownership owner) {

@@ -8,6 +8,7 @@ import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import java.time.Instant;
 import java.util.List;
@@ -30,7 +31,8 @@ class RetentionTest {
           KeyLog.EMPTY,
           0,
           List.of(),
-          0);
+          0,
+          Restores.NONE);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -386,7 +386,8 @@ class TopicsModelTest {
         null,
         TopicListener.NOBODY,
         KnownChannels.NONE,
-        1);
+        1,
+        0);
   }
 
   /** Runs timers when the test says so. Everything else runs at once, in the test's thread. */

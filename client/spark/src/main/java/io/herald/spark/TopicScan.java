@@ -55,7 +55,7 @@ final class TopicScan implements Scan, Batch {
         long from = history.offset(each.index(), options.get("from", "beginning"));
         String to = options.get("to", "end");
         long end = to.equals("end") ? each.endOffset() : history.offset(each.index(), to);
-        ranges.addAll(Range.split(each.index(), from, end, options));
+        ranges.addAll(Range.split(history, each.index(), from, end, options));
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -73,13 +73,31 @@ final class TopicScan implements Scan, Batch {
     private static final long serialVersionUID = 1L;
     private static final long ROWS = 1_000_000;
 
-    static List<Range> split(int partition, long from, long to, QueryOptions options) {
+    /** More tasks than this may be due to a gap in the offsets, as a restore leaves it. */
+    private static final long TASKS_UNCHECKED = 1_000;
+
+    static List<Range> split(
+        TopicHistory history, int partition, long from, long to, QueryOptions options) {
       long rows = options.number("rowspertask", ROWS);
       List<Range> ranges = new ArrayList<>();
-      for (long at = from; at < to; at += rows) {
-        ranges.add(new Range(partition, at, Math.min(to, at + rows)));
+      for (long at = from; at < to; ) {
+        long end = Math.min(to, at + rows);
+        if ((to - end) / rows > TASKS_UNCHECKED) {
+          end = Math.min(to, nextStored(history, partition, end));
+        }
+        ranges.add(new Range(partition, at, end));
+        at = end;
       }
       return ranges;
+    }
+
+    /** The offset of the first message at or after {@code offset}, or the end. */
+    static long nextStored(TopicHistory history, int partition, long offset) {
+      try {
+        return Math.max(offset, history.offset(partition, "offset:" + offset));
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
     }
   }
 

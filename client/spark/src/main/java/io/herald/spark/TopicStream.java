@@ -122,7 +122,15 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
     }
     long rows = limit instanceof ReadMaxRows most ? most.maxRows() : Long.MAX_VALUE;
     SortedMap<Integer, Long> ends = shares(waiting, rows);
-    partitions.forEach(each -> ends.merge(each.index(), start(each, starts), Long::sum));
+    for (Partition each : partitions) {
+      long start = start(each, starts);
+      long stop = start + waiting.get(each.index());
+      long end = start + ends.get(each.index());
+      if (end < stop) { // a gap in the offsets, as a restore leaves it, must not take many batches
+        end = Math.min(stop, TopicScan.Range.nextStored(history, each.index(), end));
+      }
+      ends.put(each.index(), end);
+    }
     return new Offsets(ends);
   }
 
@@ -166,7 +174,7 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
                     .formatted(each.index(), options.topic(), start, read)
                 + " has deleted what is between. The option failOnDataLoss=false goes on without it");
       }
-      ranges.addAll(TopicScan.Range.split(each.index(), start, end, options));
+      ranges.addAll(TopicScan.Range.split(history, each.index(), start, end, options));
     }
     return ranges.toArray(InputPartition[]::new);
   }

@@ -184,7 +184,7 @@ function partitions(page, answer) {
       <thead><tr><th class="n">Partition</th><th>According to</th><th class="n">Messages</th><th class="n">Size</th><th class="n wide">First offset</th><th class="n wide">Next offset</th><th class="wide">Oldest message</th></tr></thead>
       <tbody>${rows.map(row => html`<tr>
         <td class="n">${row.partition}</td><td>${nodeLink(row.node)}</td>
-        <td class="n">${count(row.next_offset - row.first_offset)}</td><td class="n">${bytes(row.bytes)}</td>
+        <td class="n">${count(row.messages)}</td><td class="n">${bytes(row.bytes)}</td>
         <td class="n wide">${row.first_offset}</td><td class="n wide">${row.next_offset}</td>
         <td class="wide">${row.oldest_message_at ? time(row.oldest_message_at) : '–'}</td></tr>`)}</tbody>
     </table></div>

@@ -63,7 +63,7 @@ public final class HttpAnswers {
           topic,
           isPaused,
           settings,
-          sum(partitions, each -> each.nextOffset() - each.firstOffset()),
+          sum(partitions, each -> each.messages()),
           sum(partitions, PartitionContents::bytes),
           sum(partitions, PartitionContents::held),
           channels.values().stream().map(ChannelLag::sum).toList(),

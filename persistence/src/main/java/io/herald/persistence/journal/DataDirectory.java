@@ -28,6 +28,7 @@ import org.slf4j.LoggerFactory;
  *   DIR/lock                            held by FileChannel.tryLock; holds the owner's pid as text
  *   DIR/format                          the format of all that follows, {@value #FORMAT}, as text
  *   DIR/restoring                       there until a {@link Restore} is complete; no node starts meanwhile
+ *   DIR/restored                        dated when the store was restored; see {@link RestoreMark}
  *   DIR/clean                           there if the last store closed with everything forced; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/deleted            the highest deleted sequence number

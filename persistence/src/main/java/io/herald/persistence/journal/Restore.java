@@ -88,6 +88,7 @@ public final class Restore {
         DISK.syncDirectory(data.path());
         deleteData(data);
         new Restore(data.path()).run(backup, progress);
+        DISK.syncDirectory(Files.write(data.path().resolve(RestoreMark.FILE), new byte[0]));
         data.declareFormat(DISK);
         DISK.syncDirectory(data.path());
         Files.delete(mark);
@@ -117,7 +118,8 @@ public final class Restore {
 
   /** Deletes only what a restore writes. */
   private static void deleteData(DataDirectory data) throws IOException {
-    for (Path each : List.of(data.journal(), data.snapshots(), data.formatFile())) {
+    Path mark = data.path().resolve(RestoreMark.FILE);
+    for (Path each : List.of(data.journal(), data.snapshots(), data.formatFile(), mark)) {
       if (Files.exists(each)) {
         PrivateDirectory.delete(each);
       }

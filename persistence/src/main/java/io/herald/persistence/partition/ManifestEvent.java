@@ -11,6 +11,13 @@ public sealed interface ManifestEvent {
   /** The partition was created; its first message will have {@code firstOffset}. */
   record PartitionCreated(long firstOffset) implements ManifestEvent {}
 
+  /**
+   * The partition was restored from a backup, and skips the offsets in {@code [from, to)}.
+   *
+   * @param atMillis when it first ran again, since 1970
+   */
+  record PartitionRestored(long atMillis, long from, long to) implements ManifestEvent {}
+
   /** Messages from {@code baseOffset} on go to a new segment; no other segment is open. */
   record SegmentOpened(long segment, long baseOffset) implements ManifestEvent {}
 

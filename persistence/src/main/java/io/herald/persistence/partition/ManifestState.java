@@ -41,10 +41,11 @@ public record ManifestState(
     KeyLog keys,
     long droppedTo,
     List<Segment> replaced,
-    long everSealedBytes) {
+    long everSealedBytes,
+    Restores restores) {
 
   public static final ManifestState EMPTY =
-      new ManifestState(-1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0);
+      new ManifestState(-1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE);
 
   /** Whether the partition has been created. */
   public boolean exists() {
@@ -90,7 +91,20 @@ public record ManifestState(
     if (event instanceof PartitionCreated created) {
       long first = created.firstOffset();
       return new ManifestState(
-          first, segments, channels, first, keys, droppedTo, replaced, everSealedBytes);
+          first, segments, channels, first, keys, droppedTo, replaced, everSealedBytes, restores);
+    }
+    if (event instanceof ManifestEvent.PartitionRestored restored) {
+      Restores all = restores.with(restored);
+      return new ManifestState(
+          firstOffset,
+          segments,
+          channels,
+          heldFrom,
+          keys,
+          droppedTo,
+          replaced,
+          everSealedBytes,
+          all);
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -106,7 +120,8 @@ public record ManifestState(
           keys,
           droppedTo,
           replaced,
-          everSealedBytes + sealed.bytes());
+          everSealedBytes + sealed.bytes(),
+          restores);
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
@@ -117,7 +132,8 @@ public record ManifestState(
           kept.keys(),
           droppedTo,
           replaced,
-          everSealedBytes);
+          everSealedBytes,
+          restores);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -147,16 +163,33 @@ public record ManifestState(
           keys,
           droppedTo,
           replaced,
-          everSealedBytes);
+          everSealedBytes,
+          restores);
     }
     if (event == MessagesReleased.INSTANCE) {
       return new ManifestState(
-          firstOffset, segments, channels, -1, keys, droppedTo, replaced, everSealedBytes);
+          firstOffset,
+          segments,
+          channels,
+          -1,
+          keys,
+          droppedTo,
+          replaced,
+          everSealedBytes,
+          restores);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
       return new ManifestState(
-          firstOffset, segments, channels, heldFrom, keys, upTo, replaced, everSealedBytes);
+          firstOffset,
+          segments,
+          channels,
+          heldFrom,
+          keys,
+          upTo,
+          replaced,
+          everSealedBytes,
+          restores);
     }
     throw new AssertionError("unhandled " + event);
   }
@@ -231,12 +264,13 @@ public record ManifestState(
         keys,
         droppedTo,
         List.copyOf(gone),
-        everSealedBytes);
+        everSealedBytes,
+        restores);
   }
 
   private ManifestState withChannels(Map<ChannelName, Long> changed) {
     Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
     return new ManifestState(
-        firstOffset, segments, all, heldFrom, keys, droppedTo, replaced, everSealedBytes);
+        firstOffset, segments, all, heldFrom, keys, droppedTo, replaced, everSealedBytes, restores);
   }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.StatusExchange.DiskStatus;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
@@ -38,11 +39,16 @@ record Identity(Member self, int changeBytesMax, Optional<Cluster> cluster, bool
    * @param id unlike that of any other cluster, also of one with the same name
    * @param parts the number of Raft groups, which never changes
    * @param founders the members that found it, in the order of {@link Placement#ring}
+   * @param restoredMillis the founder's {@link RestoreMark}, which all nodes need to know
    */
-  record Cluster(String id, int parts, List<Member> founders) {
+  record Cluster(String id, int parts, List<Member> founders, long restoredMillis) {
     /** A cluster that one disk begins. No disk does so twice. */
     static Cluster begin(String name, Member first, List<Member> founders, int nodes) {
-      return new Cluster(name + "/" + first.disk(), Placement.groups(nodes), founders);
+      return new Cluster(name + "/" + first.disk(), Placement.groups(nodes), founders, 0);
+    }
+
+    Cluster restoredAt(long millis) {
+      return new Cluster(id, parts, founders, millis);
     }
 
     RaftGroupId group(int number) {

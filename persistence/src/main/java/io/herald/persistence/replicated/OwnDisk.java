@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -81,8 +82,9 @@ record OwnDisk(ReplicaSettings settings, EmbeddedStore store, StatusExchange sta
               true,
               settings.members(),
               answers);
-      first =
-          first.in(entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason())));
+      Identity.Cluster founded =
+          entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason()));
+      first = first.in(founded.restoredAt(RestoreMark.millis(directory.getParent())));
     }
     Path next = directory.resolveSibling(directory.getFileName() + ".new");
     PrivateDirectory.create(next);

@@ -666,6 +666,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return started.isDone() ? members.nodes() : List.of();
   }
 
+  /** When the data that this cluster was founded with was restored, since 1970; otherwise 0. */
+  public long restoredMillis() {
+    return identity.cluster().map(Cluster::restoredMillis).orElse(0L);
+  }
+
   /** What to change in the settings of this node if they name nodes that have no copy. */
   public Optional<String> staleSeeds() {
     List<Endpoint> members = nodes();

@@ -36,6 +36,9 @@ class ManifestRecordsTest extends GoldenFilesTest {
   static Map<String, Object> samples() {
     return Map.ofEntries(
         Map.entry("PartitionCreated", new PartitionCreated(BASE)),
+        Map.entry(
+            "PartitionRestored",
+            new ManifestEvent.PartitionRestored(1_800_000_000_000L, BASE, 2 * BASE)),
         Map.entry("SegmentOpened", new SegmentOpened(3, BASE)),
         Map.entry(
             "SegmentSealed", new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, INDEX)),
@@ -62,7 +65,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 KEYS,
                 BASE,
                 List.of(),
-                0)),
+                0,
+                Restores.NONE)),
         Map.entry(
             "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
   }

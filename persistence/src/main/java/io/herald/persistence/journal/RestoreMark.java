@@ -1,0 +1,43 @@
+package io.herald.persistence.journal;
+
+import io.herald.config.NodeClock;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+
+/**
+ * The file {@code DIR/restored}, whose modification time says when the store was restored from a
+ * backup. {@link Restore} creates it. After any other way of restoring the operator does, because a
+ * node cannot tell that from a restart. It stays; each partition records that it has seen it.
+ */
+public final class RestoreMark {
+  static final String FILE = "restored";
+
+  private RestoreMark() {}
+
+  /**
+   * The time of the last restore, in milliseconds since 1970; 0 if there was none.
+   *
+   * @throws UncheckedIOException if the file cannot be used
+   */
+  public static long millis(Path dataDirectory) {
+    Path file = dataDirectory.resolve(FILE);
+    try {
+      long marked = Files.getLastModifiedTime(file).toMillis();
+      long now = NodeClock.millis();
+      if (NodeClock.isFuture(marked, now)) { // or every topic would count as older than it
+        Files.setLastModifiedTime(file, FileTime.fromMillis(now));
+        return now;
+      }
+      return marked;
+    } catch (NoSuchFileException none) {
+      return 0;
+    } catch (IOException failure) {
+      throw new UncheckedIOException(
+          "cannot use " + file + ": " + FileTrouble.words(failure), failure);
+    }
+  }
+}
