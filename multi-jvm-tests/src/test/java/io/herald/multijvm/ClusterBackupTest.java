@@ -148,7 +148,7 @@ class ClusterBackupTest {
         .forEach((partition, next) -> assertThat(next).isGreaterThan(issued.get(partition)));
   }
 
-  private static Map<Integer, Long> nextOffsets(BrokerProcess node) {
+  private static Map<Integer, Long> nextOffsets(BrokerProcess node) throws Exception {
     HttpProbe http = new HttpProbe(node.http());
     Map<Integer, Long> next = new TreeMap<>();
     Await.until(
