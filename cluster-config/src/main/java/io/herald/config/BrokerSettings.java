@@ -297,6 +297,15 @@ public record BrokerSettings(
     return 24 * publishKeysMax; // 16 for the key, the rest for differences of offset and time
   }
 
+  /**
+   * A due time that is further ahead than this, in milliseconds, comes from a wrong clock. It is at
+   * least 30 days and an hour, because a stored delay may be from before the limits were lowered.
+   */
+  public long plausibleDelayMillis() {
+    long configured = Math.max(maxDeferTimeout.toMillis(), maxReqTimeout.toMillis());
+    return Math.max(configured, Duration.ofDays(30).toMillis()) + Duration.ofHours(1).toMillis();
+  }
+
   /** How long a client may take for its TLS handshake: 5 s at most, as in nsqd. */
   public Duration tlsHandshakeTimeout() {
     return firstCommandTimeout.compareTo(HANDSHAKE_MAX) < 0 ? firstCommandTimeout : HANDSHAKE_MAX;

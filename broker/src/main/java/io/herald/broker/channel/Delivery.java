@@ -131,6 +131,7 @@ final class Delivery {
     this.batches = new BatchSource(context, ledger, foreign, deferred);
     this.oldest = new OldestMessage(context, ledger, times, this.stats);
     this.redeliveries = new MessageFetch(context, new Redelivered());
+    ledger.limitDelays(context.shared().broker().plausibleDelayMillis(), NodeClock.millis());
     this.spans = new SpanReader(context, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
   }

@@ -210,6 +210,15 @@ public final class ChannelLedger {
     newMessages.ttl(millis);
   }
 
+  /**
+   * Sets the longest delay that a client can have asked for. A due time that is further ahead comes
+   * from a wrong clock, so its message is due now.
+   */
+  public void limitDelays(long maxMillis, long nowMillis) {
+    redeliveries.limitDelays(maxMillis, nowMillis, changes);
+    parked.timeIs(nowMillis);
+  }
+
   // ---- memory
 
   /** Limits how many more messages the ledger takes; it gives up none that it has. */
@@ -335,7 +344,8 @@ public final class ChannelLedger {
       skip(offset);
       changes.skipped(offset, offset + 1);
       return false;
-    } else if (dueMillis <= nowMillis || messages.attempts(slot) > 0) {
+    } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
+        || messages.attempts(slot) > 0) {
       return true;
     }
     redeliveries.deferAnew(offset, dueMillis);

@@ -3,6 +3,7 @@ package io.herald.broker.delivery;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.PriorityQueue;
+import java.util.function.LongBinaryOperator;
 
 /** Deferred offsets, in a binary min-heap ordered by due time and offset. */
 final class DeferredQueue {
@@ -100,6 +101,18 @@ final class DeferredQueue {
       }
     }
     size = kept;
+    reorder();
+  }
+
+  /** Gives each entry the due time that {@code change} returns for its offset and due time. */
+  void changeDues(LongBinaryOperator change) {
+    for (int i = 0; i < size; i++) {
+      dues[i] = change.applyAsLong(offsets[i], dues[i]);
+    }
+    reorder();
+  }
+
+  private void reorder() {
     for (int i = size / 2 - 1; i >= 0; i--) {
       siftDown(i, dues[i], offsets[i]);
     }

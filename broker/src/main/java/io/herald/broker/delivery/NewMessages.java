@@ -121,7 +121,11 @@ final class NewMessages implements Dispatcher.Allotment {
   }
 
   /** Takes a message that was published as deferred, unless it is due and capacity is lacking. */
-  private boolean takeDeferred(long offset, long due, long publishedMillis) {
+  private boolean takeDeferred(long offset, long storedDue, long publishedMillis) {
+    long due = redeliveries.capped(storedDue, now);
+    if (due != storedDue) {
+      parked.close(); // by its stored time, the message would belong to the open span
+    }
     if (!limits.isOrdered() && parked.park(offset, due, now)) {
       return true;
     } else if (isExpired(Math.max(publishedMillis, due), now)) {

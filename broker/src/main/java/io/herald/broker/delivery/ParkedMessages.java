@@ -67,6 +67,7 @@ public final class ParkedMessages {
   private DeferredSpan open; // the last span, while it may grow; otherwise null
   private DeferredSpan added; // to the open span in the current offer; null = nothing
   private long outsideDueMillis; // messages since the open span began, up to this, are not in it
+  private long checkedMillis; // when scans were last considered
   private Scan scan; // null = none is in progress, or its result is void
   private OffsetRanges unstored = OffsetRanges.EMPTY;
 
@@ -203,12 +204,24 @@ public final class ParkedMessages {
     return Math.min(Math.min(LOAD_MIN, limits.after()), redeliveries.pressure.activeMax);
   }
 
+  void timeIs(long nowMillis) {
+    checkedMillis = nowMillis;
+  }
+
+  private boolean hasWrongTime(DeferredSpan span) {
+    return redeliveries.capped(span.dueMillis(), checkedMillis) != span.dueMillis();
+  }
+
+  private DeferredSpan next() {
+    return hasWrongTime(byDue.last()) ? byDue.last() : byDue.first();
+  }
+
   /** When the next scan should begin; Long.MAX_VALUE = not before something else has changed. */
   private long nextScanMillis() {
     if (isEmpty() || scan != null) {
       return Long.MAX_VALUE;
     }
-    long due = byDue.first().dueMillis();
+    long due = redeliveries.capped(next().dueMillis(), checkedMillis);
     if (room() >= loadMin()) {
       return due - LEAD_MILLIS;
     }
@@ -228,12 +241,15 @@ public final class ParkedMessages {
    * the outcome with {@link #load} or {@link #abandon}.
    */
   public Scan beginScan(long nowMillis) {
+    timeIs(nowMillis);
     if (nextScanMillis() > nowMillis) {
       return null;
     }
-    DeferredSpan span = byDue.first();
+    DeferredSpan span = next();
     int room = room();
-    if (room < loadMin()) {
+    if (hasWrongTime(span)) {
+      scan = new Scan(span, Long.MAX_VALUE, Math.max(room, loadMin()), Long.MAX_VALUE, 0);
+    } else if (room < loadMin()) {
       scan = new Scan(span, nowMillis, loadMin(), nowMillis, 0);
     } else {
       long ahead = (span.lastDueMillis() - nowMillis) / HORIZON_PARTS;
@@ -266,7 +282,8 @@ public final class ParkedMessages {
     List<DeferredSpan> taken = done.take();
     messages.insertDeferred(taken.stream().mapToLong(DeferredSpan::from).toArray());
     for (DeferredSpan message : taken) {
-      redeliveries.deferAnew(message.from(), message.dueMillis());
+      redeliveries.deferAnew(
+          message.from(), redeliveries.capped(message.dueMillis(), checkedMillis));
       changes.changed(message.from());
       outsideDueMillis =
           isOpen(done.span) ? Math.max(outsideDueMillis, message.dueMillis()) : outsideDueMillis;

@@ -63,6 +63,7 @@ final class Redeliveries {
   final DeferredQueue deferred = new DeferredQueue();
   MemoryPressure pressure = MemoryPressure.NONE;
   private int untriedDeferred; // deferred messages that were never delivered
+  private long delayMaxMillis = Long.MAX_VALUE;
   private long owed; // deliveries to others before the next message that has failed
   private long readMillis; // when the newest message that was offered was published
   private boolean isTurnOfNew; // while consumers filter
@@ -249,6 +250,25 @@ final class Redeliveries {
       messages.state(messages.find(offset), WAITING);
       failed.queue.addLast(offset);
     }
+  }
+
+  void limitDelays(long maxMillis, long now, CursorChanges changes) {
+    delayMaxMillis = maxMillis;
+    deferred.changeDues(
+        (offset, due) -> {
+          if (capped(due, now) == due) {
+            return due;
+          }
+          int slot = messages.find(offset);
+          messages.slots(slot).time[UnfinishedMessages.index(slot)] = now;
+          changes.changed(offset);
+          return now;
+        });
+  }
+
+  /** A due time, or the current time if it must have come from a wrong clock. */
+  long capped(long due, long now) {
+    return due - now > delayMaxMillis ? now : due;
   }
 
   /** Defers a message as if it were new. */

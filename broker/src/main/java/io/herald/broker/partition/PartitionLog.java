@@ -586,7 +586,9 @@ final class PartitionLog {
 
   /** The deferred messages that were published since the partition was started. */
   List<DeferredSpan> deferrals() {
-    return deferrals.spans(0, NodeClock.millis());
+    long now = NodeClock.millis();
+    long latest = now + shared.broker().plausibleDelayMillis();
+    return deferrals.spans(0, now).stream().filter(span -> span.lastDueMillis() <= latest).toList();
   }
 
   /** Closes the current segment and opens the next one; appends wait in the meantime. */

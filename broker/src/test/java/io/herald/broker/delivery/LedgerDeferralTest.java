@@ -3,6 +3,7 @@ package io.herald.broker.delivery;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
+import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -82,6 +83,34 @@ class LedgerDeferralTest extends LedgerByHand {
   void aMessagePublishedForLaterNeedsNoRoom() {
     assertThat(offer(1, 0, NOW + 100)).isEqualTo(1);
     assertThat(ledger.deferredCount()).isEqualTo(1);
+  }
+
+  /** In memory, parked, requeued and unread, while the clock was a year ahead. */
+  @Test
+  void dueTimesOfAWrongClockAreNotWaitedFor() {
+    long wrong = NOW + 31_536_000_000L;
+    Limits limits = new Limits(3, 900_000, 3_600_000, false, new Limits.Parking(1, 10, 100));
+    ledger = new ChannelLedger(limits, CursorState.START, new Random(1));
+    long[] dues = {wrong + 9, wrong + 9, wrong + 9, NOW + 9, wrong + 9};
+    Deferrals all = new Deferrals(new long[] {1, 2, 3, 4, 5}, dues);
+    consumer(1, 10);
+    ledger.offer(0, 4, all, wrong, wrong, sink);
+    ledger.requeue(1, 0, 9, wrong);
+
+    ledger = new ChannelLedger(limits, flushed(CursorState.START), new Random(1));
+    ledger.limitDelays(3_600_000, NOW);
+    consumer(1, 10);
+    delivered.clear();
+    ledger.offer(4, 2, all, NOW, NOW, sink);
+    assertThat(ledger.nextWakeMillis()).isLessThanOrEqualTo(NOW);
+    ParkedMessages.Scan scan = ledger.parked().beginScan(NOW);
+    scan.add(new MessageBatch(0, 6, new byte[0], 0, 0, all));
+    assertThat(ledger.parked().load(scan)).isZero();
+    for (long offset : ledger.takeRedeliveries(10, false, NOW)) {
+      assertThat(ledger.admit(offset, true, all.dueMillisOf(offset), NOW)).isTrue();
+      ledger.redeliver(offset, NOW, NOW, again);
+    }
+    assertThat(delivered).containsOnly("1:5+1", "1:0 x2", "1:1 x1", "1:2 x1", "1:3 x1");
   }
 
   @Test

@@ -27,6 +27,7 @@ class PartitionLogTest {
     try (PartitionWorld world =
         PartitionWorld.embedded(
             directory, "orders#ephemeral", PartitionWorld.Limits.WIDE, "--mem-queue-size=2")) {
+      long later = System.currentTimeMillis() + 86_400_000;
       TestProbe<List<DeferredSpan>> known = world.kit.createTestProbe();
       world.kit.spawn(
           Behaviors.<TopicPartition.Command>setup(
@@ -38,9 +39,9 @@ class PartitionLogTest {
                         log.manifestReplied(replied.reply());
                       } else if (message instanceof TopicPartition.SegmentRecovered recovered) {
                         log.segmentRecovered(recovered);
-                        log.written(log.write(deferred(log.tail(), Long.MAX_VALUE))); // dropped
+                        log.written(log.write(deferred(log.tail(), later))); // dropped
                         log.written(log.write(deferred(log.tail(), 1))); // due
-                        log.written(log.write(deferred(log.tail(), Long.MAX_VALUE)));
+                        log.written(log.write(deferred(log.tail(), later)));
                         known.ref().tell(log.deferrals());
                         log.housekeep(log.tail(), upTo -> {});
                         known.ref().tell(log.deferrals());
