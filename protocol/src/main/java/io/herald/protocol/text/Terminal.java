@@ -13,7 +13,10 @@ public final class Terminal {
 
   /** Whether both standard input and standard output are a terminal. */
   public static boolean isInteractive() {
-    Console console = System.console();
+    return isTerminal(System.console());
+  }
+
+  private static boolean isTerminal(Console console) {
     try { // from Java 22 on, there may be a console without a terminal
       return console != null && (boolean) Console.class.getMethod("isTerminal").invoke(console);
     } catch (NoSuchMethodException olderJava) {
