@@ -6,12 +6,15 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.PendingDeadLetters;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.Published;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.Topics;
+import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -60,6 +63,8 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
   private Headers.Builder headers = new Headers.Builder(); // copied from the messages
   private final List<Long> offsets = new ArrayList<>(); // of the dead letters
   private int bytes;
+  private long reservedBytes; // of ClientMemory, like other publishes
+  private boolean isShortOfMemory;
 
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
     this.context = context;
@@ -85,10 +90,9 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     if (isStopped || isPublishing || fetch.isBusy()) {
       return;
     }
-    letters.clear();
-    headers = new Headers.Builder();
     offsets.clear();
     bytes = 0;
+    isShortOfMemory = false;
     fetch.begin(deadLetters.take(MESSAGES_MAX));
   }
 
@@ -97,11 +101,13 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     if (!deadLetters.isUnderWay(offset)) {
       return;
     }
-    if (bytes >= BYTES_MAX) {
+    byte[] frames = batch.bytes();
+    String json = batch.metadata().headers().of(offset);
+    int size = MessageFrame.next(frames, position) - position + json.length();
+    if (bytes >= BYTES_MAX || !reserve((long) bytes + size)) {
       deadLetters.giveBack(offset);
       return;
     }
-    byte[] frames = batch.bytes();
     int bodyAt = position + MessageFrame.HEADER_BYTES;
     DeadLetter letter =
         DeadLetter.of(
@@ -118,11 +124,28 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
       deferCircular(offset, letter);
       return;
     }
-    String json = batch.metadata().headers().of(offset);
     headers.add(Headers.ofFirst(json), letters.size());
     letters.add(letter.toJson());
     bytes += letter.body().length + json.length();
     offsets.add(offset);
+  }
+
+  /** Reserves memory for a round of this size, whose letters are a third larger than messages. */
+  private boolean reserve(long roundBytes) {
+    if (!isShortOfMemory && roundBytes > ClientMemory.SHORT_BYTES) {
+      ClientMemory memory = ClientMemory.ofThisProcess();
+      long wanted = Math.min(ClientMemory.ofPublish(roundBytes * 4 / 3, 1), memory.bytesMax() / 2);
+      long more = Math.max(0, wanted - reservedBytes);
+      isShortOfMemory = !memory.publishes().tryTake(more);
+      reservedBytes += isShortOfMemory ? 0 : more;
+    }
+    return !isShortOfMemory;
+  }
+
+  /** Releases the memory of the current round; also called when the channel has stopped. */
+  void release() {
+    ClientMemory.ofThisProcess().publishes().giveBack(reservedBytes);
+    reservedBytes = 0;
   }
 
   /** Leaves a dead letter in this channel, because the dead-letter topics may form a circle. */
@@ -156,12 +179,17 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
 
   @Override
   public void roundEnded() {
-    if (letters.isEmpty()) {
-      return;
-    }
-    isPublishing = true;
     TopicName to = deadLetterTopic;
-    context.when(publish(to, List.copyOf(letters)), (done, failure) -> published(to, failure));
+    isPublishing = !letters.isEmpty() || isShortOfMemory;
+    if (!letters.isEmpty()) {
+      context.when(publish(to, List.copyOf(letters)), (done, failure) -> published(to, failure));
+      letters.clear();
+      headers = new Headers.Builder();
+    } else if (isShortOfMemory) {
+      published(to, new BrokerException(Reason.NOT_AVAILABLE, "the memory for publishes is full"));
+    } else {
+      release();
+    }
   }
 
   /**
@@ -191,6 +219,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
   }
 
   private void published(TopicName to, Throwable failure) {
+    release();
     if (failure == null) {
       if (!pause.isZero()) {
         context.log().info("{}: publishing dead letters to topic {} works again", spec, to);
