@@ -180,9 +180,10 @@ public final class NodeClock {
   public static void save(Path file) {
     long now = nanos();
     if (!isInDoubt() && node.jump == null) {
-      ByteBuffer saved = ByteBuffer.allocate(FILE_BYTES).putLong(now).putLong(node.steadyNanos());
+      byte[] saved =
+          ByteBuffer.allocate(FILE_BYTES).putLong(now).putLong(node.steadyNanos()).array();
       try {
-        Files.write(file, saved.array(), CREATE, WRITE);
+        Files.write(file, saved, CREATE, WRITE);
       } catch (IOException failure) {
         // The next start sees a longer downtime, which only delays expiry.
       }

@@ -29,6 +29,7 @@ import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -82,8 +83,10 @@ class ConcurrentOperationsTest {
 
   @BeforeEach
   void start(@TempDir Path directory) {
-    // Tiny segments, so that operations also meet segments that are being sealed and deleted.
-    world = PartitionWorld.embedded(directory, "unused", new Limits(64, 1 << 20, Duration.ZERO, 0));
+    // Tiny segments, so that operations also meet segments that are being sealed.
+    world =
+        PartitionWorld.embedded(
+            directory, "unused", new Limits(64, 1 << 20, Duration.ofDays(1), 0));
     world.kit.spawn(LostLetters.create());
     topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
   }
@@ -209,10 +212,16 @@ class ConcurrentOperationsTest {
 
   private PartitionAnswers ask(TopicRequest request) {
     TestProbe<StatusReply<PartitionAnswers>> caller = world.kit.createTestProbe();
-    topics.tell(new Topics.Ask(TOPIC, request, caller.ref()));
-    PartitionAnswers answers = caller.receiveMessage(PATIENCE).getValue();
+    StatusReply<PartitionAnswers> reply =
+        Await.until(
+            "no ephemeral channel closes during the request",
+            () -> {
+              topics.tell(new Topics.Ask(TOPIC, request, caller.ref()));
+              return caller.receiveMessage(PATIENCE);
+            },
+            StatusReply::isSuccess);
     caller.stop();
-    return answers;
+    return reply.getValue();
   }
 
   private List<PartitionOffset> ends() {

@@ -19,7 +19,8 @@ final class DeltaBudget {
 
   /** Whether a change of this size may be sent as a delta; if so, deducts it. */
   boolean take(int bytes, Instant now) {
-    if (!now.isBefore(windowEnd)) {
+    if (!now.isBefore(windowEnd)
+        || now.plus(WINDOW).plus(WINDOW).isBefore(windowEnd)) { // or a step back
       windowEnd = now.plus(WINDOW);
       bytesLeft = BYTES_MAX;
     }
