@@ -64,6 +64,7 @@ class EveryMessageHasItsPlaceTest {
           "TopicPartition$SegmentWriteFailed",
           "TopicPartition$SegmentWritten",
           "TopicPartition$Resumed",
+          "TopicPartition$Housekeeping",
           "Channel$Resumed",
           "Topic$Detached",
           "Topic$Drain",
