@@ -23,7 +23,6 @@ import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.TailCache;
 import io.herald.broker.placement.LoadMeter;
 import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.Published;
@@ -44,6 +43,7 @@ import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
@@ -72,9 +72,6 @@ import java.util.stream.Stream;
  */
 public final class LocalBroker implements Broker {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
-
-  /** The part of the heap for the newest messages of all topics. */
-  private static final int CACHE_SHARE = 16;
 
   /**
    * Just shorter than the timeout of HTTP requests, so that these can be answered with the reason.
@@ -170,7 +167,8 @@ public final class LocalBroker implements Broker {
         store.purge(),
         directory,
         stats,
-        new TailCache.Budget(Runtime.getRuntime().maxMemory() / CACHE_SHARE),
+        new TopicHeap(stats, HeapBudget.TOPICS, settings.store().store().isShared()),
+        HeapBudget.CACHE,
         reserve,
         store.query(CurrentEventsByPersistenceIdQuery.class),
         listener,
@@ -206,6 +204,7 @@ public final class LocalBroker implements Broker {
 
   /** Waits for stored topics, so that graphs do not begin with an empty node. */
   private void sample() {
+    shared.heap().count(System.nanoTime());
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
       stats

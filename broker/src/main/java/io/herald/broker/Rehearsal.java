@@ -12,15 +12,16 @@ import io.herald.broker.connection.ConnectionContext;
 import io.herald.broker.connection.Connections;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.partition.TailCache;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.topic.KnownChannels;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.persistence.PersistencePlugins;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -56,6 +57,7 @@ public final class Rehearsal implements AutoCloseable {
   /** Opens a free port of 127.0.0.1. */
   static CompletionStage<Rehearsal> start(
       ActorSystem<?> system, EventLoops loops, TopicContext node, Optional<ServerTls> tls) {
+    BrokerStats stats = new BrokerStats(Instant.now());
     TopicContext own =
         new TopicContext(
             node.broker(),
@@ -64,8 +66,9 @@ public final class Rehearsal implements AutoCloseable {
             Optional.empty(),
             node.purge(),
             new TopicDirectory(),
-            new BrokerStats(Instant.now()),
-            new TailCache.Budget(CACHE_BYTES),
+            stats,
+            new TopicHeap(stats, new HeapBudget("rehearsal", Long.MAX_VALUE), false),
+            new HeapBudget("rehearsal", CACHE_BYTES),
             node.reserve(),
             node.history(),
             TopicListener.NOBODY,

@@ -2,8 +2,8 @@ package io.herald.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.ClientMemory.Line;
-import io.herald.config.ClientMemory.Place;
+import io.herald.config.HeapBudget.Line;
+import io.herald.config.HeapBudget.Place;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;

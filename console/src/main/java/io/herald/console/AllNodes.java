@@ -94,7 +94,9 @@ public final class AllNodes {
   }
 
   CompletionStage<HttpResponse> addOwnerStats(Visitor caller, HttpResponse own) {
-    return nodes.read(own).thenCompose(reply -> OwnerStats.add(nodes, caller, reply));
+    return nodes
+        .read(caller.memory(), own)
+        .thenCompose(reply -> OwnerStats.add(nodes, caller, reply));
   }
 
   /** Asks the nodes; fails if none has an answer. */

@@ -8,7 +8,6 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.MediaTypes;
 import akka.http.javadsl.model.headers.RawHeader;
-import akka.japi.function.Function;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
@@ -36,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -178,7 +178,9 @@ public final class ConsoleSite implements HttpSite {
 
   private void checkNodes() {
     fresh()
-        .thenCompose(known -> views.checkNodes(!gate.wantsTokens()))
+        .thenCompose(
+            known ->
+                metered(HttpRequest.create(), own -> views.checkNodes(own, !gate.wantsTokens())))
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
@@ -225,7 +227,7 @@ public final class ConsoleSite implements HttpSite {
   @Override
   public CompletionStage<HttpResponse> handle(HttpRequest request) {
     return fresh()
-        .thenCompose(known -> route(request))
+        .thenCompose(known -> metered(request, this::route))
         .whenComplete((made, failure) -> expire(request))
         .exceptionally(failure -> refusal(request, failure))
         .thenApply(made -> made.addHeaders(SAFETY));
@@ -241,8 +243,12 @@ public final class ConsoleSite implements HttpSite {
       check(gate.foreignPage(request));
       Visitor visitor = Visitor.of(request, gate);
       answer =
-          body(request, DECLARATION_BYTES_MAX)
-              .thenComposeAsync(body -> allNodes.ask(visitor, body), runtime.executor());
+          withBody(
+              request,
+              DECLARATION_BYTES_MAX,
+              body ->
+                  metered(
+                      request, once -> allNodes.ask(new Visitor(once, visitor.caller()), body)));
     } catch (RuntimeException refusal) {
       request.discardEntityBytes(runtime.materializer());
       answer = CompletableFuture.failedStage(refusal);
@@ -254,7 +260,14 @@ public final class ConsoleSite implements HttpSite {
   CompletionStage<HttpResponse> addOwnerStats(HttpRequest request, HttpResponse own) {
     return own.status().isFailure()
         ? completedFuture(own)
-        : allNodes.addOwnerStats(Visitor.of(request, gate), own);
+        : metered(request, once -> allNodes.addOwnerStats(Visitor.of(once, gate), own))
+            .exceptionally(failure -> Answer.problem(HttpError.of(failure)));
+  }
+
+  /** Runs work that asks nodes; their answers count as memory of clients until it is done. */
+  private <T> CompletionStage<T> metered(
+      HttpRequest request, Function<HttpRequest, CompletionStage<T>> work) {
+    return AnswerMemory.during(request, runtime.memory().budget(), work);
   }
 
   /** Refreshes the list of nodes of a standalone console. */
@@ -329,18 +342,21 @@ public final class ConsoleSite implements HttpSite {
             .thenApply(body -> Answer.json(new byte[0]).addHeader(sessions.end(request)));
       default:
         Visitor visitor = visitor(request); // strangers cannot fill the memory with their bodies
-        return runtime
-            .memory()
-            .publishes()
-            .spend(
-                request.entity().getContentLengthOption().orElse(BODY_BYTES_MAX),
-                runtime.executor(),
-                gone -> {}, // it has begun to send
-                place ->
-                    body(request, BODY_BYTES_MAX)
-                        .thenComposeAsync(
-                            body -> change(visitor, first, rest, body), runtime.executor()));
+        return withBody(request, BODY_BYTES_MAX, body -> change(visitor, first, rest, body));
     }
+  }
+
+  /** Reads a body as soon as there is memory for it, and holds that until it has been used. */
+  private CompletionStage<HttpResponse> withBody(
+      HttpRequest request, long bytesMax, Function<byte[], CompletionStage<HttpResponse>> work) {
+    return runtime
+        .memory()
+        .publishes()
+        .spend(
+            Math.min(bytesMax, request.entity().getContentLengthOption().orElse(bytesMax)),
+            runtime.executor(),
+            gone -> {}, // it has begun to send
+            place -> body(request, bytesMax).thenComposeAsync(work, runtime.executor()));
   }
 
   private CompletionStage<HttpResponse> answer(HttpRequest request, String first, String rest) {
@@ -474,7 +490,7 @@ public final class ConsoleSite implements HttpSite {
    * Replaces an answer that equals the previous one by a short event: answers can be long. So only
    * a checksum of the previous one is kept.
    */
-  private static Function<ByteString, Iterable<ByteString>> changed() {
+  private static akka.japi.function.Function<ByteString, Iterable<ByteString>> changed() {
     AtomicLong last = new AtomicLong();
     return event -> {
       CRC32C sum = new CRC32C();
@@ -490,7 +506,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<ByteString> event(
       HttpRequest request, Views.View view, QueryParameters query) {
     return fresh()
-        .thenCompose(known -> view.answer(visitor(request), query))
+        .thenCompose(known -> metered(request, once -> view.answer(visitor(once), query)))
         .handleAsync(
             (record, failure) ->
                 failure == null

@@ -54,7 +54,7 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
             ? routes.get().refusal(request, caller, body)
             : Optional.of(Answer.error(new HttpError(404, "NOT_FOUND")));
     if (refusal.isPresent()) {
-      return completedFuture(Reply.of(refusal.get()));
+      return completedFuture(Reply.of(refusal.get(), visitor.memory()));
     }
     boolean isStats = request.getUri().getPathString().equals(OwnerStats.PATH);
     return completedFuture(node)
@@ -88,7 +88,7 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
       producers.forEach(producer -> retain(producer.path("pub_counts"), "topic", caller));
       producers.removeIf(producer -> producer.path("pub_counts").isEmpty());
     }
-    return new Reply(reply.status(), HeraldJson.write(stats));
+    return new Reply(reply.status(), HeraldJson.write(stats), reply.memory());
   }
 
   private static void retain(JsonNode list, String topicField, Caller caller) {

@@ -10,6 +10,7 @@ import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HeraldJson;
@@ -19,6 +20,7 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
+import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.WholeAnswer;
 import java.io.IOException;
@@ -64,6 +66,12 @@ final class Nodes {
 
   private static final int FORBIDDEN = 403;
 
+  /** The buffers of a request to another node. This also limits the number of sockets. */
+  private static final int EXCHANGE_BYTES = 64 << 10;
+
+  /** Nodes come and go, so what is remembered of them is forgotten when it is this much. */
+  private static final int REMEMBERED_MAX = 10_000;
+
   private final HttpRuntime runtime;
   private final Place place;
   private final boolean isAlone;
@@ -94,11 +102,20 @@ final class Nodes {
     }
   }
 
-  record Reply(int status, byte[] body) {
+  /**
+   * A node's answer, whose body is charged to a request's memory.
+   *
+   * @throws HttpError if it does not fit
+   */
+  record Reply(int status, byte[] body, AnswerMemory memory) {
+    Reply {
+      memory.take(body.length);
+    }
+
     /** A refusal of this node, whose body is in memory. */
-    static Reply of(akka.http.javadsl.model.HttpResponse refusal) {
+    static Reply of(akka.http.javadsl.model.HttpResponse refusal, AnswerMemory memory) {
       HttpEntity.Strict body = (HttpEntity.Strict) refusal.entity();
-      return new Reply(refusal.status().intValue(), body.getData().toArray());
+      return new Reply(refusal.status().intValue(), body.getData().toArray(), memory);
     }
 
     boolean isOk() {
@@ -107,6 +124,7 @@ final class Nodes {
 
     /** The body as JSON, or as a text if it is none. */
     JsonNode json() {
+      memory.take(AnswerMemory.treeBytes(body));
       try {
         return HeraldJson.MAPPER.readTree(body);
       } catch (IOException text) {
@@ -475,20 +493,21 @@ final class Nodes {
 
   /** Hands a request to endpoints of this node. */
   CompletionStage<Reply> ask(HttpSite site, HttpRequest request) {
-    return site.handle(request).thenCompose(this::read);
+    return site.handle(request).thenCompose(answer -> read(AnswerMemory.of(request), answer));
   }
 
-  CompletionStage<Reply> read(akka.http.javadsl.model.HttpResponse answer) {
+  CompletionStage<Reply> read(AnswerMemory memory, akka.http.javadsl.model.HttpResponse answer) {
     return answer
         .entity()
         .toStrict(LONG_TIMEOUT.toMillis(), runtime.materializer())
         .thenApplyAsync(
-            whole -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe()),
+            whole -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe(), memory),
             runtime.executor());
   }
 
   private CompletionStage<Reply> askOther(
       Node node, Visitor visitor, String method, String target, byte[] body, Duration timeout) {
+    forgetIfMany();
     Silence silence = silent.get(node.name());
     if (silence != null && silence.isYoungerThan(SILENT_FOR) && timeout.equals(SHORT_TIMEOUT)) {
       return CompletableFuture.failedStage(silence.reason());
@@ -496,10 +515,10 @@ final class Nodes {
     Duration limit =
         isSilent(node) ? SHORT_TIMEOUT : timeout; // others should not wait a minute for it
     String credentials = credentials(node, visitor);
-    return httpsPort(node, credentials, limit)
+    return httpsPort(node, visitor, credentials, limit)
         .thenCompose(
             httpsPort ->
-                send(node, httpsPort, target, credentials, method, body, limit)
+                send(node, visitor, httpsPort, target, credentials, method, body, limit)
                     .thenCompose(
                         reply -> {
                           int wanted = httpsPort(reply);
@@ -507,7 +526,8 @@ final class Nodes {
                             return CompletableFuture.completedFuture(reply);
                           }
                           httpsPorts.put(node.name(), wanted);
-                          return send(node, wanted, target, credentials, method, body, limit);
+                          return send(
+                              node, visitor, wanted, target, credentials, method, body, limit);
                         }));
   }
 
@@ -524,13 +544,14 @@ final class Nodes {
    * yet, it is found out before credentials cross the network in the clear; and a node is probed
    * before a request that may take long, so that no visitor waits a minute for a node that is down.
    */
-  private CompletionStage<Integer> httpsPort(Node node, String credentials, Duration limit) {
+  private CompletionStage<Integer> httpsPort(
+      Node node, Visitor visitor, String credentials, Duration limit) {
     Integer known = httpsPorts.get(node.name());
     int port = known == null ? 0 : known;
     if (limit.equals(SHORT_TIMEOUT) && (known != null || credentials.isEmpty())) {
       return CompletableFuture.completedFuture(port);
     }
-    return send(node, port, "/ping", "", "GET", new byte[0], SHORT_TIMEOUT)
+    return send(node, visitor, port, "/ping", "", "GET", new byte[0], SHORT_TIMEOUT)
         .thenApply(
             reply -> {
               int wanted = port == 0 ? httpsPort(reply) : port;
@@ -545,6 +566,7 @@ final class Nodes {
 
   private CompletionStage<Reply> send(
       Node node,
+      Visitor visitor,
       int httpsPort,
       String target,
       String credentials,
@@ -559,12 +581,15 @@ final class Nodes {
     if (!credentials.isEmpty()) {
       request.header("Authorization", credentials);
     }
-    return WholeAnswer.to(client.get(), request.build(), HttpResponse.BodyHandlers.ofByteArray())
+    return receive(request.build())
         .handleAsync(
             (answer, failure) -> {
               if (failure == null) {
                 silent.remove(node.name());
-                return new Reply(answer.statusCode(), answer.body());
+                return new Reply(answer.statusCode(), answer.body(), visitor.memory());
+              }
+              if (HttpError.rootOf(failure) instanceof HttpError shortage) {
+                throw shortage; // which is not that node's fault
               }
               httpsPorts.remove(node.name()); // it may have been started anew
               HttpError reason = reason(HttpError.rootOf(failure), timeout);
@@ -572,6 +597,31 @@ final class Nodes {
               throw reason;
             },
             runtime.executor());
+  }
+
+  /** Sends a request, and charges its answer to the budget while it arrives. */
+  private CompletionStage<HttpResponse<byte[]>> receive(java.net.http.HttpRequest request) {
+    HeapBudget budget = runtime.memory().budget();
+    AnswerMemory memory = new AnswerMemory(budget);
+    BoundedBody.Limit limit =
+        bytes -> {
+          BoundedBody.require(bytes, AnswerMemory.bodyBytesMax(budget));
+          memory.growTo(EXCHANGE_BYTES / 2 + 2 * bytes); // its parts, and then one array
+        };
+    return CompletableFuture.completedFuture(request)
+        .thenCompose(
+            built -> {
+              memory.take(EXCHANGE_BYTES);
+              return WholeAnswer.to(client.get(), built, head -> new BoundedBody(limit));
+            })
+        .whenComplete((answer, failure) -> memory.close());
+  }
+
+  private void forgetIfMany() {
+    if (silent.size() + httpsPorts.size() > REMEMBERED_MAX) {
+      silent.clear();
+      httpsPorts.clear();
+    }
   }
 
   private static java.net.http.HttpRequest.Builder begin(Node node, int httpsPort, String target) {

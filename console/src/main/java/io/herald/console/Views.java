@@ -309,11 +309,11 @@ final class Views {
    *
    * @param mayAskOthers whether other nodes answer without a token
    */
-  CompletionStage<?> checkNodes(boolean mayAskOthers) {
+  CompletionStage<Void> checkNodes(HttpRequest own, boolean mayAskOthers) {
     if (!mayAskOthers && nodes.all().size() > 1) {
       return completedFuture(null);
     }
-    return figures(new Visitor(HttpRequest.create(), Caller.ANYBODY))
+    return figures(new Visitor(own, Caller.ANYBODY))
         .thenAccept(
             figures -> {
               Instant now = Instant.now();

@@ -55,6 +55,11 @@ record Visitor(HttpRequest request, Caller caller) {
     return request.getHeader(AUTHORIZATION).map(HttpHeader::value).orElse("");
   }
 
+  /** What the nodes' answers for this visitor are charged to. */
+  AnswerMemory memory() {
+    return AnswerMemory.of(request);
+  }
+
   /** The request's parameters as they were sent. */
   String rawQuery() {
     return request.getUri().rawQueryString().orElse("");
@@ -92,6 +97,7 @@ record Visitor(HttpRequest request, Caller caller) {
     if (!credentials().isEmpty()) {
       ask = ask.addHeader(RawHeader.create("Authorization", credentials()));
     }
+    ask = copy(AnswerMemory.OF_REQUEST, ask);
     return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
   }
 

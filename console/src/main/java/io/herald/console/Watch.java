@@ -1,6 +1,7 @@
 package io.herald.console;
 
 import io.herald.broker.Broker;
+import io.herald.config.HeapBudget;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.http.answer.HeraldJson;
@@ -12,6 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 
 /**
  * Reads the nodes' counters at most once a second, however many pages are open, and retains older
@@ -25,6 +27,9 @@ final class Watch {
 
   private static final long FORGOTTEN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+  /** Heap for the counters of one topic or channel. */
+  private static final int ROW_BYTES = 300;
+
   private final Nodes nodes;
   private final Optional<Broker> broker;
   private final Map<Key, Seen> seen = new HashMap<>();
@@ -32,8 +37,12 @@ final class Watch {
   /** Nodes may show different callers different topics. */
   private record Key(String node, String credentials) {}
 
-  /** A node's counters at one moment of the monotonic clock. */
-  private record Moment(NodeFigures figures, long nanos) {}
+  /**
+   * A node's counters at one moment of the monotonic clock.
+   *
+   * @param bytes the heap that they take; 0 for this node, whose topics are limited
+   */
+  private record Moment(NodeFigures figures, long nanos, long bytes) {}
 
   /** What is known of a node: the newest answer, and two older ones. */
   private static final class Seen {
@@ -41,6 +50,23 @@ final class Watch {
     private long askedNanos;
     private Moment base;
     private Moment next;
+    private long bytes; // taken from HeapBudget.CONSOLE
+
+    /** Reserves memory for keeping this moment and the older ones. */
+    boolean tryKeep(Moment now) {
+      long wanted =
+          now.bytes
+              + Math.max(now.bytes, next == null ? 0 : next.bytes)
+              + Math.max(next == null ? 0 : next.bytes, base == null ? 0 : base.bytes);
+      release();
+      bytes = HeapBudget.CONSOLE.tryTake(wanted) ? wanted : 0;
+      return bytes == wanted;
+    }
+
+    void release() {
+      HeapBudget.CONSOLE.add(-bytes);
+      bytes = 0;
+    }
 
     /** The older moment, at least {@link #BASE_NANOS} old if there is one. */
     Observation observe(Moment now) {
@@ -83,7 +109,9 @@ final class Watch {
     long now = System.nanoTime();
     CompletableFuture<Moment> answer;
     synchronized (seen) {
-      seen.values().removeIf(old -> now - old.askedNanos > FORGOTTEN_NANOS);
+      Predicate<Seen> isOld = old -> now - old.askedNanos > FORGOTTEN_NANOS;
+      seen.values().stream().filter(isOld).forEach(Seen::release);
+      seen.values().removeIf(isOld);
       Seen known = seen.computeIfAbsent(key, any -> new Seen());
       if (known.newest == null || now - known.askedNanos > FRESH_NANOS) {
         known.askedNanos = now;
@@ -94,7 +122,11 @@ final class Watch {
     return answer.thenApply(
         moment -> {
           synchronized (seen) {
-            return seen.computeIfAbsent(key, any -> new Seen()).observe(moment);
+            Seen known = seen.computeIfAbsent(key, any -> new Seen());
+            if (!known.tryKeep(moment)) {
+              seen.remove(key); // the page then shows this node's counters without rates
+            }
+            return known.observe(moment);
           }
         });
   }
@@ -106,16 +138,25 @@ final class Watch {
     }
     return nodes
         .ask(node, visitor, "GET", "/stats?format=json&include_clients=false", Nodes.SHORT_TIMEOUT)
-        .thenApply(reply -> moment(read(reply.orRefusal().body())));
+        .thenApply(reply -> moment(node, reply.orRefusal()));
   }
 
   private static Moment own(Broker broker) {
     String health = broker.unhealthyBecause().map(reason -> "NOK - " + reason).orElse("OK");
-    return moment(NodeFigures.of(broker.stats(), health));
+    return new Moment(NodeFigures.of(broker.stats(), health), System.nanoTime(), 0);
   }
 
-  private static Moment moment(NodeFigures figures) {
-    return new Moment(figures, System.nanoTime());
+  private static Moment moment(Node node, Nodes.Reply reply) {
+    NodeFigures figures;
+    try (AnswerMemory parsing = reply.memory().another()) {
+      // Each element of a hostile answer may become a row before it is found to be invalid.
+      parsing.take(node.isHerald() ? 0 : AnswerMemory.elements(reply.body()) * ROW_BYTES);
+      figures = read(reply.body());
+    }
+    long rows = figures.topics().stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
+    long bytes = rows * ROW_BYTES + figures.version().length() + figures.health().length();
+    reply.memory().take(bytes);
+    return new Moment(figures, System.nanoTime(), bytes);
   }
 
   private static NodeFigures read(byte[] json) {

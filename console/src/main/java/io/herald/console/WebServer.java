@@ -1,5 +1,7 @@
 package io.herald.console;
 
+import io.herald.config.HeapBudget;
+import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.WholeAnswer;
 import java.net.http.HttpClient;
@@ -33,6 +35,9 @@ record WebServer(Supplier<HttpClient> client, String url, Duration timeout) {
   }
 
   private CompletionStage<HttpResponse<byte[]>> send(HttpRequest.Builder request) {
-    return WholeAnswer.to(client.get(), request.build(), HttpResponse.BodyHandlers.ofByteArray());
+    return WholeAnswer.to(
+        client.get(),
+        request.build(),
+        BoundedBody.upTo(AnswerMemory.bodyBytesMax(HeapBudget.CLIENTS)));
   }
 }

@@ -4,6 +4,7 @@ import static io.herald.http.route.Access.ADMIN_NODE;
 
 import akka.http.javadsl.model.HttpResponse;
 import akka.pattern.Patterns;
+import io.herald.config.HeapBudget;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
@@ -124,7 +125,7 @@ final class DebugRoutes {
     private static final int SECONDS_MAX = 50;
 
     private static final int SECONDS_DEFAULT = 30;
-    private static final long BYTES_MAX = 64L << 20;
+    private static final long BYTES_MAX = Math.min(64L << 20, HeapBudget.CLIENTS.bytesMax() / 4);
 
     /** Events with command lines and environment variables, which may contain passwords. */
     private static final Set<String> REVEALING =

@@ -17,6 +17,7 @@ import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.inspect.MessageFilter;
+import io.herald.broker.inspect.MessageQuery;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekChannel.PeekState;
@@ -59,6 +60,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -99,6 +101,11 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   private <A extends PartitionAnswer> CompletionStage<OfTopic<A>> ask(
       TopicName topic, PartitionRequest request, Class<A> kind) {
     return ask(topic, request).thenApply(answers -> new OfTopic<>(topic, answers.rows(kind)));
+  }
+
+  private <A extends MessageQuery.Messages> CompletionStage<SortedMap<Integer, A>> collect(
+      TopicName topic, MessageQuery query, Class<A> kind) {
+    return query.collect(part -> ask(topic, part).thenApply(answers -> answers.as(kind)));
   }
 
   private CompletionStage<TopicDescription> describe(Exchange exchange) {
@@ -203,15 +210,13 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     int bodyBytes = bodyBytes(query);
     List<Integer> skip = skip(query);
     if (state.isPresent()) {
-      PeekChannel peek = new PeekChannel(channel, state.get(), limit, bodyBytes, skip);
-      return ask(topic, peek)
-          .thenApply(
-              answers -> first(channel, peek, answers.as(ChannelPeek.class), InspectRoutes::shown));
+      PeekChannel peek = PeekChannel.all(channel, state.get(), limit, bodyBytes, skip);
+      return collect(topic, peek, ChannelPeek.class)
+          .thenApply(answers -> first(channel, peek, answers, InspectRoutes::shown));
     }
     PeekChannel peek =
-        new PeekChannel(REDRIVE, PeekState.UNFINISHED, limit, Integer.MAX_VALUE, skip);
-    return new Redrive(broker)
-        .ask(topic, channel, peek, ChannelPeek.class)
+        PeekChannel.all(REDRIVE, PeekState.UNFINISHED, limit, Integer.MAX_VALUE, skip);
+    return peek.collect(part -> new Redrive(broker).ask(topic, channel, part, ChannelPeek.class))
         .thenApplyAsync(
             letters ->
                 first(
@@ -305,7 +310,8 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
 
   private CompletionStage<Found> search(Exchange exchange) {
     TopicName topic = exchange.topic();
-    return ask(topic, search(exchange.query())).thenApply(answers -> found(topic, answers));
+    return collect(topic, search(exchange.query()), SearchFound.class)
+        .thenApply(answers -> found(topic, new PartitionAnswers(new TreeMap<>(answers))));
   }
 
   private static Found found(TopicName topic, PartitionAnswers answers) {

@@ -44,6 +44,7 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -58,6 +59,10 @@ import java.util.stream.Stream;
 public final class NsqdRoutes implements HttpSite {
   static final int PARTITIONS_MAX = 1024;
   private static final int HISTORY_TOPICS_MAX = 200;
+
+  /** Each takes about 4 MiB, and keeps deleted files on the disk. */
+  private static final int BACKUPS_MAX = 4;
+
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
   private static final String TOPIC_IS_SHARED =
       "all nodes share this topic, so it cannot be removed from the tombstoned node alone; to"
@@ -70,6 +75,7 @@ public final class NsqdRoutes implements HttpSite {
   private final Supplier<NodeInfo> node;
   private final Lazy<RouteTable> routes;
   private final Optional<FastPath> fastPath;
+  private final Set<Exchange> backups = new HashSet<>(); // being sent; guarded by itself
 
   /** {@code node} supplies the values of /info, because ports are known only after binding. */
   public NsqdRoutes(
@@ -162,12 +168,31 @@ public final class NsqdRoutes implements HttpSite {
     return CompletableFuture.supplyAsync(
         () -> {
           try {
-            return Answer.stream(status.backup(topics));
+            return Answer.stream(status.backup(topics), beginBackup(exchange));
           } catch (IllegalStateException other) {
             throw new HttpError(409, "NO_BACKUP", other.getMessage());
           }
         },
         runtime.executor());
+  }
+
+  /** Counts a backup, which has opened nothing yet, until the result is run. */
+  private Runnable beginBackup(Exchange exchange) {
+    synchronized (backups) {
+      if (backups.size() == BACKUPS_MAX) {
+        String message = "this node is already sending %d backups; try again later";
+        throw new HttpError(503, "NOT_AVAILABLE", message.formatted(BACKUPS_MAX));
+      }
+      backups.add(exchange);
+    }
+    Runnable end =
+        () -> {
+          synchronized (backups) {
+            backups.remove(exchange);
+          }
+        };
+    exchange.onDisconnect(end); // then its stream may never start
+    return end;
   }
 
   /** The routes, which also authorize requests that are forwarded to other nodes. */

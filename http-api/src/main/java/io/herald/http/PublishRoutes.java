@@ -9,6 +9,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.BodyBuffer;
@@ -65,7 +66,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private CompletionStage<HttpResponse> spend(
       Exchange exchange,
       long bodyBytes,
-      Function<ClientMemory.Place, CompletionStage<HttpResponse>> work) {
+      Function<HeapBudget.Place, CompletionStage<HttpResponse>> work) {
     if (bodyBytes > runtime.memory().bytesMax()) {
       throw new HttpError(413, "BODY_TOO_BIG - more than the memory of this node");
     }
@@ -233,7 +234,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private final long deferMillis;
     private final PublishMetadata metadata;
     private final MessageSplitter splitter;
-    private final ClientMemory.Place place;
+    private final HeapBudget.Place place;
     private long bodyBytes;
     private long published;
     private Published first; // null = nothing published yet
@@ -245,7 +246,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         long deferMillis,
         PublishMetadata metadata,
         MessageSplitter splitter,
-        ClientMemory.Place place) {
+        HeapBudget.Place place) {
       this.topic = topic;
       this.key = key;
       this.deferMillis = deferMillis;

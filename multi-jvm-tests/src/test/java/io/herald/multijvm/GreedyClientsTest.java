@@ -203,8 +203,9 @@ class GreedyClientsTest {
         .get("/metrics")
         .text()
         .lines()
-        .filter(line -> line.startsWith("herald_client_memory_bytes "))
+        .filter(line -> line.startsWith("herald_memory_budget_bytes{budget=\"clients\"} "))
         .mapToLong(line -> (long) Double.parseDouble(line.substring(line.indexOf(' '))))
-        .sum();
+        .findFirst()
+        .orElseThrow();
   }
 }

@@ -26,7 +26,7 @@ class ManyTopicsTest {
       assertThat(http.post("/topic/create?topic=orders").status()).isEqualTo(200);
       assertThat(http.post("/channel/create?topic=orders&channel=billing").status()).isEqualTo(200);
       for (String topic : List.of("large", "larger")) { // take most of the memory for topics
-        assertThat(http.post("/topic/create?partition_num=980&topic=" + topic).status())
+        assertThat(http.post("/topic/create?partition_num=570&topic=" + topic).status())
             .isEqualTo(200);
       }
       int created = 0;
@@ -35,7 +35,7 @@ class ManyTopicsTest {
         created++;
         answer = http.post("/topic/create?topic=topic" + created);
       }
-      assertThat(created).isBetween(40, 95);
+      assertThat(created).isBetween(25, 95);
       assertThat(answer.text()).contains(REFUSAL);
       assertThat(http.post("/channel/create?topic=orders&channel=new").text()).contains(REFUSAL);
       assertThat(node.logged(REFUSAL)).isNotEmpty();

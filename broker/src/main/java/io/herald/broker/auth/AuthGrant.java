@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * What an auth server allows a client to do, and for how long.
@@ -29,6 +30,11 @@ public record AuthGrant(
 
   /** Caps longer times, which would overflow a clock that counts nanoseconds. */
   private static final Duration TTL_MAX = Duration.ofDays(365);
+
+  /** Heap of a compiled regex, and of each instruction in it. */
+  private static final int REGEX_BYTES = 300;
+
+  private static final int INSTRUCTION_BYTES = 64;
 
   private static final ObjectReader ANSWERS = StrictJson.readerFor(Answer.class);
 
@@ -133,6 +139,16 @@ public record AuthGrant(
 
   private static boolean matchesAny(List<Pattern> patterns, String text) {
     return patterns.stream().anyMatch(pattern -> pattern.matcher(text).find());
+  }
+
+  /** An estimate of the heap that this grant takes, in bytes. */
+  public long heapBytes() {
+    return identity.length()
+        + identityUrl.length()
+        + authorizations.stream()
+            .flatMap(entry -> Stream.concat(Stream.of(entry.topic), entry.channels.stream()))
+            .mapToLong(regex -> REGEX_BYTES + (long) regex.programSize() * INSTRUCTION_BYTES)
+            .sum();
   }
 
   /** The number of entries, which nsqd calls {@code permission_count}. */

@@ -9,9 +9,9 @@ import io.herald.broker.stats.LogLimit;
 import io.herald.broker.tls.ClientTls;
 import io.herald.config.AuthSettings;
 import io.herald.persistence.journal.DaemonThread;
+import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.text.Printable;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URLEncoder;
@@ -20,20 +20,16 @@ import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodySubscriber;
 import java.net.http.HttpResponse.ResponseInfo;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Flow;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -178,7 +174,7 @@ public final class AuthServers implements AutoCloseable {
       throws AuthFailure {
     try {
       HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
-      return http.sendAsync(request, BoundedBody::new);
+      return http.sendAsync(request, AuthServers::body);
     } catch (IllegalArgumentException refused) {
       throw new AuthFailure("the HTTP client refuses its URL"); // whose message may quote it
     }
@@ -226,56 +222,17 @@ public final class AuthServers implements AutoCloseable {
     questions.forEach(answer -> answer.completeExceptionally(stopping()));
   }
 
-  /** Reads a body up to a limit. A longer one, or a status other than 200, ends the exchange. */
-  private static final class BoundedBody implements BodySubscriber<byte[]> {
-    private final CompletableFuture<byte[]> body = new CompletableFuture<>();
-    private final ByteArrayOutputStream received = new ByteArrayOutputStream();
-    private Flow.Subscription subscription;
-
-    BoundedBody(ResponseInfo response) {
-      if (response.statusCode() != 200) {
-        body.completeExceptionally(new AuthFailure("answered status " + response.statusCode()));
-      }
-    }
-
-    @Override
-    public CompletionStage<byte[]> getBody() {
-      return body;
-    }
-
-    @Override
-    public void onSubscribe(Flow.Subscription toBody) {
-      subscription = toBody;
-      if (body.isDone()) {
-        toBody.cancel();
-      } else {
-        toBody.request(Long.MAX_VALUE);
-      }
-    }
-
-    @Override
-    public void onNext(List<ByteBuffer> buffers) {
-      for (ByteBuffer buffer : buffers) {
-        byte[] part = new byte[buffer.remaining()];
-        buffer.get(part);
-        received.writeBytes(part);
-      }
-      if (received.size() > ANSWER_BYTES_MAX) {
-        String problem = "answered more than " + ANSWER_BYTES_MAX + " bytes";
-        body.completeExceptionally(new AuthFailure(problem));
-        subscription.cancel();
-      }
-    }
-
-    @Override
-    public void onError(Throwable failure) {
-      body.completeExceptionally(failure);
-    }
-
-    @Override
-    public void onComplete() {
-      body.complete(received.toByteArray());
-    }
+  /** A body that is too long, or a status other than 200, ends the exchange. */
+  private static BoundedBody body(ResponseInfo response) {
+    return new BoundedBody(
+        bytes -> {
+          if (response.statusCode() != 200) {
+            throw new AuthFailure("answered status " + response.statusCode());
+          }
+          if (bytes > ANSWER_BYTES_MAX) {
+            throw new AuthFailure("answered more than " + ANSWER_BYTES_MAX + " bytes");
+          }
+        });
   }
 
   /**

@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
+import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -35,6 +36,9 @@ final class BatchSource {
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
+  /** Interval in which an idle channel checks whether others need the memory of its batches. */
+  private static final long CHECK_MILLIS = 1000;
+
   private final ChannelContext context;
   private final ChannelName name;
   private final ChannelLedger ledger;
@@ -43,6 +47,8 @@ final class BatchSource {
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
+  private long heldBytes; // of the batches
+  private long countedBytes; // see HeapBudget.recount
   private long readableTo;
   private boolean isAsking;
   private long request; // replies to an older request are ignored
@@ -147,7 +153,7 @@ final class BatchSource {
     long added = makeReadable(advanced.tail(), foreignCount);
     boolean isNext = batches.isEmpty() && batch.contains(ledger.readOffset());
     if (isNext && !isAsking && reading == null && ledger.consumerCount() > 0) {
-      batches.add(batch);
+      hold(batch);
     }
     return added;
   }
@@ -157,10 +163,43 @@ final class BatchSource {
    */
   void clear() {
     batches.clear();
+    heldBytes = 0;
+    countedBytes = HeapBudget.READ_AHEAD.recount(countedBytes, 0);
     stopReading();
     request++;
     isAsking = false;
     discardReadDeferrals();
+  }
+
+  private void hold(MessageBatch batch) {
+    batches.add(batch);
+    heldBytes += batch.sizeBytes();
+  }
+
+  boolean holdsNone() {
+    return batches.isEmpty();
+  }
+
+  /** When {@link #readAhead} must be called again, in milliseconds since 1970. */
+  long nextCheckMillis() {
+    return countedBytes == 0 ? Long.MAX_VALUE : NodeClock.millis() + CHECK_MILLIS;
+  }
+
+  /** Counts the batches that a round has left, and drops them if all channels hold too many. */
+  private void countHeld() {
+    countedBytes = HeapBudget.READ_AHEAD.recount(countedBytes, heldBytes);
+    if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
+      clear();
+      if (ledger.capacity() > 0) { // no ready consumer wants them, so rereading would not help
+        pause();
+      }
+    }
+  }
+
+  private void pause() {
+    isAsking = true;
+    long paused = request;
+    context.after(RETRY_AFTER, () -> isAsking &= paused != request);
   }
 
   private void discardReadDeferrals() {
@@ -172,6 +211,7 @@ final class BatchSource {
     while (!batches.isEmpty()) {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
+        heldBytes -= batch.sizeBytes();
         batches.remove(); // removed at once, so that the next new batch can be kept in memory
       } else if (!hasUnread()) {
         return null;
@@ -209,6 +249,7 @@ final class BatchSource {
    *     expired
    */
   void readAhead(boolean isAgeWanted) {
+    countHeld();
     boolean isNeeded =
         batches.isEmpty()
             ? ledger.capacity() > 0 || isAgeWanted
@@ -232,7 +273,7 @@ final class BatchSource {
     }
     isAsking = false;
     if (reply instanceof ReadReply.Found found) {
-      batches.addAll(found.batches());
+      found.batches().forEach(this::hold);
     } else if (reply instanceof ReadReply.Missing missing) {
       lose(missing.nextOffset());
     } else if (reply instanceof ReadReply.Stored stored) {
@@ -251,11 +292,10 @@ final class BatchSource {
     if (failure != null) {
       context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
       stopReading();
-      isAsking = true;
-      context.after(RETRY_AFTER, () -> isAsking = false);
+      pause();
     } else if (pulled.isPresent()) {
       isLastReadEmpty = false;
-      batches.addAll(pulled.get());
+      pulled.get().forEach(this::hold);
     } else {
       reading = null;
       if (isLastReadEmpty) {

@@ -412,6 +412,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       delivery.end(phase == Phase.DELETED ? Disconnect.INSTANCE : afterFailure(parts));
       delivery.batches.clear();
       deadLetters.release();
+      timeline.release();
       asked.stream()
           .filter(ask -> !ask.asker().isAnswered())
           .forEach(ask -> LostLetters.giveUp(ask, "the channel has just been deleted or moved"));

@@ -21,7 +21,6 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Unwanted;
-import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
@@ -94,6 +93,7 @@ final class Delivery {
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
+  private long rationedBytes; // size of the messages that DeliveryMemory has limited; 0 = none
   private boolean finishesUnwanted;
   private MessageBatch filtered; // the batch whose messages the ledger decides on
 
@@ -142,7 +142,10 @@ final class Delivery {
    * @param delivered counts the deliveries to all consumers of the same proximity
    */
   void add(Subscriber consumer, LongConsumer delivered) {
-    outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
+    Outbox replaced = outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
+    if (replaced != null) {
+      replaced.release();
+    }
     ledger.filter(consumer.id(), filters.add(consumer));
     filtersMayHaveChanged();
   }
@@ -203,6 +206,7 @@ final class Delivery {
   void remove(long consumer) {
     Outbox gone = outboxes.remove(consumer);
     if (gone != null) {
+      gone.release();
       filters.remove(gone.consumer);
       filtersMayHaveChanged();
       asking.removeIf(gone::equals);
@@ -235,6 +239,7 @@ final class Delivery {
   void end(ConnectionMessage last) {
     for (Outbox outbox : outboxes.values()) {
       outbox.connection.tell(last);
+      outbox.release();
     }
     memory.release();
   }
@@ -294,9 +299,13 @@ final class Delivery {
       ledger.allow(0);
       return;
     }
+    // Remembers the size, or the channel would read a long message again and again.
+    long wanted = Math.max(messageBytes, rationedBytes);
+    int fitting = DeliveryMemory.allowance(wanted);
+    rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
     long messages = (bytes + messageBytes - 1) / messageBytes; // the last one may be too large
-    ledger.allow((int) Math.min(messages, messagesPerSecond.left(now)));
+    ledger.allow((int) Math.min(Math.min(messages, fitting), messagesPerSecond.left(now)));
   }
 
   /** When the rate limits or a suspension next allow a delivery. */
@@ -307,7 +316,7 @@ final class Delivery {
     if (filterThrottle.isPaused()) {
       return NodeClock.millis() + filterThrottle.pauseMillis(System.nanoTime());
     }
-    return isHeld || memory.isHolding()
+    return isHeld || memory.isHolding() || rationedBytes > 0
         ? NodeClock.millis() + HELD_MILLIS
         : Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis());
   }
@@ -323,7 +332,7 @@ final class Delivery {
     long unreadDue = batches.nextDueMillis(); // only counters change, so a second late is fine
     long countersDue =
         unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
-    long next = Math.min(countersDue, nextAllowedMillis());
+    long next = Math.min(Math.min(countersDue, nextAllowedMillis()), batches.nextCheckMillis());
     boolean expiresOnDelivery = ledger.capacity() > 0 && !filters.isAny();
     return ledger.isPaused() || expiresOnDelivery
         ? next
@@ -370,6 +379,8 @@ final class Delivery {
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
+    filtered = null; // a batch can be large, and the next round may be far away
+    offered = batches.holdsNone() ? null : offered;
     send();
     confirmReadyCounts();
   }
@@ -735,6 +746,9 @@ final class Delivery {
     /** Maximum size of one {@link Deliver} to another node, unless it is a single message. */
     private static final int REMOTE_BYTES_MAX = 256 << 10;
 
+    /** A message for an HTTP client is copied several times until its answer is JSON. */
+    private static final int POLLED_COPIES = 4;
+
     private final int partition;
     private final Subscriber consumer;
     private final long id;
@@ -745,6 +759,7 @@ final class Delivery {
     private final LongConsumer delivered;
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
+    private long countedBytes; // see DeliveryMemory
     private boolean held;
     private long sentCount;
     private long settlements;
@@ -769,6 +784,7 @@ final class Delivery {
         slices.add(slice);
       }
       unwrittenBytes += slice.sizeBytes();
+      count();
     }
 
     void send() {
@@ -796,11 +812,21 @@ final class Delivery {
 
     void written(long bytes) {
       unwrittenBytes = Math.max(0, unwrittenBytes - bytes);
+      count();
+    }
+
+    private void count() {
+      int copies = consumer.isPolled() ? POLLED_COPIES : 1;
+      countedBytes = DeliveryMemory.recount(countedBytes, copies * unwrittenBytes);
+    }
+
+    void release() {
+      written(unwrittenBytes);
     }
 
     /** Whether too many bytes wait for its socket. Delivery resumes at half the limit. */
     boolean isOverfull() {
-      boolean isShort = ClientMemory.ofThisProcess().isShort();
+      boolean isShort = DeliveryMemory.isShort();
       int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
       held = unwrittenBytes > (held ? most / 2 : most);
       return held;

@@ -7,6 +7,7 @@ import io.herald.broker.delivery.ChannelLedger.MessageObserver;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.stats.ClientStats;
+import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.persistence.timeline.Timeline;
@@ -30,6 +31,15 @@ final class TimelineRecorder implements MessageObserver {
   /** The newest entries that are retained, for each channel and partition. */
   private static final int ENTRIES_MAX = 10_000;
 
+  /** The same while channels use more than half of their budget. */
+  private static final int ENTRIES_SHORT = 50;
+
+  /** Heap of an entry with its texts. */
+  private static final int ENTRY_BYTES = 200;
+
+  /** Of a client id, which each entry repeats. */
+  private static final int CLIENT_ID_LENGTH_MAX = 64;
+
   private static final int ENTRIES_PER_EVENT_MAX = 5_000;
 
   /** Hashes offsets, so that the traced messages are spread evenly. */
@@ -43,6 +53,8 @@ final class TimelineRecorder implements MessageObserver {
   private KeptState<TimelineAppended, Timeline> kept; // null until tracing is switched on
   private int oneIn; // 0 = tracing is off
   private boolean isFlushScheduled;
+  private long storedEntries;
+  private long countedBytes; // see HeapBudget.recount
 
   TimelineRecorder(ChannelContext context, ChannelLedger ledger, Delivery delivery) {
     this.context = context;
@@ -94,12 +106,33 @@ final class TimelineRecorder implements MessageObserver {
             NodeClock.millis(),
             what,
             attempts,
-            stats == null ? "" : stats.identity().clientId(),
+            stats == null ? "" : shortened(stats.identity().clientId()),
             stats == null ? "" : stats.remoteAddress()));
-    if (pending.size() > ENTRIES_MAX) {
+    for (int most = entriesMax(); pending.size() > most; ) {
       pending.removeFirst();
     }
+    count();
     scheduleFlush();
+  }
+
+  private static String shortened(String clientId) {
+    return clientId.substring(0, Math.min(clientId.length(), CLIENT_ID_LENGTH_MAX));
+  }
+
+  /** Leaves half of the budget to delivery, which is more important. */
+  private static int entriesMax() {
+    HeapBudget budget = HeapBudget.CHANNELS;
+    return budget.bytes() > budget.bytesMax() / 2 ? ENTRIES_SHORT : ENTRIES_MAX;
+  }
+
+  private void count() {
+    long bytes = (storedEntries + pending.size()) * ENTRY_BYTES;
+    countedBytes = HeapBudget.CHANNELS.recount(countedBytes, bytes);
+  }
+
+  /** The channel has stopped. */
+  void release() {
+    countedBytes = HeapBudget.CHANNELS.recount(countedBytes, 0);
   }
 
   private boolean isTraced(long offset) {
@@ -125,6 +158,8 @@ final class TimelineRecorder implements MessageObserver {
 
   private void onKeeperReplied(EventKeeper.Reply<Timeline> reply) {
     kept.replied(reply);
+    storedEntries = kept.state() == null ? 0 : kept.state().entryCount();
+    count();
     waiting.forEach(Runnable::run);
     waiting.clear();
     scheduleFlush();
@@ -143,7 +178,7 @@ final class TimelineRecorder implements MessageObserver {
       entries.add(pending.removeFirst());
     }
     kept.persist(
-        List.of(new TimelineAppended(entries, ENTRIES_MAX)),
+        List.of(new TimelineAppended(entries, entriesMax())),
         () -> {},
         () -> {
           for (int n = entries.size() - 1; n >= 0; n--) {

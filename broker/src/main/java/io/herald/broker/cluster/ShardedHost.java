@@ -90,6 +90,11 @@ public final class ShardedHost implements Host {
     users.forEach(user -> user.tell(new Topic.Refused(reason)));
   }
 
+  @Override
+  public void notCreated(String reason) {
+    users.forEach(user -> user.tell(new Topic.NotCreated(reason)));
+  }
+
   /** Not needed, because gateways notice that the topic does not answer. */
   @Override
   public void unreadable(String reason) {}

@@ -162,6 +162,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (message instanceof Topic.Refused refused) {
       mayCreate = false; // the client that requested its creation has been refused
       topics.tell(new Topics.OpenRefused(name, refused.reason()));
+    } else if (message instanceof Topic.NotCreated refused) {
+      topics.tell(new Topics.NotCreated(name, refused.reason()));
+      return Behaviors.stopped();
     } else if (message == Topic.Gone.INSTANCE) {
       return closed();
     } else if (message instanceof Located located) {

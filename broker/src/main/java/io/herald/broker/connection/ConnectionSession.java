@@ -1,7 +1,11 @@
 package io.herald.broker.connection;
 
+import static io.herald.broker.connection.ConnectionMemory.PARTITION_BYTES;
+
 import akka.actor.typed.ActorRef;
+import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.channel.Subscriber;
+import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AuthAnswered;
 import io.herald.broker.connection.ConnectionMessage.ChannelMessage;
@@ -19,11 +23,13 @@ import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.HandshakeFailure;
 import io.herald.broker.tls.ServerTls;
+import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.transport.DeflateLayer;
 import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
+import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Cls;
@@ -69,6 +75,9 @@ final class ConnectionSession {
   /** With more bytes of unsent replies, the socket is not read. */
   private static final int REPLY_BYTES_MAX = 64 << 10;
 
+  /** So many topics in {@code pub_counts} are part of a connection's fixed memory. */
+  private static final int PUBLISH_COUNTS_FREE = 8;
+
   private final ConnectionContext context;
   private final long id;
   private final ClientStats stats;
@@ -76,6 +85,7 @@ final class ConnectionSession {
   private final Consumer<ActorRef<?>> watch;
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
+  private final ConnectionMemory memory = new ConnectionMemory(HeapBudget.CONNECTIONS);
   private final LongConsumer heartbeats;
   private final Publishing publishing;
   private final Authentication authentication; // null without auth servers
@@ -164,12 +174,18 @@ final class ConnectionSession {
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
-  /** The memory that this client has filled, apart from a long publish that is arriving. */
+  /** The memory that this client has filled, apart from messages and a long publish. */
   long heldBytes() {
-    return (isReceivingLargePublish() ? 0 : decoder.bufferedBytes())
-        + publishing.unansweredBytes()
-        + outbound.messageBytes()
-        + outbound.replyBytes();
+    return unreservedBytes() + publishing.unansweredBytes();
+  }
+
+  /** The part of {@link #heldBytes} that no backpressure limits. */
+  long unreservedBytes() {
+    return (isReceivingLargePublish() ? 0 : decoder.bufferedBytes()) + outbound.replyBytes();
+  }
+
+  boolean isConsumer() {
+    return subscription != null;
   }
 
   /** Whether the connection is to be closed as soon as {@link #outbound} is empty. */
@@ -207,6 +223,7 @@ final class ConnectionSession {
   }
 
   void ended() {
+    memory.release();
     endReservation();
     if (authentication != null) {
       authentication.ended();
@@ -281,6 +298,11 @@ final class ConnectionSession {
       isHeartbeatStale = false;
       heartbeats.accept(client.heartbeatMillis());
     }
+    long countBytes = (long) stats.publishedTopics() * ConnectionMemory.PUBLISH_COUNT_BYTES;
+    if (stats.publishedTopics() > PUBLISH_COUNTS_FREE
+        && !memory.tryGrow(Part.PUBLISH_COUNTS, countBytes)) {
+      stats.forgetPublished();
+    }
     sendSettlements();
     decoder.retain();
     sendReplies();
@@ -345,6 +367,8 @@ final class ConnectionSession {
     if (authentication == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_DISABLED, "AUTH disabled");
     }
+    // The secret is kept, and each query encodes it.
+    memory.require(Part.SECRET, 2L * auth.length(), ErrorCode.E_AUTH_FAILED, "AUTH");
     authentication.accept(auth);
   }
 
@@ -356,6 +380,8 @@ final class ConnectionSession {
             identify.length(),
             context.settings(),
             context.tls().isPresent());
+    long identityBytes = (long) client.identity().length() * ConnectionMemory.CHARACTER_BYTES;
+    memory.require(Part.IDENTITY, identityBytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     stats.identity(client.identity());
     publishing.identified(client);
     isHeartbeatStale = true;
@@ -390,6 +416,11 @@ final class ConnectionSession {
       throw new ProtocolException(
           ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY failed: the connection is upgraded already");
     }
+    long bytes =
+        (features.tls() ? ConnectionMemory.TLS_BYTES : 0L)
+            + (features.snappy() ? ConnectionMemory.SNAPPY_BYTES : 0L)
+            + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
+    memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
@@ -425,6 +456,9 @@ final class ConnectionSession {
     if (authentication != null && !authentication.admits(sub)) {
       return;
     }
+    OpenTopic open = context.directory().find(sub.topic());
+    long partitions = open == null ? 1 : open.spec().partitions();
+    memory.require(Part.SUBSCRIPTION, partitions * PARTITION_BYTES, ErrorCode.E_SUB_FAILED, "SUB");
     Subscriber consumer =
         new Subscriber(
             id,
@@ -456,7 +490,7 @@ final class ConnectionSession {
     }
   }
 
-  /** Called after each write to the socket. */
+  /** Called when the socket has taken a write, and has room for the next one. */
   void written() {
     if (subscription != null) {
       subscription.written();
@@ -533,6 +567,7 @@ final class ConnectionSession {
   }
 
   private void onSubscribed(Subscribed subscribed) {
+    memory.grown(Part.SUBSCRIPTION, (subscribed.partition() + 1L) * PARTITION_BYTES);
     subscription.subscribed(subscribed);
     if (isSubscribing()) { // the first partition answers SUB; the others join
       enter(SessionPhase.SUBSCRIBED);
@@ -556,6 +591,8 @@ final class ConnectionSession {
   /** Executes the command that was held while the auth servers were asked. */
   private void onAuthAnswered(AuthAnswered answered) {
     try {
+      long grantBytes = answered.grant().map(AuthGrant::heapBytes).orElse(0L);
+      memory.require(Part.GRANT, grantBytes, ErrorCode.E_AUTH_FAILED, "AUTH");
       ClientCommand held = authentication.answered(answered.grant());
       if (held != null) {
         execute(held);

@@ -12,6 +12,7 @@ import akka.stream.stage.GraphStageLogic;
 import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
+import io.herald.broker.channel.DeliveryMemory;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.stats.ClientIdentity;
@@ -22,6 +23,7 @@ import io.herald.config.NodeClock;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.net.InetSocketAddress;
@@ -42,6 +44,19 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String BEAT = "beat";
   private static final String FIRST_COMMAND = "first command";
   private static final String TURN = "turn";
+  private static final String UNREAD = "unread";
+
+  /** How much may wait in the socket's output buffer. */
+  static final WriteBufferWaterMark WATER_MARKS = new WriteBufferWaterMark(64 << 10, 256 << 10);
+
+  /** The same for consumers while {@link DeliveryMemory} is short. */
+  private static final WriteBufferWaterMark SHORT_WATER_MARKS =
+      new WriteBufferWaterMark(4 << 10, 8 << 10);
+
+  private static final Duration UNREAD_CHECK = Duration.ofSeconds(1);
+
+  /** How long a consumer may read nothing while messages for others wait for memory. */
+  private static final Duration READ_PAUSE_MAX = Duration.ofSeconds(5);
 
   /** The length of a turn, after which a session retries and {@link ReadyShares} rotates. */
   private static final Duration TURN_TIME = Duration.ofMillis(100);
@@ -100,6 +115,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private long lastReadNanos = System.nanoTime();
     private long lastWriteNanos = lastReadNanos;
     private long countedBytes; // see ClientMemory.recount
+    private long countedMessageBytes; // see DeliveryMemory
+    private boolean isCheckingUnread;
+    private boolean hasShortWaterMarks;
 
     Logic() {
       super(shape());
@@ -148,6 +166,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         onFirstCommandDeadline();
         return;
       }
+      if (key.equals(UNREAD)) {
+        onUnreadCheck();
+        return;
+      }
       if (key.equals(TURN)) {
         session.turn();
         proceed();
@@ -177,6 +199,21 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private void abort(String reason) {
       ClientTrouble.log(stats, reason);
       failStage(new TimeoutException(reason));
+    }
+
+    private void onUnreadCheck() {
+      isCheckingUnread = false;
+      countMessages(); // the socket may have sent them since
+      if (countedMessageBytes > 0
+          && System.nanoTime() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
+          && DeliveryMemory.isWanted()) {
+        evict("read nothing for %d s".formatted(READ_PAUSE_MAX.toSeconds()));
+      }
+    }
+
+    private void evict(String behaviour) {
+      context.stats().connectionCounters().refuse(Reason.MEMORY);
+      abort(behaviour + " while this node was short of memory");
     }
 
     private void onFirstCommandDeadline() {
@@ -210,7 +247,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         if (!session.outbound().isEmpty()) {
           push(out, new Bytes(session.outbound().nextWrite(socket.alloc())));
           lastWriteNanos = System.nanoTime();
-          session.written();
         } else if (session.isUpgradeDue()) {
           push(out, session.takeUpgrade());
         }
@@ -223,7 +259,35 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       if (session.needsTurn() && !isTimerActive(TURN)) {
         scheduleOnce(TURN, TURN_TIME);
       }
-      count(session.heldBytes() + unsentBytes());
+      count();
+    }
+
+    private void count() {
+      long before = countedBytes;
+      if (session.isConsumer()) {
+        countMessages();
+      }
+      count(session.heldBytes() + (session.isConsumer() ? 0 : unsentBytes()));
+      if (countedBytes > before
+          && session.unreservedBytes() >= ClientMemory.SHORT_BYTES
+          && memory.isOverdrawn()) {
+        evict("left a long command unfinished, or its replies unread,");
+      }
+    }
+
+    private void countMessages() {
+      long held = session.outbound().messageBytes() + unsentBytes();
+      countedMessageBytes = DeliveryMemory.recount(countedMessageBytes, held);
+      if (countedMessageBytes > 0 && !isCheckingUnread) {
+        isCheckingUnread = true;
+        scheduleOnce(UNREAD, UNREAD_CHECK);
+      }
+      if (hasShortWaterMarks != DeliveryMemory.isShort()) {
+        hasShortWaterMarks = !hasShortWaterMarks;
+        socket
+            .config()
+            .setWriteBufferWaterMark(hasShortWaterMarks ? SHORT_WATER_MARKS : WATER_MARKS);
+      }
     }
 
     private void count(long heldBytes) {
@@ -240,6 +304,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       if (session != null) {
         session.ended();
         count(0);
+        countedMessageBytes = DeliveryMemory.recount(countedMessageBytes, 0);
         context.stats().remove(id);
         context.connections().remove(id);
       }
@@ -274,6 +339,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     @Override
     public void onPull() {
       lastWriteNanos = System.nanoTime();
+      session.written();
       proceed();
     }
   }

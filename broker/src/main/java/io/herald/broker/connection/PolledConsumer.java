@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Takes messages from a channel for a client without a connection, such as {@code curl}. To the
@@ -69,6 +70,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   /** Heap for one polled consumer, here and in its channel. */
   private static final int HELD_BYTES = 16 << 10;
+
+  /** After so many bytes of messages, no more are requested. */
+  private static final int ANSWER_BYTES = 4 << 20;
 
   /** Number of copies of a message in memory until the response is sent. */
   private static final int COPIES = 3;
@@ -146,6 +150,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     final ActorRef<Channel.Command> channel;
     int unanswered;
     int inFlight;
+    long unreportedBytes; // of messages that the channel counts as not written
 
     Link(ActorRef<Channel.Command> channel) {
       this.channel = channel;
@@ -155,7 +160,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final TimerScheduler<Object> timers;
   private final Connections connections;
   private final ReceiveRequest request;
-  private final CompletableFuture<List<Received>> answer;
+  private CompletableFuture<List<Received>> answer;
   private final long id;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // while it receives
@@ -180,7 +185,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     ActorRef<ConnectionMessage> self = context.getSelf().narrow();
     long timeoutMillis = request.messageTimeout().orElseThrow().toMillis();
     connections.add(id, self);
-    count(HELD_BYTES);
+    count();
     topics.tell(
         new Topics.Subscribe(
             request.topic(),
@@ -223,11 +228,14 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           Reason.TOO_MANY_CONSUMERS,
           "this node is short of memory for its clients; finish some messages first");
     }
+    // Akka keeps this function as long as the actor lives, and must not keep the messages.
+    var handOver = new AtomicReference<>(answer);
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
                 timers ->
-                    new PolledConsumer(context, timers, connections, topics, allowed, answer)));
+                    new PolledConsumer(
+                        context, timers, connections, topics, allowed, handOver.getAndSet(null))));
   }
 
   @Override
@@ -254,6 +262,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     } else if (message instanceof Subscribed subscribed) {
       links.put(subscribed.partition(), new Link(subscribed.channel()));
       shares.join(subscribed.partition());
+      count();
     } else if (message instanceof ReadySet set) {
       onReadySet(set);
     } else if (message instanceof MoreWaits more) {
@@ -289,9 +298,15 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
         at = MessageFrame.next(slice.array(), at)) {
       messages.add(Received.of(id, slice.array(), at));
       link.inFlight++;
+      link.unreportedBytes += MessageFrame.next(slice.array(), at) - at;
     }
     messageBytes += slice.sizeBytes();
-    count(HELD_BYTES + COPIES * messageBytes);
+    count();
+  }
+
+  private void count() {
+    long linkBytes = (long) links.size() * ConnectionMemory.PARTITION_BYTES;
+    count(HELD_BYTES + linkBytes + COPIES * messageBytes);
   }
 
   private void count(long heldBytes) {
@@ -320,7 +335,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> proceed() {
-    if (phase == Phase.RECEIVING && messages.size() >= request.max()) {
+    boolean isEnough = messages.size() >= request.max() || messageBytes >= ANSWER_BYTES;
+    if (phase == Phase.RECEIVING && isEnough) {
       close();
     }
     if (phase == Phase.RECEIVING && shares.needsTurn() && !timers.isTimerActive(Timer.TURN)) {
@@ -333,9 +349,14 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       phase = Phase.HOLDING;
       timers.cancel(Timer.TOO_LATE);
       timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
+      messageBytes = 0;
+      count(); // from now on, the HTTP connection counts them
       answer.complete(List.copyOf(messages));
+      answer = CompletableFuture.completedFuture(List.of()); // or this actor would keep them
       messages.clear();
-      count(HELD_BYTES);
+      links.values().stream()
+          .filter(link -> link.unreportedBytes >= Subscriber.WRITTEN_BYTES_PER_REPORT)
+          .forEach(link -> ready(link, 0, false));
     }
     boolean isAnyHeld = links.values().stream().anyMatch(link -> link.inFlight > 0);
     return isAnyHeld ? this : Behaviors.stopped();
@@ -361,6 +382,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     link.unanswered += toBeAnswered ? 1 : 0;
     Settlement settlement = new Settlement();
     settlement.add(toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, 0, count);
-    link.channel.tell(new Channel.Settle(id, settlement, 0));
+    long written = phase == Phase.HOLDING ? link.unreportedBytes : 0;
+    link.unreportedBytes -= written;
+    link.channel.tell(new Channel.Settle(id, settlement, written));
   }
 }

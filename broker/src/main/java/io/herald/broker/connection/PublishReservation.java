@@ -2,6 +2,7 @@ package io.herald.broker.connection;
 
 import io.herald.config.ByteSize;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;
 
@@ -25,7 +26,7 @@ final class PublishReservation {
   private final ClientMemory memory;
 
   /** Null while the publish is small. */
-  private ClientMemory.Place place;
+  private HeapBudget.Place place;
 
   private Unfinished publish;
   private int turns;

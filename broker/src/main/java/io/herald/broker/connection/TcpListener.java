@@ -1,5 +1,7 @@
 package io.herald.broker.connection;
 
+import static io.herald.broker.connection.ConnectionMemory.CONNECTION_BYTES;
+
 import akka.actor.typed.ActorSystem;
 import akka.stream.ActorAttributes;
 import akka.stream.Materializer;
@@ -8,6 +10,7 @@ import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.RunnableGraph;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.config.HeapBudget;
 import io.herald.config.OpenFileLimit;
 import io.herald.lookup.tcp.Newcomers;
 import io.herald.protocol.error.ErrorCode;
@@ -18,7 +21,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
-import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.net.SocketAddress;
@@ -32,8 +34,6 @@ import java.util.concurrent.CompletionStage;
  */
 public final class TcpListener {
   private static final int BACKLOG = 1024;
-  private static final int WRITE_LOW_BYTES = 64 * 1024;
-  private static final int WRITE_HIGH_BYTES = 256 * 1024;
 
   private final Channel channel;
 
@@ -73,15 +73,13 @@ public final class TcpListener {
     ServerBootstrap server =
         loops
             .server(address)
-            .childOption(
-                ChannelOption.WRITE_BUFFER_WATER_MARK,
-                new WriteBufferWaterMark(WRITE_LOW_BYTES, WRITE_HIGH_BYTES));
+            .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, ConnectionStage.WATER_MARKS);
     return Listening.start(
             server,
             address,
             BACKLOG,
             socket -> {
-              if (admits(limits, socket)) {
+              if (admits(limits, socket) && fits(socket, newcomers, context)) {
                 Runnable closer = () -> displace(socket, context);
                 newcomers.add(closer);
                 socket.closeFuture().addListener(closed -> newcomers.remove(closer));
@@ -121,6 +119,24 @@ public final class TcpListener {
     return true;
   }
 
+  /** Reserves a connection's memory. Without any, it gets an error and is closed. */
+  private static boolean fits(Channel socket, Newcomers newcomers, ConnectionContext context) {
+    HeapBudget budget = HeapBudget.CONNECTIONS;
+    if (!budget.tryTake(CONNECTION_BYTES)) {
+      if (!newcomers.closeOldest()) {
+        context.stats().connectionCounters().refuse(Reason.MEMORY);
+        ClientTrouble.log(
+            NetUtil.toSocketAddressString(Listening.peer(socket)),
+            "refused, because connections fill their memory budget; raise HERALD_HEAP");
+        turnAway(socket, Reason.MEMORY);
+        return false;
+      }
+      budget.add(CONNECTION_BYTES); // in place of the one that is closing
+    }
+    socket.closeFuture().addListener(closed -> budget.add(-CONNECTION_BYTES));
+    return true;
+  }
+
   /** Closes a connection without a command, because another one needs its place. */
   private static void displace(Channel socket, ConnectionContext context) {
     context.stats().connectionCounters().refuse(Reason.TOTAL);
@@ -139,7 +155,7 @@ public final class TcpListener {
   private static String words(Reason reason) {
     return reason == Reason.PER_ADDRESS
         ? "too many connections from this address"
-        : "too many connections";
+        : reason == Reason.MEMORY ? ConnectionMemory.SHORTAGE : "too many connections";
   }
 
   private static RunnableGraph<akka.NotUsed> stream(

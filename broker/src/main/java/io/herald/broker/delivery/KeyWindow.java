@@ -71,6 +71,13 @@ public final class KeyWindow {
     }
   }
 
+  /** Forgets all keys but the newest {@code count}. */
+  public void keepNewest(int count) {
+    while (firsts.size() > count) {
+      removeOldest();
+    }
+  }
+
   public void clear() {
     firsts.clear();
   }

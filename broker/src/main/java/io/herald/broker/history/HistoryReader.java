@@ -3,10 +3,13 @@ package io.herald.broker.history;
 import akka.persistence.query.EventEnvelope;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.stream.ActorAttributes;
+import akka.stream.Attributes;
 import akka.stream.Materializer;
+import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.SinkQueueWithCancel;
 import akka.stream.javadsl.Source;
+import io.herald.config.HeapBudget.Place;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
@@ -21,23 +24,125 @@ import scala.concurrent.Future;
 import scala.jdk.javaapi.OptionConverters;
 
 /**
- * Reads a segment from the store as a stream with backpressure, for a channel with a backlog. Only
- * a few batches are in memory at a time.
+ * Reads a segment from the store as a stream with backpressure. Only a few batches of a stream are
+ * in memory at a time, and {@link ReadMemory} limits the number of streams.
  */
-public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materializer materializer) {
+public final class HistoryReader {
   private static final int GROUP_BYTES = 256 * 1024;
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
-   * An open stream; {@code pull} returns the next batches, or empty at the segment's current end.
+   * Akka 2.8 passes an element straight through several stages, and then overlooks one that ends
+   * right after another. Such a stream's actor would stay forever, with its last batch. Fuzzing is
+   * the only public switch that turns this shortcut off; any order of events is valid for a stream.
    */
-  public record Reading(SinkQueueWithCancel<List<MessageBatch>> queue) {
-    public CompletionStage<Optional<List<MessageBatch>>> pull() {
-      return plain(SinkQueueWithCancel.asScala(queue).pull());
+  private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
+
+  private final CurrentEventsByPersistenceIdQuery journal;
+  private final Materializer materializer;
+  private final ReadMemory memory;
+
+  public HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materializer materializer) {
+    this(journal, materializer, ReadMemory.OF_THIS_PROCESS);
+  }
+
+  HistoryReader(
+      CurrentEventsByPersistenceIdQuery journal, Materializer materializer, ReadMemory memory) {
+    this.journal = journal;
+    this.materializer = materializer;
+    this.memory = memory;
+  }
+
+  /**
+   * A position in a segment. Between two pulls, its stream may be closed because others need the
+   * memory; the next pull opens another one. Thread-safe.
+   */
+  public final class Reading {
+    private final long offset;
+    private final Runnable closer = this::closeIfIdle;
+    private ReadReply.Stored rest;
+    private Stream stream; // null while none is open
+    private boolean isPulling;
+    private boolean isCancelled;
+
+    private Reading(ReadReply.Stored stored, long offset) {
+      this.rest = stored;
+      this.offset = offset;
     }
 
+    /** The next batches, or empty at the segment's current end. One pull at a time. */
+    public CompletionStage<Optional<List<MessageBatch>>> pull() {
+      Stream open;
+      synchronized (this) {
+        isPulling = true;
+        open = stream;
+      }
+      memory.notIdle(closer);
+      CompletionStage<Optional<List<EventEnvelope>>> pulled =
+          open == null ? memory.reserve().thenCompose(this::open) : open.pull();
+      return pulled
+          .whenComplete((group, failure) -> pulled(failure == null ? group : Optional.empty()))
+          .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
+    }
+
+    private CompletionStage<Optional<List<EventEnvelope>>> open(Place place) {
+      Stream opened = null;
+      try {
+        synchronized (this) {
+          opened = isCancelled ? null : new Stream(groups(rest, offset), place);
+          stream = opened;
+        }
+      } finally {
+        if (opened == null) {
+          place.close();
+        }
+      }
+      return opened == null ? CompletableFuture.completedStage(Optional.empty()) : opened.pull();
+    }
+
+    private void pulled(Optional<List<EventEnvelope>> group) {
+      boolean isOver;
+      synchronized (this) {
+        isPulling = false;
+        isOver = isCancelled || group.isEmpty();
+        if (!isOver) {
+          long next = group.get().get(group.get().size() - 1).sequenceNr() + 1;
+          rest = new ReadReply.Stored(rest.persistenceId(), next, rest.endOffset());
+        }
+      }
+      if (isOver) {
+        closeIfIdle();
+      } else {
+        memory.idle(closer);
+      }
+    }
+
+    /** Ends the reading; a pull that is under way still completes. */
     public void cancel() {
-      queue.cancel();
+      synchronized (this) {
+        isCancelled = true;
+      }
+      memory.notIdle(closer);
+      closeIfIdle();
+    }
+
+    private void closeIfIdle() {
+      Stream closed;
+      synchronized (this) {
+        if (isPulling || stream == null) {
+          return;
+        }
+        closed = stream;
+        stream = null;
+      }
+      closed.queue().cancel();
+      closed.place().close();
+    }
+  }
+
+  private record Stream(SinkQueueWithCancel<List<EventEnvelope>> queue, Place place) {
+    CompletionStage<Optional<List<EventEnvelope>>> pull() {
+      return plain(SinkQueueWithCancel.asScala(queue).pull());
     }
   }
 
@@ -47,18 +152,25 @@ public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materiali
    * @param stored their location; batches after its end are not read
    */
   public Reading read(ReadReply.Stored stored, long offset) {
-    return new Reading(
-        batches(stored)
-            .dropWhile(batch -> batch.endOffset() <= offset)
-            .batchWeighted(
-                GROUP_BYTES,
-                batch -> (long) batch.sizeBytes(),
-                batch -> (List<MessageBatch>) new ArrayList<>(List.of(batch)),
-                (group, batch) -> {
-                  group.add(batch);
-                  return group;
-                })
-            .runWith(Sink.queue(1), materializer));
+    return new Reading(stored, offset);
+  }
+
+  private SinkQueueWithCancel<List<EventEnvelope>> groups(ReadReply.Stored stored, long offset) {
+    return events(stored)
+        .dropWhile(event -> batch(event).endOffset() <= offset)
+        .batchWeighted(
+            GROUP_BYTES,
+            event -> (long) batch(event).sizeBytes(),
+            event -> (List<EventEnvelope>) new ArrayList<>(List.of(event)),
+            (group, event) -> {
+              group.add(event);
+              return group;
+            })
+        .toMat( // the queue would buffer 16 groups
+            Sink.<List<EventEnvelope>>queue(1).addAttributes(Attributes.inputBuffer(1, 1)),
+            Keep.right())
+        .addAttributes(ENDS_RELIABLY)
+        .run(materializer);
   }
 
   /** The batch that contains {@code offset}, or else the next one; empty if there is none. */
@@ -69,11 +181,7 @@ public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materiali
   /** The first batch that satisfies the condition, or empty; reads all batches before it. */
   public CompletionStage<Optional<MessageBatch>> readFirst(
       ReadReply.Stored stored, Predicate<MessageBatch> wanted) {
-    return plain(
-        batches(stored)
-            .filter(wanted::test)
-            .asScala()
-            .runWith(akka.stream.scaladsl.Sink.headOption(), materializer));
+    return first(batches(stored).filter(wanted::test));
   }
 
   /**
@@ -82,15 +190,24 @@ public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materiali
    * @return whether it returned true to the end
    */
   public CompletionStage<Boolean> scan(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
-    return plain(
+    return first(
             batches(stored)
                 .map(visitor::test)
                 .takeWhile(wantsMore -> wantsMore, true)
                 .fold(true, (before, wantsMore) -> wantsMore)
-                .addAttributes(ActorAttributes.dispatcher(SCAN_DISPATCHER))
-                .asScala()
-                .runWith(akka.stream.scaladsl.Sink.headOption(), materializer))
+                .addAttributes(ActorAttributes.dispatcher(SCAN_DISPATCHER)))
         .thenApply(wantsMore -> wantsMore.orElse(true));
+  }
+
+  private <T> CompletionStage<Optional<T>> first(Source<T, akka.NotUsed> source) {
+    var head = akka.stream.scaladsl.Sink.<T>headOption();
+    return memory.run(
+        () ->
+            plain(source.toMat(head, Keep.right()).addAttributes(ENDS_RELIABLY).run(materializer)));
+  }
+
+  private Source<MessageBatch, akka.NotUsed> batches(ReadReply.Stored stored) {
+    return events(stored).map(HistoryReader::batch);
   }
 
   /**
@@ -112,12 +229,11 @@ public record HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materiali
    * Stops at the end of the segment as the partition knows it. A former owner may have written
    * further messages, which were never acknowledged.
    */
-  private Source<MessageBatch, akka.NotUsed> batches(ReadReply.Stored stored) {
+  private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {
     return journal
         .currentEventsByPersistenceId(
             stored.persistenceId(), stored.fromSequenceNr(), Long.MAX_VALUE)
-        .map(HistoryReader::batch)
-        .takeWhile(batch -> batch.baseOffset() < stored.endOffset());
+        .takeWhile(event -> batch(event).baseOffset() < stored.endOffset());
   }
 
   private static MessageBatch batch(EventEnvelope envelope) {

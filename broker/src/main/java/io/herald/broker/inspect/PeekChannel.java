@@ -6,7 +6,6 @@ import io.herald.broker.inspect.ChannelView.Peeked;
 import io.herald.broker.inspect.MessageReader.MessagesRead;
 import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Repeatable;
 import io.herald.config.NodeClock;
@@ -21,14 +20,20 @@ import java.util.Map;
  * Shows the first messages of a channel in a given state without consuming them; answered with
  * {@link ChannelPeek}.
  *
- * @param limit maximum number of messages per partition, 1 to {@value #LIMIT_MAX}
+ * @param partition which one, {@link PartitionRequest#ALL} = every one
+ * @param limit maximum number of messages per partition, 0 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
  * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} for each partition, by its index;
  *     0 for those behind the end of the list
  */
 public record PeekChannel(
-    ChannelName channel, PeekState state, int limit, int bodyBytesMax, List<Integer> skip)
-    implements PartitionRequest, Repeatable {
+    int partition,
+    ChannelName channel,
+    PeekState state,
+    int limit,
+    int bodyBytesMax,
+    List<Integer> skip)
+    implements MessageQuery, Repeatable {
 
   /**
    * Messages of a channel on one partition, in the order of their state: in flight by offset,
@@ -50,7 +55,17 @@ public record PeekChannel(
       int seen,
       boolean hasMore,
       long total)
-      implements PartitionAnswer {
+      implements MessageQuery.Messages {
+
+    @Override
+    public boolean mayHaveMore() {
+      return hasMore;
+    }
+
+    @Override
+    public long shownBytes() {
+      return entries.stream().mapToLong(entry -> entry.message().heapBytes()).sum();
+    }
 
     /**
      * A message and its state.
@@ -79,30 +94,41 @@ public record PeekChannel(
    */
   static final long BYTES_MAX = 256 * 1024;
 
+  /** Peeks into all partitions. */
+  public static PeekChannel all(
+      ChannelName channel, PeekState state, int limit, int bodyBytesMax, List<Integer> skip) {
+    return new PeekChannel(ALL, channel, state, limit, bodyBytesMax, skip);
+  }
+
   @Override
-  public void handle(PartitionAccess partition, Asker asker) {
-    int index = partition.id().index();
+  public PeekChannel narrowed(int index, int messagesMax) {
+    return new PeekChannel(index, channel, state, messagesMax, bodyBytesMax, skip);
+  }
+
+  @Override
+  public void handle(PartitionAccess access, Asker asker) {
+    int index = access.id().index();
     int passed = index < skip.size() ? skip.get(index) : 0;
-    partition.when(
-        partition.<Listed>visit(
+    access.when(
+        access.<Listed>visit(
             channel,
             asker,
-            (access, seen) ->
-                seen.complete(new ChannelView(channel, access).peek(state, passed, limit + 1))),
+            (inChannel, seen) ->
+                seen.complete(new ChannelView(channel, inChannel).peek(state, passed, limit + 1))),
         asker,
-        listed -> read(partition, passed, listed, asker));
+        listed -> read(access, passed, listed, asker));
   }
 
   /** Reads the messages. One more than requested shows that there are others. */
-  private void read(PartitionAccess partition, int passed, Listed listed, Asker asker) {
+  private void read(PartitionAccess access, int passed, Listed listed, Asker asker) {
     List<Peeked> found = listed.messages();
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));
     new MessageReader(
-            partition, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
-        .read(asker, read -> asker.answer(answer(partition.id().index(), passed, listed, read)));
+            access, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
+        .read(asker, read -> asker.answer(answer(access.id().index(), passed, listed, read)));
   }
 
-  private ChannelPeek answer(int partition, int passed, Listed listed, MessagesRead read) {
+  private ChannelPeek answer(int index, int passed, Listed listed, MessagesRead read) {
     List<Peeked> peeked = listed.messages();
     Map<Long, Integer> places = new HashMap<>();
     peeked.forEach(each -> places.put(each.offset(), places.size()));
@@ -116,14 +142,14 @@ public record PeekChannel(
         entries.add(new ChannelPeek.Entry(message, trace, passed + place));
       }
     }
-    List<Long> lost = read.lost().stream().map(offset -> MessageId.of(partition, offset)).toList();
+    List<Long> lost = read.lost().stream().map(offset -> MessageId.of(index, offset)).toList();
     boolean hasMore = read.isTruncated() || peeked.size() > limit;
     return new ChannelPeek(
         entries,
         lost,
         read.isTruncated()
             || listed.isPartial()
-            || (hasMore && entries.size() < read.messages().size()),
+            || (hasMore && (limit == 0 || entries.size() < read.messages().size())),
         passed + read.messages().size() + read.lost().size(),
         hasMore,
         listed.total());

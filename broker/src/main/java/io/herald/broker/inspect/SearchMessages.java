@@ -5,7 +5,6 @@ import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
@@ -28,7 +27,7 @@ import java.util.function.Predicate;
  * @param from start of the search; if earlier than history, the start of history
  * @param toNanos end of the search, in nanoseconds since 1970
  * @param filter condition on the bodies
- * @param limit maximum number of hits per partition, at least 1
+ * @param limit maximum number of hits per partition; with 0, nothing is searched
  * @param scanBytes maximum number of bytes to search per partition, except the last message
  * @param bodyBytesMax number of bytes to return of each body
  */
@@ -40,7 +39,7 @@ public record SearchMessages(
     int limit,
     long scanBytes,
     int bodyBytesMax)
-    implements PartitionRequest {
+    implements MessageQuery {
 
   /**
    * The hits in one partition, and the range that was searched.
@@ -48,7 +47,17 @@ public record SearchMessages(
    * @param hits by offset
    */
   public record SearchFound(SearchedRange range, List<StoredMessage> hits)
-      implements PartitionAnswer {}
+      implements MessageQuery.Messages {
+    @Override
+    public boolean mayHaveMore() {
+      return !range.isComplete();
+    }
+
+    @Override
+    public long shownBytes() {
+      return hits.stream().mapToLong(StoredMessage::heapBytes).sum();
+    }
+  }
 
   /**
    * The range of a partition that was searched. The times are empty if it has no messages.
@@ -71,6 +80,11 @@ public record SearchMessages(
       boolean isComplete) {}
 
   public static final int LIMIT_MAX = 1000;
+
+  @Override
+  public SearchMessages narrowed(int index, int messagesMax) {
+    return new SearchMessages(index, from, toNanos, filter, messagesMax, scanBytes, bodyBytesMax);
+  }
 
   @Override
   public void handle(PartitionAccess access, Asker asker) {

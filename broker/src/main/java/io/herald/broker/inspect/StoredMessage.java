@@ -46,6 +46,11 @@ public record StoredMessage(
     return headers.length() + body.length;
   }
 
+  /** The same with an estimate of its other fields. */
+  long heapBytes() {
+    return shownBytes() + 200L;
+  }
+
   public Instant publishedAt() {
     return Instant.ofEpochSecond(0, timestampNanos);
   }

@@ -22,6 +22,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.stats.LogLimit;
 import io.herald.broker.topic.TopicContext;
+import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
@@ -95,6 +96,7 @@ final class PartitionLog {
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
   private final KeyWindow keyWindow;
+  private final KeyMemory keyMemory;
   private final LogCleaner cleaner;
   private final DiskReserve reserve;
   private final EventWriter writer; // null: the store has none
@@ -141,6 +143,7 @@ final class PartitionLog {
       KeyWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.keyWindow = keyWindow;
+    this.keyMemory = new KeyMemory(id, keyWindow, HeapBudget.KEYS);
     this.context = context;
     this.shared = shared;
     this.id = id;
@@ -335,6 +338,17 @@ final class PartitionLog {
         .keys()
         .and(segmentState.keys())
         .newest(keyWindow.keysMax(), keyWindow.fromMillis(NodeClock.millis()));
+  }
+
+  private void countKeys() {
+    long inManifest = manifest.state() == null ? 0 : manifest.state().keys().size();
+    keyMemory.update(inManifest + segmentState.keys().size());
+  }
+
+  /** Returns the partition's memory to the node's budgets, because it has stopped. */
+  void release() {
+    cache.clear();
+    keyMemory.release();
   }
 
   /** The offset of the next message. */
@@ -548,6 +562,9 @@ final class PartitionLog {
       latestDueMillis = Math.max(latestDueMillis, batch.deferrals().latestDueMillis());
     }
     cache.add(batch);
+    if (!batch.metadata().keys().isEmpty()) {
+      countKeys();
+    }
     lastWrittenMillis = NodeClock.monotonicMillis();
     if (!isEphemeral && state.bytes() >= segmentBytesMax) {
       roll();
@@ -687,6 +704,7 @@ final class PartitionLog {
   void housekeep(long finishedTo, LongConsumer dropped) {
     forgetDeferrals();
     keyWindow.forget(NodeClock.millis());
+    countKeys();
     if (isEphemeral || isDown) {
       return;
     }

@@ -1,16 +1,20 @@
 package io.herald.broker.partition;
 
+import io.herald.config.HeapBudget;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The newest batches of a partition in memory, so that channels without a backlog never read from
- * disk. Its size is limited for each topic and for the node.
+ * disk. One partition takes at most a quarter of the node's budget. The last quarter is for the
+ * newest batch of each.
  */
-public final class TailCache {
-  private final Budget budget;
+final class TailCache {
+  /** An ephemeral topic keeps its newest batch up to this size, whatever the budget says. */
+  private static final int ONLY_COPY_BYTES = 1 << 10;
+
+  private final HeapBudget budget;
   private final List<MessageBatch> batches = new ArrayList<>(); // by offset
   private int dropped; // number of null entries at the beginning
   private final long messagesMax; // in addition to the limit of the budget
@@ -18,7 +22,7 @@ public final class TailCache {
   private long bytes;
   private long messages;
 
-  TailCache(Budget budget, long messagesMax, boolean isOnlyCopy) {
+  TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
     this.messagesMax = messagesMax;
     this.isOnlyCopy = isOnlyCopy;
@@ -27,10 +31,13 @@ public final class TailCache {
   void add(MessageBatch batch) {
     batches.add(batch);
     account(batch, 1);
-    while (size() > 1 && (bytes > budget.perTopicMax() || budget.isExceeded())) {
+    long quarter = budget.bytesMax() / 4;
+    while (size() > 1 && (bytes > quarter || budget.bytes() > 3 * quarter)) {
       dropOldest();
     }
-    if (!isOnlyCopy && budget.isOverdrawn()) {
+    // Without its own batch, which may be larger than the whole budget.
+    boolean isTooMuch = budget.bytes() - bytes > budget.bytesMax();
+    if (isTooMuch && (!isOnlyCopy || bytes > ONLY_COPY_BYTES)) {
       clear();
     }
     while (messages > messagesMax) {
@@ -116,34 +123,5 @@ public final class TailCache {
     bytes += (long) sign * batch.sizeBytes();
     messages += (long) sign * batch.count();
     budget.add((long) sign * batch.sizeBytes());
-  }
-
-  /** The memory that all topics of a node share for their newest messages. */
-  public static final class Budget {
-    private final long bytesMax; // at least 1
-    private final AtomicLong bytes = new AtomicLong();
-
-    public Budget(long bytesMax) {
-      this.bytesMax = bytesMax;
-    }
-
-    void add(long amount) {
-      bytes.addAndGet(amount);
-    }
-
-    boolean isExceeded() {
-      return bytes.get() > bytesMax;
-    }
-
-    /**
-     * Whether even the newest batch of each topic is too much, because there are so many topics.
-     */
-    boolean isOverdrawn() {
-      return bytes.get() > 2 * bytesMax;
-    }
-
-    long perTopicMax() {
-      return Math.max(1, bytesMax / 4);
-    }
   }
 }

@@ -318,6 +318,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       directory.runs(getContext().getSelf(), false);
       appends.end("the partition has stopped");
       channels.abandon();
+      log.release();
     }
     return Behaviors.unhandled();
   }

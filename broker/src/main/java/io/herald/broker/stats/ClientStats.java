@@ -78,6 +78,16 @@ public final class ClientStats extends PartitionedCounts {
     published.computeIfAbsent(topic, name -> new AtomicLong()).addAndGet(messages);
   }
 
+  /** The number of topics in {@link #published()}. */
+  public int publishedTopics() {
+    return published.size();
+  }
+
+  /** Restarts the counts of published messages, to free their memory. */
+  public void forgetPublished() {
+    published.clear();
+  }
+
   /** Messages published on this connection, by topic name. */
   public Map<TopicName, AtomicLong> published() {
     return new TreeMap<>(published);

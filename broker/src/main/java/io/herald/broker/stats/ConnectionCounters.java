@@ -19,7 +19,7 @@ public final class ConnectionCounters {
     HANDSHAKE,
     /** It had sent no complete command or request within {@code --first-command-timeout}. */
     FIRST_COMMAND,
-    /** It read a long answer too slowly while others waited for memory. */
+    /** There was no memory for it, or it held some that others needed. */
     MEMORY
   }
 

@@ -87,6 +87,11 @@ final class LocalHost implements Host {
   }
 
   @Override
+  public void notCreated(String reason) {
+    topics.tell(new Topics.NotCreated(name, reason));
+  }
+
+  @Override
   public void unreadable(String reason) {
     topics.tell(new Topics.Unreadable(name, reason));
   }

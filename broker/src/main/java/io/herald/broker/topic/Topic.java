@@ -24,6 +24,7 @@ import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.TopicStats;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.config.NodeClock;
 import io.herald.persistence.lease.Ownership;
@@ -141,6 +142,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /** The topic is temporarily unavailable. */
   public record Refused(String reason) implements Notice {}
 
+  /** The topic does not exist, and there is no memory for it. */
+  public record NotCreated(String reason) implements Notice {}
+
   /** The topic does not exist, or has been deleted. */
   public enum Gone implements Notice {
     INSTANCE
@@ -239,6 +243,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
     /** The topic cannot be opened now. */
     void refused(String reason);
+
+    /** The topic is not created, and its actor stops. */
+    void notCreated(String reason);
 
     /** The topic cannot be read from the store, and will be open when that has succeeded. */
     void unreadable(String reason);
@@ -370,6 +377,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       deletePartitions();
     } else if (command instanceof Purged) {
       phase = Phase.GONE;
+      shared.heap().deleted(name);
       host.closed(kept.state());
     } else if (command == Leave.INSTANCE) {
       isLeaving = true;
@@ -479,6 +487,14 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   }
 
   private void createTopic(TopicSpec spec, Set<ChannelName> channels) {
+    long partitions = name.isEphemeral() ? 1 : spec.partitions();
+    long unreserved = host.isLocal() ? 0 : partitions; // see Topics.refusal
+    String refusal = shared.heap().refusal(name, unreserved, partitions * channels.size());
+    if (refusal != null) {
+      host.notCreated(refusal);
+      phase = Phase.GONE;
+      return;
+    }
     List<TopicEvent> events = new ArrayList<>();
     events.add(
         new TopicEvent.TopicCreated(
@@ -529,6 +545,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     List<TopicEvent> events;
     try {
       events = ask.request().events(kept.state());
+      requireHeap(0, newChannels(ask.request(), events) * kept.state().partitions());
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
       return;
@@ -542,6 +559,29 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         events,
         () -> askPartitions(ask, true),
         () -> ask.refuse(BrokerException.unknown(NOT_CONFIRMED)));
+  }
+
+  /** The channels that a request would add. Only partitions know ephemeral ones. */
+  private long newChannels(TopicRequest request, List<TopicEvent> events) {
+    Set<ChannelName> named =
+        request instanceof CreateChannel create
+            ? Set.of(create.channel())
+            : request instanceof DeclareTopic declare ? declare.channels().keySet() : Set.of();
+    return events.stream().filter(TopicEvent.ChannelCreated.class::isInstance).count()
+        + named.stream().filter(each -> each.isEphemeral() && !running().contains(each)).count();
+  }
+
+  /** The channels that run on this node. */
+  private Set<ChannelName> running() {
+    TopicStats stats = shared.stats().topics().get(name);
+    return stats == null ? Set.of() : stats.channels().keySet();
+  }
+
+  private void requireHeap(long partitions, long channels) {
+    String refusal = shared.heap().refusal(name, partitions, channels);
+    if (refusal != null) {
+      throw BrokerException.notStored(refusal);
+    }
   }
 
   private void askPartitions(Ask ask, boolean isStored) {
@@ -574,7 +614,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
               Reason.INVALID, "a topic cannot shrink: it has " + partitions + " partitions"));
     } else if (expand.partitions() == partitions) {
       expand.replyTo().tell(StatusReply.ack());
-    } else {
+    } else if (hasHeapFor(expand)) {
       phase = Phase.STARTING; // from now on, or a deletion would meet partitions that are starting
       kept.persist(
           List.of(new TopicEvent.PartitionsAdded(expand.partitions())),
@@ -599,6 +639,17 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     if (!host.isLocal()) {
       ANNOUNCE_AGAIN_AFTER.forEach(after -> tellSelf(after, Announce.INSTANCE));
     }
+  }
+
+  /** Refuses an expansion unless there is heap for its partitions, each with all channels. */
+  private boolean hasHeapFor(Expand expand) {
+    long more = expand.partitions() - kept.state().partitions();
+    int channels = Math.max(kept.state().channels().size(), running().size());
+    String refusal = shared.heap().refusal(name, more, more * channels);
+    if (refusal != null) {
+      expand.refuse(BrokerException.notStored(refusal));
+    }
+    return refusal == null;
   }
 
   private void onDrain(Drain drain) {

@@ -2,9 +2,9 @@ package io.herald.broker.topic;
 
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.TailCache;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.BrokerSettings;
+import io.herald.config.HeapBudget;
 import io.herald.config.StoreSettings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.EventWriter;
@@ -17,6 +17,7 @@ import java.util.Optional;
  * @param plugins plugins for everything that is stored
  * @param eventWriter writes messages without an actor; empty if the store does not support that
  * @param purge deletes all data of a persistence id
+ * @param heap limits the number of topics and channels
  * @param cacheBudget memory for the newest messages of all topics
  * @param reserve the space that is kept free on the store's disk
  * @param history reads stored messages
@@ -32,7 +33,8 @@ public record TopicContext(
     PersistenceIdPurge purge,
     TopicDirectory directory,
     BrokerStats stats,
-    TailCache.Budget cacheBudget,
+    TopicHeap heap,
+    HeapBudget cacheBudget,
     DiskReserve reserve,
     CurrentEventsByPersistenceIdQuery history,
     TopicListener listener,

@@ -1,19 +1,31 @@
 package io.herald.broker.topic;
 
+import static java.util.stream.Collectors.groupingBy;
+
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.LogLimit;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.ByteSize;
+import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Limits the heap for topics and channels. Each takes some, even if it is unused, and clients can
- * create any number of them. Without a limit, they could fill the heap and crash the node, and
- * crash it again whenever it starts and opens them all.
+ * The rules of {@link HeapBudget#TOPICS}. Each topic and channel takes some heap, even if it is
+ * unused, and clients can create any number of them. Without a limit, they could fill the heap and
+ * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>Existing topics and channels are never refused. {@link Topics} owns this object, and asks
- * before it creates new ones.
+ * <p>Existing topics and channels are never refused. A {@link Topic} asks before it grows. With a
+ * shared store, it asks its own node, although its partitions run on any: they are spread evenly.
+ * Thread-safe.
  */
 public final class TopicHeap {
   /** Heap of one partition without channels and messages; measured, see ARCHITECTURE.md. */
@@ -22,55 +34,133 @@ public final class TopicHeap {
   /** Heap of one channel in each partition. */
   static final long CHANNEL_BYTES = 15 << 10;
 
+  private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
+
   /**
    * Shortest time between two counts. Each takes a millisecond or two, and refused clients keep
    * retrying.
    */
   private static final long COUNT_AGAIN_NANOS = 100_000_000;
 
+  /** After this time, what has been granted is in the counters, or runs on other nodes. */
+  private static final long GRANT_NANOS = Duration.ofSeconds(10).toNanos();
+
   private final BrokerStats stats;
-  private final long bytesMax; // what topics and channels may take
+  private final HeapBudget budget;
+  private final int weight;
+  private final Deque<Grant> grants = new ArrayDeque<>();
+  private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
+  private volatile int unopenedTopics;
 
   /** Heap that may be used before everything is counted again. */
   private long allowance;
 
-  private boolean isFull;
+  private long counted; // in the budget
   private long countedAt;
+  private long refusedBytes = Long.MAX_VALUE; // at the latest count
 
-  TopicHeap(BrokerStats stats, long bytesMax) {
+  /**
+   * Heap for something that may not have started yet.
+   *
+   * @param before what the counters showed for its topic at that time
+   */
+  private record Grant(TopicName topic, long before, long bytes, long at) {}
+
+  /**
+   * Creates the limit of a node.
+   *
+   * @param isShared whether nodes share the store. Then everything counts twice, because a node
+   *     must have room for the partitions of a failed one, and for replication
+   */
+  public TopicHeap(BrokerStats stats, HeapBudget budget, boolean isShared) {
     this.stats = stats;
-    this.bytesMax = bytesMax;
+    this.budget = budget;
+    this.weight = isShared ? 2 : 1;
+  }
+
+  /** Sets the number of topics that exist and are not in the counters yet. */
+  void unopened(int topics) {
+    unopenedTopics = topics;
   }
 
   /**
-   * Reserves heap for a new topic or channel.
+   * Reserves heap for a topic that is new or grows.
    *
-   * @param unopenedTopics topics that exist and are not in the counters yet
-   * @param now {@code System.nanoTime()}
-   * @return whether there was enough
+   * @param partitions new ones
+   * @param channels new ones, counted once for each partition that they are in
+   * @return the error for the client, with advice for the operator; null if there was enough
    */
-  boolean take(long bytes, int unopenedTopics, long now) {
-    if (allowance >= bytes) {
-      allowance -= bytes;
-      return true;
+  String refusal(TopicName topic, long partitions, long channels) {
+    long bytes = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
+    long now = System.nanoTime();
+    if (bytes == 0 || take(topic, bytes, now)) {
+      return null;
     }
-    if (isFull && now - countedAt < COUNT_AGAIN_NANOS) {
-      return false;
+    String refusal =
+        ("this node creates no more topics and channels: they would exceed the %s of memory that"
+                + " they may take; delete some, or restart the node with a larger HERALD_HEAP")
+            .formatted(ByteSize.format(budget.bytesMax() >> 20 << 20));
+    String ending = fullLines.ending(now);
+    if (ending != null) {
+      LOG.warn("refused a client of topic {}: {}{}", topic, refusal, ending);
     }
-    long left = bytesMax - bytes - taken() - unopenedTopics * (PARTITION_BYTES + CHANNEL_BYTES);
-    allowance = Math.max(0, left / 8); // new topics are not in the counters yet, either
-    isFull = left < 0;
-    countedAt = now;
-    return !isFull;
+    return refusal;
   }
 
-  private long taken() {
-    long bytes = 0;
-    for (TopicStats topic : stats.topics().values()) {
-      bytes += topic.partitionCount() * PARTITION_BYTES;
-      for (ChannelStats channel : topic.channels().values()) {
-        bytes += channel.partitionCount() * CHANNEL_BYTES;
+  /** Reserves heap at this {@code System.nanoTime()}; false if there is not enough. */
+  synchronized boolean take(TopicName topic, long bytes, long now) {
+    long wanted = weight * bytes;
+    if (allowance < wanted) {
+      if (wanted >= refusedBytes && now - countedAt < COUNT_AGAIN_NANOS) {
+        return false;
       }
+      count(now);
+      long left = budget.bytesMax() - counted - HeapBudget.CONNECTIONS.borrowedBytes() - wanted;
+      if (left < 0) {
+        refusedBytes = wanted;
+        return false;
+      }
+      allowance = wanted + left / 8; // connections may take the rest meanwhile
+    }
+    allowance -= wanted;
+    counted += wanted;
+    budget.add(wanted);
+    grants.add(new Grant(topic, taken(stats.topics().get(topic)), bytes, now));
+    return true;
+  }
+
+  /** Brings the budget up to date, because topics and channels also end, and move between nodes. */
+  public synchronized void count(long now) {
+    grants.removeIf(grant -> now - grant.at > GRANT_NANOS);
+    long bytes = unopenedTopics * (PARTITION_BYTES + CHANNEL_BYTES);
+    for (TopicStats topic : stats.topics().values()) {
+      bytes += taken(topic);
+    }
+    for (List<Grant> ofTopic : grants.stream().collect(groupingBy(Grant::topic)).values()) {
+      Grant first = ofTopic.get(0);
+      long granted = ofTopic.stream().mapToLong(Grant::bytes).sum();
+      long started = Math.max(0, taken(stats.topics().get(first.topic)) - first.before);
+      bytes += Math.max(0, granted - started);
+    }
+    budget.add(weight * bytes - counted);
+    counted = weight * bytes;
+    countedAt = now;
+    allowance = 0;
+    refusedBytes = Long.MAX_VALUE;
+  }
+
+  /** Forgets what was granted to a topic that has been deleted. */
+  synchronized void deleted(TopicName topic) {
+    grants.removeIf(grant -> grant.topic.equals(topic));
+  }
+
+  private static long taken(TopicStats topic) {
+    if (topic == null) {
+      return 0;
+    }
+    long bytes = topic.partitionCount() * PARTITION_BYTES;
+    for (ChannelStats channel : topic.channels().values()) {
+      bytes += channel.partitionCount() * CHANNEL_BYTES;
     }
     return bytes;
   }
@@ -93,12 +183,5 @@ public final class TopicHeap {
                   + " it with HERALD_HEAP=%dm")
               .formatted(topics, channels, bytes >> 20, heapBytes >> 20, (2 * bytes) >> 20));
     }
-  }
-
-  /** The error for a client that needs a new topic or channel, with advice for the operator. */
-  String refusal() {
-    return ("this node creates no more topics and channels: those it has fill the %s of memory that"
-            + " they may take; delete some, or restart the node with a larger HERALD_HEAP")
-        .formatted(ByteSize.format(bytesMax >> 20 << 20));
   }
 }

@@ -25,7 +25,6 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
-import io.herald.broker.stats.LogLimit;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
@@ -130,6 +129,9 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** A topic could not be opened. */
   public record OpenRefused(TopicName topic, String reason) implements Command {}
 
+  /** A topic does not exist, and there is no memory for it. Its actor has stopped. */
+  public record NotCreated(TopicName topic, String reason) implements Command {}
+
   /** A topic cannot be read from this node's disk, and is refused until it is {@link Opened}. */
   public record Unreadable(TopicName topic, String reason) implements Command {}
 
@@ -174,12 +176,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** Number of stored topics that are opened at the same time in the background. */
   private static final int OPENING_MAX = 4;
 
-  /** The part of the heap for topics and channels without their messages. */
-  private static final int HEAP_SHARE = 2;
-
   private static final String EXITING = "exiting";
-
-  private static final Duration FULL_LOG_INTERVAL = Duration.ofMinutes(1);
 
   private static final int CHANNEL_ATTEMPTS = 6;
   private static final Duration CHANNEL_SOON_AGAIN = Duration.ofMillis(100);
@@ -197,9 +194,6 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private int opening; // stored topics that are being opened
   private int loading; // open topics whose channels are not known yet
-
-  private final TopicHeap heap;
-  private final LogLimit fullLines = new LogLimit(FULL_LOG_INTERVAL);
 
   /** The number of publishes without an NSQ connection. */
   private long publishes;
@@ -220,7 +214,6 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     this.isShared = isShared;
     this.defaultPartitions = defaultPartitions;
     this.connections = connections;
-    this.heap = new TopicHeap(shared.stats(), Runtime.getRuntime().maxMemory() / HEAP_SHARE);
     shared.directory().openedBy(context.getSelf());
   }
 
@@ -289,6 +282,9 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       onUnavailable(unavailable.topic());
     } else if (command instanceof OpenRefused refused) {
       ifKnown(refused.topic(), entry -> entry.refuse(refused.reason()));
+    } else if (command instanceof NotCreated refused) {
+      Optional.ofNullable(entries.remove(refused.topic()))
+          .ifPresent(entry -> entry.failed(refused.reason()));
     } else if (command instanceof Unreadable unreadable) {
       onUnreadable(unreadable);
     } else if (command instanceof Closed closed) {
@@ -395,6 +391,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec) {
     unopened.remove(name);
+    shared.heap().unopened(unopened.size());
     Behavior<Topic.Command> topic =
         running.gateway(name, mayCreate, spec.orDefault(defaultPartitions), getContext().getSelf());
     int loop = Math.floorMod(name.hashCode(), Math.max(1, shared.loops()));
@@ -418,37 +415,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
     String full = topic.isEphemeral() ? null : shared.reserve().refusal();
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
-    return full != null ? full : heapRefusal(topic, partitions * TopicHeap.PARTITION_BYTES);
-  }
-
-  /**
-   * Why a topic gets nothing new that needs so much memory, or null. The partitions of a cluster
-   * with a shared store may run on other nodes, which this one knows nothing about.
-   */
-  private String heapRefusal(TopicName topic, long bytes) {
-    long now = System.nanoTime();
-    if (isShared || heap.take(bytes, unopened.size(), now)) {
-      return null;
-    }
-    String refusal = heap.refusal();
-    String ending = fullLines.ending(now);
-    if (ending != null) {
-      getContext().getLog().warn("refused a client of topic {}: {}{}", topic, refusal, ending);
-    }
-    return refusal;
-  }
-
-  /** Why an open topic cannot get the new channel or partitions of this command, or null. */
-  private String heapRefusal(TopicName name, TopicEntry topic, Topic.Command command) {
-    if (command instanceof Topic.Expand expand) {
-      int more = Math.max(0, expand.partitions() - topic.partitions());
-      return heapRefusal(name, more * TopicHeap.PARTITION_BYTES);
-    }
-    boolean isNewChannel =
-        command instanceof Topic.Ask ask
-            && ask.request() instanceof CreateChannel create
-            && !runsHere(name, create.channel());
-    return isNewChannel ? heapRefusal(name, topic.partitions() * TopicHeap.CHANNEL_BYTES) : null;
+    // With a shared store, only the topic's own node knows whether it is new.
+    return full != null || isShared ? full : shared.heap().refusal(topic, partitions, 0);
   }
 
   private void onOpen(Open open) {
@@ -689,14 +657,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private void toTopic(TopicName name, Topic.Asked command) {
     useExisting(
         name,
-        entry -> {
-          String refusal = heapRefusal(name, entry, command);
-          if (refusal == null) {
-            entry.tell(command);
-          } else {
-            command.refuse(BrokerException.notStored(refusal));
-          }
-        },
+        entry -> entry.tell(command),
         reason -> command.refuse(BrokerException.notStored(reason)),
         () -> command.refuse(BrokerException.noTopic()));
   }
@@ -710,6 +671,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private void onOpenAll(OpenAll openAll) {
     openAll.topics().stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
+    shared.heap().unopened(unopened.size());
     unopened.forEach(shared.listener()::topicOpened); // clients may look for them at once
     openNext(() -> openAll.replyTo().tell(Done.getInstance()));
   }

@@ -70,7 +70,7 @@ class RemoteInspectTest {
       assertThat(((PartitionReply.Refused) none).reason().reason())
           .isEqualTo(Reason.MESSAGE_NOT_FOUND);
       ChannelPeek peek =
-          ask(world, new PeekChannel(C, PeekState.READY, 9, 3, List.of()), ChannelPeek.class);
+          ask(world, PeekChannel.all(C, PeekState.READY, 9, 3, List.of()), ChannelPeek.class);
       assertThat(peek.entries())
           .extracting(entry -> new String(entry.message().body(), StandardCharsets.US_ASCII))
           .containsExactly("two", "thr");

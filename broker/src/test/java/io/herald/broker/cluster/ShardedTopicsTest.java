@@ -16,7 +16,6 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.TailCache;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Asker;
@@ -24,6 +23,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.PauseChannel;
@@ -46,7 +46,9 @@ import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
+import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.Topics;
+import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
@@ -65,6 +67,7 @@ import io.herald.protocol.name.TopicName;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -126,7 +129,8 @@ class ShardedTopicsTest {
             EmbeddedStore.of(kit.system()),
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
-            new TailCache.Budget(1 << 20),
+            new TopicHeap(new BrokerStats(Instant.EPOCH), new HeapBudget("topics", 16 << 20), true),
+            new HeapBudget("cache", 1 << 20),
             new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
@@ -167,6 +171,24 @@ class ShardedTopicsTest {
     kit.createTestProbe().awaitAssert(PATIENCE, () -> expectNothingAnnounced());
     expectReason(
         this.<Done>ask(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo)), Reason.TOPIC_NOT_FOUND);
+  }
+
+  @Test
+  void topicsAndChannelsThatDoNotFitIntoTheHeapAreRefused() {
+    expectReason(
+        this.<Done>ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
+        Reason.NOT_STORED);
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectReason(
+        this.<Done>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 1024, replyTo)),
+        Reason.NOT_STORED);
+    Map<ChannelName, Map<String, String>> channels = new HashMap<>();
+    for (int n = 0; n < 200; n++) {
+      channels.put(new ChannelName(n % 2 == 0 ? "c" + n : "c" + n + "#ephemeral"), Map.of());
+    }
+    expectReason(answer(DeclareTopic.of(0, Map.of(), channels)), Reason.NOT_STORED);
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    publish("what exists is served");
   }
 
   @Test

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
 import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -41,7 +41,7 @@ class PublishReservationTest {
   }
 
   /** Another client waits for memory from now on. */
-  private ClientMemory.Place othersWait() {
+  private HeapBudget.Place othersWait() {
     long others = client.memory.recount(0, client.memory.bytesMax() / 2);
     assertThat(others).isPositive();
     return client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
@@ -73,7 +73,7 @@ class PublishReservationTest {
   void aPublishThatHasArrivedIsNotTooSlowBecauseItsTopicIs() {
     client.send(longPub("new").substring(0, LONG / 2));
     client.send(longPub("new").substring(LONG / 2));
-    ClientMemory.Place other = othersWait();
+    HeapBudget.Place other = othersWait();
     assertThat(other.isAdmitted()).isFalse();
     passTurns();
     client.open("new", client.partition.ref());

@@ -89,7 +89,7 @@ class InspectPartitionTest {
   }
 
   private ChannelPeek peek(PeekState state, int limit, int skip) {
-    return ask(new PeekChannel(C, state, limit, 100, List.of(skip)), ChannelPeek.class);
+    return ask(PeekChannel.all(C, state, limit, 100, List.of(skip)), ChannelPeek.class);
   }
 
   private List<String> bodies(PeekState state, int limit) {
@@ -327,7 +327,7 @@ class InspectPartitionTest {
     assertThat(trace(first).message().bodyBytes()).isEqualTo(100_000);
     ChannelPeek whole =
         ask(
-            new PeekChannel(C, PeekState.READY, 10, Integer.MAX_VALUE, List.of()),
+            PeekChannel.all(C, PeekState.READY, 10, Integer.MAX_VALUE, List.of()),
             ChannelPeek.class);
     assertThat(whole.isTruncated()).isTrue();
     assertThat(whole.entries()).hasSize(3); // the third one passes 256 KiB
@@ -360,7 +360,7 @@ class InspectPartitionTest {
   @Test
   void aChannelThatIsNotThereCannotBeLookedAt() {
     start(Limits.WIDE);
-    PartitionReply reply = world.ask(new PeekChannel(C, PeekState.READY, 1, 1, List.of()));
+    PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, List.of()));
     assertThat(((PartitionReply.Refused) reply).reason().reason())
         .isEqualTo(Reason.CHANNEL_NOT_FOUND);
     assertThat(ask(new CheckBooks(), PartitionBooks.class).channels()).isEmpty();

@@ -149,7 +149,7 @@ class ParkedMessagesTest {
     expectOrdinaryMessage();
     assertThat(state(second)).isEqualTo(State.DEFERRED);
     ChannelPeek peek =
-        ask(new PeekChannel(C, PeekState.DEFERRED, 1, 1, List.of()), ChannelPeek.class);
+        ask(PeekChannel.all(C, PeekState.DEFERRED, 1, 1, List.of()), ChannelPeek.class);
     assertThat(peek.entries().get(0).message().id()).isEqualTo(id);
     assertThat(peek.entries().get(0).trace().state()).isEqualTo(State.DEFERRED);
     assertThat(peek.isTruncated()).isTrue();

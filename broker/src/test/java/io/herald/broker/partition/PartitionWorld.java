@@ -25,7 +25,9 @@ import io.herald.broker.topic.KnownChannels;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
+import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
@@ -152,7 +154,9 @@ public final class PartitionWorld implements AutoCloseable {
             log -> purgesFrom.thenCompose(go -> purge.purge(log)),
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH),
-            new TailCache.Budget(limits.cacheBytes()),
+            new TopicHeap(
+                new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
+            new HeapBudget("cache", limits.cacheBytes()),
             new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
             history,
             TopicListener.NOBODY,
@@ -181,6 +185,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.purge(),
             shared.directory(),
             shared.stats(),
+            shared.heap(),
             shared.cacheBudget(),
             shared.reserve(),
             shared.history(),

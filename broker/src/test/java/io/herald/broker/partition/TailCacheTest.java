@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.config.HeapBudget;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -10,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 @Tag("fast")
 class TailCacheTest {
-  private final TailCache.Budget budget = new TailCache.Budget(1000);
+  private final HeapBudget budget = new HeapBudget("cache", 1000);
 
   private static MessageBatch batch(long baseOffset, int count, int bytes) {
     return new MessageBatch(baseOffset, count, new byte[bytes], 0, bytes, Deferrals.NONE);
@@ -73,21 +74,21 @@ class TailCacheTest {
 
   /** Each keeps its newest batch, and thousands of large ones would fill the heap. */
   @Test
-  void manyTopicsTogetherKeepNoMoreThanTwiceTheBudget() {
+  void manyTopicsTogetherExceedTheBudgetByOneBatchAtMost() {
     for (int topic = 0; topic < 100; topic++) {
       new TailCache(budget, 1000, false).add(batch(0, 1, 100));
     }
-    budget.add(-2000);
-    assertThat(budget.isExceeded()).isFalse();
-    budget.add(2000);
+    assertThat(budget.bytes()).isEqualTo(1100);
     TailCache ephemeral = new TailCache(budget, 1000, true);
     ephemeral.add(batch(0, 1, 100));
     assertThat(ephemeral.find(0, 0)).as("it has no other copy").hasSize(1);
+    ephemeral.add(batch(1, 1, 2000));
+    assertThat(budget.bytes()).as("but many long ones would fill the heap").isEqualTo(1100);
   }
 
   @Test
   void theOldestMessagesGoOneByOneWhereTheirNumberIsBounded() {
-    TailCache cache = new TailCache(new TailCache.Budget(100_000), 10, true);
+    TailCache cache = new TailCache(new HeapBudget("cache", 100_000), 10, true);
     cache.add(framed(0, 6));
     cache.add(framed(6, 4));
     assertThat(cache.firstOffset(10)).isZero();

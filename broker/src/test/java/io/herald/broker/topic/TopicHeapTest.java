@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.stats.BrokerStats;
+import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -18,14 +19,16 @@ import org.junit.jupiter.api.Test;
 
 @Tag("fast")
 class TopicHeapTest {
-  private static final long LATER = Duration.ofSeconds(1).toNanos();
+  private static final long LATER = Duration.ofSeconds(11).toNanos();
+  private static final TopicName ANY = new TopicName("any");
 
   private final BrokerStats stats = new BrokerStats(Instant.EPOCH);
+  private final HeapBudget budget = new HeapBudget("topics", 100 * PARTITION_BYTES);
   private long now;
 
   private boolean create(TopicHeap heap, String topic) {
     now += LATER;
-    boolean isThere = heap.take(PARTITION_BYTES, 0, now);
+    boolean isThere = heap.take(new TopicName(topic), PARTITION_BYTES, now);
     if (isThere) {
       stats.partition(new TopicName(topic), 0);
     }
@@ -34,18 +37,18 @@ class TopicHeapTest {
 
   @Test
   void topicsAndChannelsAreCreatedUntilTheirMemoryIsTaken() {
-    TopicHeap heap = new TopicHeap(stats, 100 * PARTITION_BYTES);
+    TopicHeap heap = new TopicHeap(stats, budget, false);
     int created = 0;
     while (create(heap, "topic" + created)) {
       created++;
     }
     assertThat(created).isEqualTo(100);
-    assertThat(heap.take(CHANNEL_BYTES, 0, now + LATER)).isFalse();
+    assertThat(heap.take(ANY, CHANNEL_BYTES, now + LATER)).isFalse();
 
     stats.remove(new TopicName("topic0"));
-    assertThat(heap.take(CHANNEL_BYTES, 0, now + 2 * LATER)).isTrue();
+    assertThat(heap.take(ANY, CHANNEL_BYTES, now + 2 * LATER)).isTrue();
     stats.topic(new TopicName("topic1")).open(new ChannelName("channel"), 0);
-    assertThat(heap.take(CHANNEL_BYTES, 0, now + 3 * LATER)).isFalse();
+    assertThat(heap.take(ANY, CHANNEL_BYTES, now + 3 * LATER)).isFalse();
   }
 
   @Test
@@ -69,8 +72,35 @@ class TopicHeapTest {
   /** They are opened one after the other, and clients create topics meanwhile. */
   @Test
   void storedTopicsCountBeforeTheyAreOpen() {
-    TopicHeap heap = new TopicHeap(stats, 100 * PARTITION_BYTES);
-    assertThat(heap.take(PARTITION_BYTES, 100, now)).isFalse();
-    assertThat(heap.take(PARTITION_BYTES, 10, now + LATER)).isTrue();
+    TopicHeap heap = new TopicHeap(stats, budget, false);
+    heap.unopened(100);
+    assertThat(heap.take(ANY, PARTITION_BYTES, now)).isFalse();
+    heap.unopened(10);
+    assertThat(heap.take(ANY, PARTITION_BYTES, now + LATER)).isTrue();
+  }
+
+  @Test
+  void topicsThatAreCreatedAtTheSameTimeCountBeforeTheyRunAndOnlyOnce() {
+    TopicHeap heap = new TopicHeap(stats, budget, false);
+    assertThat(heap.take(ANY, 60 * PARTITION_BYTES, now)).isTrue();
+    assertThat(heap.take(new TopicName("other"), 60 * PARTITION_BYTES, now)).isFalse();
+
+    for (int partition = 0; partition < 50; partition++) {
+      stats.partition(ANY, partition);
+    }
+    heap.count(now);
+    assertThat(budget.bytes()).isEqualTo(60 * PARTITION_BYTES);
+    heap.count(now + LATER);
+    assertThat(budget.bytes()).as("the others run elsewhere").isEqualTo(50 * PARTITION_BYTES);
+  }
+
+  @Test
+  void aSharedStoreLeavesRoomForThePartitionsOfAFailedNode() {
+    TopicHeap heap = new TopicHeap(stats, budget, true);
+    int created = 0;
+    while (create(heap, "topic" + created)) {
+      created++;
+    }
+    assertThat(created).isEqualTo(50);
   }
 }

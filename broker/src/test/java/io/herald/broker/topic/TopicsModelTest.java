@@ -22,7 +22,6 @@ import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.TailCache;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.PauseTopic;
@@ -32,6 +31,7 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
+import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.lease.OtherDisks;
@@ -381,7 +381,9 @@ class TopicsModelTest {
         null,
         directory,
         new BrokerStats(Instant.EPOCH),
-        new TailCache.Budget(1 << 20),
+        new TopicHeap(
+            new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
+        new HeapBudget("cache", 1 << 20),
         new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
         null,
         TopicListener.NOBODY,

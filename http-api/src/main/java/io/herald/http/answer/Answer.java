@@ -10,7 +10,11 @@ import akka.http.javadsl.model.MediaTypes;
 import akka.http.javadsl.model.StatusCode;
 import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.headers.RawHeader;
+import akka.stream.Attributes;
+import akka.stream.javadsl.Flow;
+import akka.stream.javadsl.Source;
 import akka.stream.javadsl.StreamConverters;
+import akka.util.ByteString;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -28,8 +32,11 @@ public final class Answer {
   private static final ContentType HTML = openCharset("text", "html");
   private static final ContentType BINARY = MediaTypes.APPLICATION_OCTET_STREAM.toContentType();
 
-  /** Large, because each chunk passes through several threads. */
-  private static final int CHUNK_BYTES = 1 << 20;
+  /**
+   * Large, because each chunk passes through several threads; but G1 would give a whole region to
+   * half a mebibyte.
+   */
+  private static final int CHUNK_BYTES = 500 << 10;
 
   /** Go's wording where it differs from Akka's. */
   private static final Map<Integer, StatusCode> GO_REASONS =
@@ -104,12 +111,20 @@ public final class Answer {
     return HttpResponse.create().withEntity(HttpEntities.create(BINARY, body));
   }
 
-  /** A body of any length, which is read only as fast as the client takes it, and then closed. */
-  public static HttpResponse stream(InputStream body) {
-    return HttpResponse.create()
-        .withEntity(
-            HttpEntities.createChunked(
-                BINARY, StreamConverters.fromInputStream(() -> body, CHUNK_BYTES)));
+  /**
+   * A body of any length, which is read only as fast as the client takes it, and then closed.
+   *
+   * @param ended runs when the stream has ended, in any way
+   */
+  public static HttpResponse stream(InputStream body, Runnable ended) {
+    Source<ByteString, ?> chunks =
+        StreamConverters.fromInputStream(() -> body, CHUNK_BYTES)
+            .via( // the reader runs on another thread, and would be 16 chunks ahead
+                Flow.<ByteString>create()
+                    .map(chunk -> chunk)
+                    .addAttributes(Attributes.inputBuffer(1, 1)))
+            .watchTermination((read, end) -> end.whenComplete((done, failure) -> ended.run()));
+    return HttpResponse.create().withEntity(HttpEntities.createChunked(BINARY, chunks));
   }
 
   public static HttpResponse file(String name, byte[] body) {

@@ -63,6 +63,12 @@ public final class HttpError extends RuntimeException {
     this.details = details;
   }
 
+  /** 503, because the memory budget for clients is used up. */
+  public static HttpError shortOfMemory() {
+    return new HttpError(
+        503, "NOT_AVAILABLE", "this node is short of memory for its clients; try again later");
+  }
+
   /**
    * 400 because of a parameter.
    *

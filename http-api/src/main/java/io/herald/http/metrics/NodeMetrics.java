@@ -10,7 +10,7 @@ import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
-import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.MemberAnswer;
@@ -38,6 +38,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 
 /** The metrics of the node itself, its cluster and its JVM. */
 public final class NodeMetrics {
@@ -116,15 +117,7 @@ public final class NodeMetrics {
           "Open connections to all ports.",
           stats.connectionCounters().open());
       gauge("herald_clients", "Connections of NSQ clients over TCP.", stats.connections().size());
-      ClientMemory memory = ClientMemory.ofThisProcess();
-      gauge(
-          "herald_client_memory_bytes",
-          "Memory filled by clients: what they are sending, and what they have not read.",
-          memory.bytes());
-      gauge(
-          "herald_client_memory_max_bytes",
-          "Memory that clients may fill. Before that, those wait who need much.",
-          memory.bytesMax());
+      budgets();
       CounterSnapshot.Builder refused =
           CounterSnapshot.builder()
               .name("herald_refused_connections")
@@ -137,6 +130,26 @@ public final class NodeMetrics {
                 .build());
       }
       all.add(refused.build());
+    }
+
+    private void budgets() {
+      byBudget("herald_memory_budget_bytes", "Heap in use, by budget.", HeapBudget::bytes);
+      byBudget(
+          "herald_memory_budget_max_bytes",
+          "Limit of each budget. Near it, the node applies backpressure, refuses or evicts.",
+          HeapBudget::limitBytes);
+    }
+
+    private void byBudget(String name, String help, ToLongFunction<HeapBudget> value) {
+      GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name(name).help(help);
+      for (HeapBudget budget : HeapBudget.all()) {
+        gauge.dataPoint(
+            GaugeDataPointSnapshot.builder()
+                .labels(Labels.of("budget", budget.name()))
+                .value((double) value.applyAsLong(budget))
+                .build());
+      }
+      all.add(gauge.build());
     }
 
     /** Only if the node stores its messages on a disk of its own. */

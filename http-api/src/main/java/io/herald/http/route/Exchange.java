@@ -1,6 +1,7 @@
 package io.herald.http.route;
 
 import akka.Done;
+import akka.actor.Cancellable;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
@@ -10,8 +11,8 @@ import akka.http.javadsl.model.RequestEntity;
 import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.javadsl.Sink;
 import akka.util.ByteString;
-import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
 import io.herald.http.access.Caller;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.HttpError;
@@ -26,9 +27,12 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import scala.concurrent.duration.FiniteDuration;
 
 /** One HTTP request while it is handled. */
 public final class Exchange {
@@ -38,11 +42,15 @@ public final class Exchange {
    */
   private static final long UNWANTED_BYTES_MAX = 8L << 20;
 
+  /** How long a request waits for memory; shorter than the server's request-timeout. */
+  private static final FiniteDuration MEMORY_WAIT_MAX = FiniteDuration.create(30, TimeUnit.SECONDS);
+
   private final HttpRequest request;
   private final HttpRuntime runtime;
   private final String parameter;
   private QueryParameters query;
   private boolean bodyTaken;
+  private boolean hasReserved;
   private Caller caller;
   private String remark = "";
   private Function<HttpError, HttpResponse> form = Answer::error;
@@ -160,6 +168,14 @@ public final class Exchange {
           ? CompletableFuture.failedStage(tooLong)
           : CompletableFuture.completedFuture(strict.getData().toArrayUnsafe());
     }
+    if (hasReserved) { // waiting for more while holding some could be a deadlock
+      return collect(bytesMax, tooLong);
+    }
+    long expected = Math.min(contentLength().orElse(bytesMax), bytesMax);
+    return spend(runtime.memory().publishes(), 2 * expected, place -> collect(bytesMax, tooLong));
+  }
+
+  private CompletionStage<byte[]> collect(long bytesMax, HttpError tooLong) {
     BodyBuffer buffer = new BodyBuffer((int) Math.min(contentLength().orElse(0), bytesMax));
     return read(chunk -> {
           if (buffer.openBytes() <= bytesMax) {
@@ -227,15 +243,48 @@ public final class Exchange {
   /**
    * Runs the work of this request once its memory is reserved.
    *
-   * @throws HttpError if too many others already wait for that
+   * @throws HttpError if too many others already wait for that; the result fails after a long wait
    */
   public <T> CompletionStage<T> spend(
-      ClientMemory.Line line, long bytes, Function<ClientMemory.Place, CompletionStage<T>> work) {
+      HeapBudget.Line line, long bytes, Function<HeapBudget.Place, CompletionStage<T>> work) {
     if (line.refuses(bytes)) {
-      String message = "this node is short of memory for its clients; try again later";
-      throw new HttpError(503, "NOT_AVAILABLE", message);
+      throw HttpError.shortOfMemory();
     }
-    return line.spend(bytes, runtime.executor(), this::onDisconnect, work);
+    hasReserved = true;
+    CompletableFuture<T> answer = new CompletableFuture<>();
+    AtomicBoolean isWaiting = new AtomicBoolean(true);
+    var unused =
+        line.spend(
+                bytes,
+                runtime.executor(),
+                stop -> limitWait(stop, isWaiting, answer),
+                place ->
+                    isWaiting.getAndSet(false)
+                        ? work.apply(place)
+                        : CompletableFuture.<T>failedStage(HttpError.shortOfMemory()))
+            .whenComplete(
+                (done, failure) -> {
+                  if (failure == null) {
+                    answer.complete(done);
+                  } else {
+                    answer.completeExceptionally(failure);
+                  }
+                });
+    return answer;
+  }
+
+  /** Ends the wait when the client disconnects, or when it has lasted too long. */
+  private void limitWait(Runnable stop, AtomicBoolean isWaiting, CompletableFuture<?> answer) {
+    Runnable late =
+        () -> {
+          if (isWaiting.getAndSet(false)) {
+            stop.run();
+            answer.completeExceptionally(HttpError.shortOfMemory());
+          }
+        };
+    Cancellable timer = runtime.materializer().scheduleOnce(MEMORY_WAIT_MAX, late);
+    var unused = answer.whenComplete((done, failure) -> timer.cancel());
+    onDisconnect(late);
   }
 
   /** Runs this if the client disconnects before it is answered. */

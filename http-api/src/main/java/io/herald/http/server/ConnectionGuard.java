@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpEntity.ChunkStreamPart;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.MediaTypes;
 import akka.http.javadsl.model.RemoteAddress;
 import akka.http.javadsl.model.RequestEntity;
 import akka.http.javadsl.model.ResponseEntity;
@@ -107,11 +108,17 @@ final class ConnectionGuard
       connection.addUnread(body.getContentLengthOption().orElse(0));
       return response;
     }
+    // Events are made one at a time, and a page stays open for hours.
+    connection.streams(!body.getContentType().mediaType().equals(MediaTypes.TEXT_EVENT_STREAM));
     Source<ByteString, Object> bytes =
         body.getDataBytes()
             .watchTermination(
                 (source, end) -> {
-                  end.whenComplete((done, failure) -> connection.answered());
+                  end.whenComplete(
+                      (done, failure) -> {
+                        connection.streams(false);
+                        connection.answered();
+                      });
                   return source;
                 });
     return response.withEntity(HttpEntities.createChunked(body.getContentType(), bytes));
@@ -124,6 +131,8 @@ final class ConnectionGuard
 
     private boolean answering;
     private boolean stopping;
+    private boolean isStreaming; // whether the latest answer is a stream
+    private long writes; // at the previous check
 
     Logic() {
       super(ConnectionGuard.this.shape());
@@ -146,9 +155,21 @@ final class ConnectionGuard
     public void onTimer(Object timer) {
       if (timer.equals(FIRST_REQUEST)) {
         connection.evict(Reason.FIRST_COMMAND);
-      } else if (connection.hasUnreadAnswer() && memory.isCrowded()) {
+      } else if (isStalled() && (memory.isCrowded() || memory.isShort())) {
         connection.evict(Reason.MEMORY);
-      } else if (connection.hasUnreadAnswer()) {
+      } else {
+        checkLater();
+      }
+    }
+
+    /** A stream may last long, as long as it moves. */
+    private boolean isStalled() {
+      return connection.hasUnreadAnswer() && (!isStreaming || connection.writeCount() == writes);
+    }
+
+    private void checkLater() {
+      writes = connection.writeCount();
+      if (isStreaming || connection.hasUnreadAnswer()) {
         scheduleOnce(UNREAD, READ_TIME);
       }
     }
@@ -170,9 +191,8 @@ final class ConnectionGuard
     private HttpResponse end(HttpResponse made) {
       answering = false;
       HttpResponse response = watched(made);
-      if (connection.hasUnreadAnswer()) {
-        scheduleOnce(UNREAD, READ_TIME);
-      }
+      isStreaming = !made.entity().isStrict();
+      checkLater();
       return stopping ? response.addHeader(Connection.create("close")) : response;
     }
 

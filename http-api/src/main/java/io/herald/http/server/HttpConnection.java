@@ -45,6 +45,9 @@ public final class HttpConnection {
   /** The longest pause while a client reads a response. */
   private static final long READ_PAUSE_MAX = SECONDS.toNanos(10);
 
+  /** The buffers of a stream, such as {@code /metrics}, besides the part that is being sent. */
+  private static final int STREAM_BYTES = 256 << 10;
+
   private final Channel socket;
   private final InetSocketAddress peer;
   private final ConnectionCounters counters;
@@ -52,6 +55,8 @@ public final class HttpConnection {
   private final ClientMemory memory;
   private long headBytes;
   private long unreadBytes; // of answers that have not been written to the socket
+  private long streamBytes;
+  private long writes;
   private long countedBytes; // see ClientMemory.recount
   private final long opened = now();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
@@ -117,13 +122,38 @@ public final class HttpConnection {
 
   /** Counts a new answer of this size as unread. */
   synchronized void addUnread(long bytes) {
-    unreadBytes += bytes;
-    count();
+    hold(unreadBytes + bytes);
   }
 
   /** Records bytes that were passed to the socket, which may not have sent them yet. */
   synchronized void writes(long bytes) {
-    unreadBytes = socket.isWritable() ? 0 : Math.max(unreadBytes, bytes);
+    writes += bytes > 0 ? 1 : 0;
+    hold(socket.isWritable() ? 0 : Math.max(unreadBytes, bytes));
+  }
+
+  /**
+   * Not every answer has a reservation, and one can be too small. So a client whose long answer
+   * finds the memory overdrawn is disconnected.
+   */
+  private void hold(long unread) {
+    if (unread > Math.max(unreadBytes, ClientMemory.SHORT_BYTES) && memory.isOverdrawn()) {
+      evict(Reason.MEMORY);
+    }
+    unreadBytes = unread;
+    count();
+  }
+
+  /** A number that rises whenever a part of an answer is passed to the socket. */
+  synchronized long writeCount() {
+    return writes;
+  }
+
+  /** Counts the buffers of an answer that is a stream, while it lasts. */
+  synchronized void streams(boolean isStreaming) {
+    if (isStreaming && memory.isOverdrawn()) {
+      evict(Reason.MEMORY);
+    }
+    streamBytes = isStreaming ? STREAM_BYTES : 0;
     count();
   }
 
@@ -133,7 +163,8 @@ public final class HttpConnection {
   }
 
   private synchronized void count() {
-    countedBytes = memory.recount(countedBytes, ended.isDone() ? 0 : headBytes + unreadBytes);
+    countedBytes =
+        memory.recount(countedBytes, ended.isDone() ? 0 : headBytes + unreadBytes + streamBytes);
   }
 
   Channel socket() {

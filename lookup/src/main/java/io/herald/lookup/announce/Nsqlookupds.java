@@ -11,7 +11,9 @@ import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
+import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
+import io.herald.protocol.http.WholeAnswer;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -40,6 +42,9 @@ import org.slf4j.LoggerFactory;
  * node is {@link #announce announced}. Thread-safe, and never blocks.
  */
 public final class Nsqlookupds {
+  /** Enough for the names of 4,000 channels of one topic. */
+  private static final int CHANNELS_BYTES_MAX = 256 << 10;
+
   private static final Logger LOG = LoggerFactory.getLogger(Nsqlookupds.class);
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -214,9 +219,9 @@ public final class Nsqlookupds {
         HttpUrl.request(
                 lookupd.url("http") + "/channels?topic=" + topic.value().replace("#", "%23"))
             .header("Accept", "application/vnd.nsq; version=1.0")
+            .timeout(timing.queryMax())
             .build();
-    return http()
-        .sendAsync(request, HttpResponse.BodyHandlers.ofByteArray())
+    return WholeAnswer.to(http(), request, BoundedBody.upTo(CHANNELS_BYTES_MAX))
         .thenApply(Nsqlookupds::durableChannels)
         .orTimeout(timing.queryMax().toMillis(), TimeUnit.MILLISECONDS)
         .exceptionally(

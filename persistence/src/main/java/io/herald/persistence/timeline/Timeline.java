@@ -33,6 +33,10 @@ public record Timeline(List<TimelineAppended> parts) {
     return new Timeline(all);
   }
 
+  public int entryCount() {
+    return size(parts);
+  }
+
   private static int size(List<TimelineAppended> parts) {
     return parts.stream().mapToInt(part -> part.entries().size()).sum();
   }

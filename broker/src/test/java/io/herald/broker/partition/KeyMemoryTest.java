@@ -1,0 +1,53 @@
+package io.herald.broker.partition;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.delivery.KeyWindow;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class KeyMemoryTest {
+  private static final int KEY_BYTES = KeyMemory.WINDOW_BYTES + KeyMemory.STORED_BYTES;
+  private static final int KEYS = 100_000;
+
+  private final HeapBudget budget = new HeapBudget("keys", (long) KEYS * KEY_BYTES);
+
+  private final class Partition {
+    final KeyWindow window = new KeyWindow(1000, KEYS);
+    final KeyMemory memory =
+        new KeyMemory(new PartitionId(new TopicName("orders"), 1, 0), window, budget);
+
+    void publish(int key) {
+      window.remember(new PublishKey(0, key), key, 0);
+      memory.update(window.size());
+    }
+  }
+
+  @Test
+  void floodedPartitionsForgetTheirOldestKeysAndOthersKeepTheirs() {
+    Partition quiet = new Partition();
+    List<Partition> flooded = IntStream.range(0, 4).mapToObj(n -> new Partition()).toList();
+    for (int key = 0; key < KEYS; key++) {
+      for (Partition partition : flooded) {
+        partition.publish(key);
+      }
+      if (key % 500 == 0) {
+        quiet.publish(key);
+      }
+    }
+
+    assertThat(budget.bytes()).isLessThan(budget.bytesMax() / 10 * 11);
+    assertThat(quiet.window.size()).isEqualTo(KEYS / 500);
+    assertThat(flooded.get(0).window.find(new PublishKey(0, KEYS - 1), 0)).isEqualTo(KEYS - 1);
+    quiet.memory.release();
+    flooded.forEach(partition -> partition.memory.release());
+    assertThat(budget.bytes()).isZero();
+  }
+}
