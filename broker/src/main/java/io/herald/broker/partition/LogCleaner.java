@@ -13,7 +13,6 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -211,19 +210,19 @@ final class LogCleaner {
     return unfinished(retention.overdue(manifest.state(), log.openBytes(), log.ages()), finishedTo);
   }
 
-  /**
-   * The oldest closed segments of which channels still need something, with about so many bytes.
-   */
-  List<Segment> oldestUnfinished(long finishedTo, long bytes) {
-    List<Segment> oldest = new ArrayList<>();
-    long left = bytes;
-    for (Segment each : unfinished(manifest.state().segments(), finishedTo)) {
-      if (left > 0 && !each.isCarriedOver()) {
-        oldest.add(each);
-        left -= each.bytes();
-      }
-    }
-    return oldest;
+  /** Whether the partition is still full when its finished segments have been deleted. */
+  boolean staysFull(long finishedTo) {
+    long finishedBytes =
+        manifest.state().segments().stream()
+            .takeWhile(each -> each.endOffset() <= finishedTo)
+            .mapToLong(Segment::bytes)
+            .sum();
+    return retention.isFull(log.storedBytes() - finishedBytes);
+  }
+
+  /** The closed segments from the oldest unfinished message on. */
+  List<Segment> unfinished(long finishedTo) {
+    return unfinished(manifest.state().segments(), finishedTo);
   }
 
   private List<Segment> unfinished(List<Segment> segments, long finishedTo) {
@@ -243,19 +242,19 @@ final class LogCleaner {
   }
 
   /**
-   * Replaces consecutive segments by a single one, and then deletes them.
+   * Replaces a segment by a smaller one, and then deletes it.
    *
    * @param event describes the replacement
    */
   void replace(
-      List<Segment> old,
+      Segment old,
       ManifestEvent.SegmentsCarriedOver event,
       Runnable onPersisted,
       Runnable onFailed) {
     manifest.persist(
         List.of(event),
         () -> {
-          old.forEach(this::deleteReplaced);
+          deleteReplaced(old);
           onPersisted.run();
         },
         onFailed);

@@ -568,7 +568,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void onOfferFinished(OfferFinished offer) {
     boolean isClosing = log.cleaner().closeFinished(channels.finishedTo());
     List<Segment> finished = log.cleaner().finished(channels.finishedTo());
-    List<Segment> unfinished = log.cleaner().oldestUnfinished(channels.finishedTo(), 1);
+    List<Segment> unfinished =
+        log.cleaner().unfinished(channels.finishedTo()).stream().limit(1).toList();
     ActorRef<Command> self = getContext().getSelf();
     offer
         .replyTo()
@@ -576,8 +577,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onCarryOverUnfinished(CarryOverUnfinished request) {
-    carryOver.begin(
-        log.cleaner().oldestUnfinished(channels.finishedTo(), request.bytes()),
+    carryOver.whenDiskIsFull(
+        request.bytes(),
         bytes -> request.replyTo().tell(new DiskKeeper.Deleted(request.round(), bytes)));
   }
 

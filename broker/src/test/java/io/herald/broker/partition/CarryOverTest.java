@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.inspect.CheckBooks;
 import io.herald.broker.inspect.CheckBooks.ChannelBooks;
 import io.herald.broker.inspect.CheckBooks.PartitionBooks;
@@ -13,6 +14,7 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.stats.Count;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -23,12 +25,16 @@ import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** A few unfinished messages never keep a partition full, whatever the store. */
@@ -94,6 +100,58 @@ class CarryOverTest {
     }
   }
 
+  /** Whether the messages that stay are many or large, those behind them are freed. */
+  @ParameterizedTest
+  @CsvSource({"17, 1", "150, 1", "11, 1000"})
+  void publishingContinuesBehindDeferredMessages(int count, int size) {
+    try (var world = PartitionWorld.embedded(directory, "t", LIMITS)) {
+      world.start(false, "c");
+      TestConsumer consumer = world.subscribe("c", NO_TIMEOUT).ready(100);
+      for (int n = 0; n < count; n++) {
+        long due = System.currentTimeMillis() + 86_400_000;
+        world.expectAppended(world.append(due, List.of("d".repeat(size))));
+      }
+      for (int n = 0; n < 50; n++) {
+        Await.until("message " + n + " is stored", () -> isStored(world));
+        consumer.finish(consumer.next());
+      }
+      world.stop();
+      world.start(false, "c");
+      Await.until("all are kept", () -> world.stats("c").value(Count.DEFERRED), n -> n == count);
+    }
+  }
+
+  /** Each segment is copied in several chunks, and has many gaps. */
+  @Test
+  void everyThirdMessageOfLargeSegmentsIsKept() {
+    Limits limits = new Limits(1 << 20, 1, Duration.ofDays(1), 4 << 20);
+    try (var world = PartitionWorld.embedded(directory, "t", limits)) {
+      world.start(false, "c");
+      TestConsumer consumer = world.subscribe("c", NO_TIMEOUT).ready(2_500);
+      Set<String> held = new HashSet<>();
+      for (int round = 0; round < 60; round++) {
+        int first = round * 90;
+        List<String> bodies = IntStream.range(first, first + 90).mapToObj(n -> n + BODY).toList();
+        Await.until("round " + round + " is stored", () -> isStored(world, bodies));
+        for (int n = 0; n < bodies.size(); n++) {
+          Received message = consumer.next();
+          if (n % 3 == 0) {
+            held.add(message.body());
+            consumer.settle(Settlement.TOUCH, message.offset(), 0, message.frameBytes());
+          } else {
+            consumer.finish(message);
+          }
+        }
+      }
+      world.stop();
+      world.start(false, "c");
+      TestConsumer second = world.subscribe("c", NO_TIMEOUT).ready(2_500);
+      while (!held.isEmpty()) { // the last FINs may not have been stored
+        held.removeAll(second.consume(1));
+      }
+    }
+  }
+
   private static boolean isCursorCurrent(PartitionWorld world) {
     var answered = (PartitionReply.Answered) world.ask(new CheckBooks());
     ChannelBooks books = ((PartitionBooks) answered.answer()).channels().get(0);
@@ -101,7 +159,11 @@ class CarryOverTest {
   }
 
   private static boolean isStored(PartitionWorld world) {
-    world.append(0, List.of(BODY));
+    return isStored(world, List.of(BODY));
+  }
+
+  private static boolean isStored(PartitionWorld world, List<String> bodies) {
+    world.append(0, bodies);
     return world.publisher.receiveMessage(PATIENCE) instanceof AppendReply.Appended;
   }
 

@@ -42,6 +42,11 @@ public record Segment(
     return number < 0;
   }
 
+  /** The number of messages in a closed segment. */
+  public long messageCount() {
+    return isCarriedOver() ? carriedCount : endOffset - baseOffset;
+  }
+
   /** Whether it is written to. */
   public boolean isOpen() {
     return endOffset == Long.MAX_VALUE;

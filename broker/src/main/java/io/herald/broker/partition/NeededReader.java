@@ -1,0 +1,158 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.channel.NeededMessages;
+import io.herald.broker.history.HistoryReader;
+import io.herald.broker.history.ReadReply;
+import io.herald.broker.partition.CarryOverPlanner.Usage;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Segment;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageBatch.BatchMetadata;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * One pass over the messages of a segment that channels still need. It holds only a chunk of them
+ * at a time. Calls must not overlap; they fail if a needed message cannot be read.
+ */
+final class NeededReader {
+  private static final int CHUNK_BYTES = 256 << 10;
+
+  /** Heap that a batch takes besides its messages. */
+  private static final int BATCH_OVERHEAD_BYTES = 256;
+
+  private final HistoryReader history;
+  private final String persistenceId;
+  private final Segment segment;
+  private final NeededMessages needed;
+  private final long end;
+  private final Queue<MessageBatch> chunk = new ArrayDeque<>();
+  private long chunkBytes;
+  private long next;
+  private long unseen; // messages that must still be found
+  private long count;
+  private long bytes;
+  private long largestBytes;
+
+  NeededReader(HistoryReader history, String persistenceId, Segment segment, NeededMessages all) {
+    this.history = history;
+    this.persistenceId = persistenceId;
+    this.segment = segment;
+    this.needed = all.within(segment.baseOffset(), segment.endOffset());
+    OffsetRanges range = needed.unfinished();
+    unseen = range.offsetCount();
+    if (!needed.parked().isEmpty()) {
+      // Only the whole segment shows that none of its parked messages is missing.
+      range = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
+      unseen += segment.messageCount();
+    }
+    next = range.isEmpty() ? 0 : range.start(0);
+    end = range.isEmpty() ? 0 : range.end(range.rangeCount() - 1);
+  }
+
+  /** The number of messages read so far. */
+  long count() {
+    return count;
+  }
+
+  /** Reads to the end and keeps nothing. */
+  CompletionStage<Usage> measure() {
+    return read(false).thenApply(done -> new Usage(needed.readCount(), bytes, largestBytes));
+  }
+
+  /** The next messages, which the caller removes; empty at the end. */
+  CompletionStage<Queue<MessageBatch>> nextChunk() {
+    chunkBytes = 0;
+    return read(true).thenApply(done -> chunk);
+  }
+
+  private CompletionStage<Void> read(boolean keeps) {
+    CompletionStage<Boolean> scan =
+        next >= end
+            ? CompletableFuture.completedStage(true)
+            : history.scan(
+                new ReadReply.Stored(persistenceId, segment.index().floorSequenceNr(next), end),
+                batch -> chunkBytes < CHUNK_BYTES && add(batch, keeps));
+    return scan.thenAccept(
+        isAtEnd -> {
+          next = isAtEnd ? end : next;
+          // Other replicas may have what cannot be read here, and would lose it with the segment.
+          if (isAtEnd && unseen != 0) {
+            throw new UncheckedIOException(new IOException("needed messages cannot be read"));
+          }
+        });
+  }
+
+  private boolean add(MessageBatch batch, boolean keeps) {
+    if (batch.endOffset() <= next) {
+      return true; // the index is sparse
+    }
+    next = batch.endOffset();
+    NeededMessages ofBatch = needed.within(batch.baseOffset(), batch.endOffset());
+    unseen -= ofBatch.unfinished().offsetCount() + (needed.parked().isEmpty() ? 0 : batch.count());
+    OffsetRanges ranges = ofBatch.unfinished().union(parked(batch.deferrals(), ofBatch));
+    long offset = batch.baseOffset();
+    int position = batch.from();
+    for (int n = 0; n < ranges.rangeCount(); n++) {
+      int from = batch.skip(position, (int) (ranges.start(n) - offset));
+      offset = ranges.end(n);
+      position = batch.skip(from, (int) (offset - ranges.start(n)));
+      byte[] frames = Arrays.copyOfRange(batch.bytes(), from, position);
+      MessageBatch piece = piece(batch, ranges.start(n), offset, frames);
+      account(piece);
+      if (keeps) {
+        chunk.add(piece);
+        chunkBytes += piece.sizeBytes() + BATCH_OVERHEAD_BYTES;
+      }
+    }
+    return true;
+  }
+
+  private void account(MessageBatch piece) {
+    count += piece.count();
+    bytes += piece.sizeBytes();
+    int headerBytes = piece.metadata().headers().sizeBytes(); // at most so many belong to one
+    for (int at = 0; at < piece.to(); ) {
+      int after = MessageFrame.next(piece.bytes(), at);
+      largestBytes = Math.max(largestBytes, after - at + headerBytes);
+      at = after;
+    }
+  }
+
+  private static OffsetRanges parked(Deferrals deferrals, NeededMessages needed) {
+    OffsetRanges.Builder parked = new OffsetRanges.Builder(0);
+    for (int n = 0; n < deferrals.size() && !needed.parked().isEmpty(); n++) {
+      if (needed.isParked(deferrals.offset(n), deferrals.dueMillis(n))) {
+        parked.append(deferrals.offset(n), deferrals.offset(n) + 1);
+      }
+    }
+    return parked.build();
+  }
+
+  /** Part of a batch, without its publish keys, which are in the manifest. */
+  private static MessageBatch piece(MessageBatch batch, long from, long to, byte[] frames) {
+    BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();
+    for (long offset = from; offset < to; offset++) {
+      publishers.add(batch.publisher(offset), 1);
+    }
+    return new MessageBatch(
+        from,
+        (int) (to - from),
+        frames,
+        0,
+        frames.length,
+        batch.deferrals().within(from, to),
+        new BatchMetadata(
+            publishers.build(),
+            BatchMetadata.PublishKeys.NONE,
+            batch.metadata().audience(),
+            batch.metadata().headers().within(from, to)));
+  }
+}
