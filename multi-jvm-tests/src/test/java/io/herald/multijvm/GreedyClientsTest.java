@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class GreedyClientsTest {
   private static final int CLIENTS = 1000;
   private static final int MEBIBYTE = 1 << 20;
+  private static final int METRICS_BYTES = 256 << 10; // the stream that reports the number
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @RegisterExtension
@@ -153,7 +154,10 @@ class GreedyClientsTest {
     }
 
     Await.until(
-        "it has its memory back", PATIENCE, GreedyClientsTest::filledBytes, bytes -> bytes == 0);
+        "it has its memory back",
+        PATIENCE,
+        GreedyClientsTest::filledBytes,
+        bytes -> bytes <= METRICS_BYTES);
     try (NsqConnection consumer = BROKER.connect()) {
       consumer.sub(topic, "channel");
       consumer.rdy(1);
