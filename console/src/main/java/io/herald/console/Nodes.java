@@ -102,11 +102,7 @@ final class Nodes {
     }
   }
 
-  /**
-   * A node's answer, whose body is charged to a request's memory.
-   *
-   * @throws HttpError if it does not fit
-   */
+  /** A node's answer, whose body is charged to a request's memory or refused with an error. */
   record Reply(int status, byte[] body, AnswerMemory memory) {
     Reply {
       memory.take(body.length);

@@ -283,8 +283,10 @@ public final class ChannelLedger {
 
   /** Skips unread messages up to {@code upTo}, because their bytes are damaged or missing. */
   public void skipUnread(long upTo) {
-    parked.close();
-    newMessages.skip(upTo);
+    if (upTo > messages.end()) { // otherwise the open span must stay open
+      parked.close();
+      newMessages.skip(upTo);
+    }
   }
 
   /** Skips unread messages that are for another channel; they count as finished. */

@@ -4,6 +4,7 @@ import io.herald.config.HeapBudget;
 import io.herald.config.HeapBudget.Line;
 import io.herald.config.HeapBudget.Place;
 import io.herald.persistence.journal.DaemonThread;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -74,7 +75,7 @@ final class ReadMemory {
   }
 
   private void closeIdle() {
-    for (Runnable closer : idle) {
+    for (Runnable closer : List.copyOf(idle)) {
       if (idle.remove(closer)) {
         closer.run();
       }

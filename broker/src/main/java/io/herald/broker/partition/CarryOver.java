@@ -8,6 +8,7 @@ import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.partition.CarryOverPlanner.Policy;
 import io.herald.broker.partition.CarryOverPlanner.Step;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.topic.TopicContext;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
@@ -59,6 +60,7 @@ final class CarryOver {
   private final PartitionChannels channels;
   private final HistoryReader history;
   private final CarryOverPlanner planner = new CarryOverPlanner();
+  private boolean isFailing;
   private Run run; // null while idle
   private long nextWhenFullMillis = Long.MIN_VALUE; // monotonic
 
@@ -180,10 +182,25 @@ final class CarryOver {
                   if (failure == null) {
                     next.accept(result);
                   } else {
-                    context.getLog().debug("partition {}: old segments stay", id, failure);
+                    logFailure(failure);
                     end();
                   }
                 }));
+  }
+
+  /** Attempts are repeated often, so only the first failure since a success is a warning. */
+  private void logFailure(Throwable failure) {
+    if (isFailing || log.isDown() || !(BrokerException.unwrap(failure) instanceof IOException)) {
+      context.getLog().debug("partition {}: old segments stay", id, failure);
+      return;
+    }
+    isFailing = true;
+    context
+        .getLog()
+        .warn(
+            "partition {}: cannot compact old segments, so they keep their space; retrying: {}",
+            id,
+            BrokerException.unwrap(failure).getMessage());
   }
 
   private void end() {
@@ -295,6 +312,7 @@ final class CarryOver {
             count);
     Runnable replaced =
         () -> {
+          isFailing = false;
           run.freedBytes += old.bytes() - state.bytes();
           next();
         };

@@ -11,11 +11,11 @@ import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -85,7 +85,7 @@ final class NeededReader {
           next = isAtEnd ? end : next;
           // Other replicas may have what cannot be read here, and would lose it with the segment.
           if (isAtEnd && unseen != 0) {
-            throw new UncheckedIOException(new IOException("needed messages cannot be read"));
+            throw new CompletionException(new IOException("needed messages cannot be read"));
           }
         });
   }

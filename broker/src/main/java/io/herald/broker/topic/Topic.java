@@ -643,7 +643,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   /** Refuses an expansion unless there is heap for its partitions, each with all channels. */
   private boolean hasHeapFor(Expand expand) {
-    long more = expand.partitions() - kept.state().partitions();
+    long more = (long) expand.partitions() - kept.state().partitions();
     int channels = Math.max(kept.state().channels().size(), running().size());
     String refusal = shared.heap().refusal(name, more, more * channels);
     if (refusal != null) {

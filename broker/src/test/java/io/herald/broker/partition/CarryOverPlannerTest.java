@@ -118,7 +118,8 @@ class CarryOverPlannerTest {
     List<Long> sizes = neededSizes.remove(old.number());
     log.remove(at);
     if (usage.count() > 0) {
-      long number = -(++lastNumber);
+      lastNumber++;
+      long number = -lastNumber;
       neededSizes.put(number, sizes);
       log.add(
           at,

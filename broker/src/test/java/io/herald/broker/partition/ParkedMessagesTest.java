@@ -4,6 +4,8 @@ import static io.herald.broker.stats.Count.DEFERRED;
 import static io.herald.broker.stats.Count.DEPTH;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.channel.Channel;
+import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.delivery.Limits.Parking;
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.inspect.ChannelTrace.State;
@@ -102,6 +104,18 @@ class ParkedMessagesTest {
 
   private State state(long id) {
     return ask(new TraceMessage(id, 1), MessageTrace.class).channels().get(0).state();
+  }
+
+  @Test
+  void singlePublishesShareASpan() {
+    start("t", NARROW);
+    for (int n = 1; n <= 20; n++) {
+      defer(DAY, List.of("later"));
+      expectOrdinaryMessage();
+    }
+    var asker = world.kit.<NeededMessages>createTestProbe();
+    consumer.channel().tell(new Channel.TellNeeded(asker.ref()));
+    assertThat(asker.receiveMessage(PartitionWorld.PATIENCE).parked().get(0)).hasSize(1);
   }
 
   @ParameterizedTest

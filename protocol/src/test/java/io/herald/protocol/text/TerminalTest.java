@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.nio.CharBuffer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,9 +21,9 @@ class TerminalTest {
     String text = "a\u001b[2J\r\u009b\u0007";
     out.print(text);
     out.println(text);
-    out.println(new StringBuilder(text));
+    out.println(CharBuffer.wrap(text));
     out.println(text.toCharArray());
-    out.printf("%s\t%s%c%n", text, new StringBuilder(text), 27);
+    out.printf("%s\t%s%c%n", text, CharBuffer.wrap(text), 27);
     out.append(text).append('\u001b');
     new IllegalStateException(text).printStackTrace(out);
 
