@@ -12,6 +12,7 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Sub;
+import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
@@ -93,13 +94,18 @@ final class Authentication {
       hold(publish.copied());
       return false;
     }
-    TopicName topic = publish.topic();
-    if (!topics.contains(topic)) {
-      if (!grant.allowsPublish(topic.value())) {
-        throw unauthorized(publish, topic.value(), "");
-      }
-      remember(topic);
+    requirePublish(publish.word(), publish.topic());
+    return true;
+  }
+
+  /** Whether the rest of a publish may be received now; if not, the grant is being renewed. */
+  boolean admits(Unfinished publish) throws ProtocolException {
+    requireAuth(publish.command());
+    if (isExpired() && !allowsPublish(publish.topic())) {
+      hold(new ClientCommand.Nop()); // the publish itself stays in the decoder
+      return false;
     }
+    requirePublish(publish.command(), publish.topic());
     return true;
   }
 
@@ -111,7 +117,7 @@ final class Authentication {
       return false;
     }
     if (!grant.allowsSubscribe(sub.topic().value(), sub.channel().value())) {
-      throw unauthorized(sub, sub.topic().value(), sub.channel().value());
+      throw unauthorized(sub.word(), sub.topic().value(), sub.channel().value());
     }
     return true;
   }
@@ -122,10 +128,27 @@ final class Authentication {
   }
 
   /** Refuses a command of a client that had to authenticate first. */
-  void requireAuth(String command) throws ProtocolException {
+  private void requireAuth(String command) throws ProtocolException {
     if (grant == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command);
     }
+  }
+
+  private void requirePublish(String command, TopicName topic) throws ProtocolException {
+    if (!allowsPublish(topic)) {
+      throw unauthorized(command, topic.value(), "");
+    }
+  }
+
+  private boolean allowsPublish(TopicName topic) {
+    if (topics.contains(topic)) {
+      return true;
+    }
+    boolean isAllowed = grant.allowsPublish(topic.value());
+    if (isAllowed) {
+      remember(topic);
+    }
+    return isAllowed;
   }
 
   private boolean isExpired() {
@@ -197,10 +220,9 @@ final class Authentication {
     }
   }
 
-  private static ProtocolException unauthorized(
-      ClientCommand command, String topic, String channel) {
+  private static ProtocolException unauthorized(String command, String topic, String channel) {
     return new ProtocolException(
         ErrorCode.E_UNAUTHORIZED,
-        "AUTH failed for " + command.word() + " on \"" + topic + "\" \"" + channel + "\"");
+        "AUTH failed for " + command + " on \"" + topic + "\" \"" + channel + "\"");
   }
 }

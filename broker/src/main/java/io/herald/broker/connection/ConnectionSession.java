@@ -193,10 +193,13 @@ final class ConnectionSession {
     return closing == Closing.NOW || (closing == Closing.AFTER_REPLIES && !outbound.owesReply());
   }
 
-  private void closeAfterReplies() {
-    if (closing == Closing.NOT_YET) {
-      closing = Closing.AFTER_REPLIES;
+  /** Releases the input at once, because the client may never read its last replies. */
+  private void close(Closing when) {
+    if (closing != Closing.NOW) {
+      closing = when;
     }
+    decoder.discard();
+    endReservation();
   }
 
   /** Bytes from the client. The array may be reused when this returns. */
@@ -216,9 +219,9 @@ final class ConnectionSession {
   /** The client will send no more; it may still wait for replies. */
   void inputEnded() {
     if (phase == SessionPhase.CONNECTED) {
-      closeAfterReplies();
+      close(Closing.AFTER_REPLIES);
     } else {
-      closing = Closing.NOW;
+      close(Closing.NOW);
     }
   }
 
@@ -308,14 +311,11 @@ final class ConnectionSession {
     sendReplies();
   }
 
-  /** Reserves memory for an incomplete publish; refuses unauthenticated clients before its body. */
+  /** Reserves memory for an incomplete publish; refuses unauthorized clients before its body. */
   private void expect(Unfinished publish) throws ProtocolException {
-    if (publish == null) {
+    if (publish == null || (authentication != null && !authentication.admits(publish))) {
       endReservation();
       return;
-    }
-    if (authentication != null) {
-      authentication.requireAuth(publish.command());
     }
     if (reservation == null || isReservationStale) {
       endReservation();
@@ -422,6 +422,7 @@ final class ConnectionSession {
             + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
     memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
+    endReservation(); // of an earlier publish; the upgrade waits until the client reads
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
       ServerTls tls = context.tls().orElseThrow();
@@ -508,7 +509,7 @@ final class ConnectionSession {
   void turn() {
     if (isReceivingLargePublish() && takesCommands()) { // else the client is not the slow one
       try {
-        reservation.turn();
+        reservation.turn(decoder.bufferedBytes(), publishing.isFull());
       } catch (ProtocolException late) {
         refuse(late);
       }
@@ -557,7 +558,7 @@ final class ConnectionSession {
       onAuthAnswered(answered);
     } else if (message == Disconnect.INSTANCE) {
       if (!isSubscribing() || !subscription.startAgain()) {
-        closing = Closing.NOW;
+        close(Closing.NOW);
       }
     } else if (message == Drain.INSTANCE) {
       drain();
@@ -582,7 +583,7 @@ final class ConnectionSession {
         refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
       }
     } else if (failed.isFinal()) {
-      closing = Closing.NOW; // like every consumer of a channel that is deleted
+      close(Closing.NOW); // like every consumer of a channel that is deleted
     } else {
       subscription.refused(failed.partition());
     }
@@ -611,13 +612,13 @@ final class ConnectionSession {
       sendSettlements();
       sendReplies();
     } else if (phase == SessionPhase.CONNECTED) {
-      closeAfterReplies();
+      close(Closing.AFTER_REPLIES);
     }
   }
 
   private void refuse(ProtocolException violation) {
     ClientTrouble.log(stats, violation.getMessage());
-    closeAfterReplies();
+    close(Closing.AFTER_REPLIES);
     if (!violation.isSilent()) {
       outbound.reply(FrameEncoder.error(violation.getMessage()));
     }
@@ -626,7 +627,7 @@ final class ConnectionSession {
 
   private void sendReplies() {
     if (!outbound.sendReplies()) {
-      closing = Closing.NOW;
+      close(Closing.NOW);
     }
   }
 }

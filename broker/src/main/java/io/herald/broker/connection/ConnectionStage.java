@@ -42,6 +42,7 @@ import scala.runtime.BoxedUnit;
  */
 final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String BEAT = "beat";
+  private static final String CLOSE = "close";
   private static final String FIRST_COMMAND = "first command";
   private static final String TURN = "turn";
   private static final String UNREAD = "unread";
@@ -57,6 +58,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
   /** How long a consumer may read nothing while messages for others wait for memory. */
   private static final Duration READ_PAUSE_MAX = Duration.ofSeconds(5);
+
+  /** How long a client has to read its last replies; it may have disabled heartbeats. */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
   /** The length of a turn, after which a session retries and {@link ReadyShares} rotates. */
   private static final Duration TURN_TIME = Duration.ofMillis(100);
@@ -166,6 +170,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         onFirstCommandDeadline();
         return;
       }
+      if (key.equals(CLOSE)) {
+        abort("did not read its last replies within %d s".formatted(CLOSE_TIMEOUT.toSeconds()));
+        return;
+      }
       if (key.equals(UNREAD)) {
         onUnreadCheck();
         return;
@@ -253,6 +261,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
       if (session.isClosing() && session.outbound().isEmpty()) {
         completeStage();
+      } else if (session.isClosing() && !isTimerActive(CLOSE)) {
+        scheduleOnce(CLOSE, CLOSE_TIMEOUT);
       } else if (session.wantsInput() && !hasBeenPulled(in) && !isClosed(in)) {
         pull(in);
       }

@@ -15,10 +15,11 @@ final class PublishReservation {
   /** After this time, a client is refused instead of waiting for memory. */
   private static final int WAIT_TURNS_MAX = 300;
 
-  private static final int GRACE_TURNS = 20;
-
   /** Minimum bytes per turn while other clients wait: half a megabit a second. */
   private static final int TURN_BYTES_MIN = 6400;
+
+  /** A sender may fall behind that rate by two seconds, however fast it was before. */
+  private static final int CREDIT_BYTES_MAX = 20 * TURN_BYTES_MIN;
 
   private static final String SHORTAGE =
       "this node is short of memory for its clients; nothing is stored, try again later";
@@ -29,7 +30,9 @@ final class PublishReservation {
   private HeapBudget.Place place;
 
   private Unfinished publish;
-  private int turns;
+  private int waitedTurns;
+  private int receivedBytes; // at the previous turn
+  private int creditBytes = CREDIT_BYTES_MAX;
 
   PublishReservation(ClientMemory memory) {
     this.memory = memory;
@@ -59,7 +62,6 @@ final class PublishReservation {
     } else {
       require(!memory.publishes().refuses(bytes) && !(isNewcomer && memory.isHalfFull()));
       place = memory.publishes().enter(bytes, () -> {}); // seen at the next turn
-      turns = 0;
     }
   }
 
@@ -76,14 +78,20 @@ final class PublishReservation {
   /**
    * Enforces the time limits; called once per turn.
    *
+   * @param bufferedBytes how much of the publish has arrived
+   * @param isPaused whether the node does not read the socket, because of earlier publishes
    * @throws ProtocolException if the client has waited for too long, or sends too slowly while
    *     others wait
    */
-  void turn() throws ProtocolException {
-    turns++;
+  void turn(int bufferedBytes, boolean isPaused) throws ProtocolException {
     if (!place.isAdmitted()) {
-      require(turns < WAIT_TURNS_MAX);
-    } else if (memory.isCrowded() && turns > GRACE_TURNS + publish.bodyBytes() / TURN_BYTES_MIN) {
+      require(++waitedTurns < WAIT_TURNS_MAX);
+      return;
+    }
+    int gained = bufferedBytes - receivedBytes - (isPaused ? 0 : TURN_BYTES_MIN);
+    receivedBytes = bufferedBytes;
+    creditBytes = Math.max(0, Math.min(CREDIT_BYTES_MAX, creditBytes + gained));
+    if (creditBytes == 0 && !isPaused && memory.isCrowded()) {
       throw refusal("it arrives too slowly while others wait for memory; nothing is stored");
     }
   }

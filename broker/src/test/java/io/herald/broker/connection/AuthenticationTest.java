@@ -25,6 +25,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Timeout(120)
 class AuthenticationTest extends AuthByHand {
   @Test
+  void anUnauthorizedPublishIsRefusedBeforeMemoryIsReserved() {
+    server.responds(saying(200, granting(3600, "orders")));
+    SessionByHand client = authed();
+    client.send(SessionByHand.pub("other", "x".repeat(100_000)).substring(0, 20));
+    assertThat(client.memory.bytes()).isZero();
+    isRefused(client, "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
+  }
+
+  @Test
   void withoutAuthServersAuthIsDisabledAndNobodyNeedsIt() {
     SessionByHand client = new SessionByHand(kit, Optional.empty()).open("orders");
     client.send(withBody("IDENTIFY", "{\"feature_negotiation\":true}"), pub("orders", "a"));

@@ -13,6 +13,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Long publishes on one connection while other clients need the memory. */
 @Timeout(120)
@@ -35,7 +37,11 @@ class PublishReservationTest {
   }
 
   private void passTurns() {
-    for (int turn = 0; turn < MANY_TURNS; turn++) {
+    passTurns(MANY_TURNS);
+  }
+
+  private void passTurns(int turns) {
+    for (int turn = 0; turn < turns; turn++) {
       client.session.turn();
     }
   }
@@ -67,6 +73,54 @@ class PublishReservationTest {
         .asString()
         .startsWith("E_PUB_FAILED");
     assertThat(client.memory.bytes()).isEqualTo(others);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {20, 3 * LONG})
+  void aSenderThatStallsLosesItsMemoryWithinTwoSeconds(int sentBytes) {
+    client.send(pub("orders", "x".repeat(4 * LONG)).substring(0, sentBytes));
+    HeapBudget.Place other = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+    assertThat(other.isAdmitted()).isFalse();
+    passTurns(21);
+    assertThat(client.frames()).singleElement().asString().contains("too slowly");
+    assertThat(other.isAdmitted()).isTrue();
+  }
+
+  @Test
+  void theTimeInTheLineDoesNotCountAgainstASender() {
+    HeapBudget.Place first = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+    String publish = pub("orders", "x".repeat(4 * LONG));
+    client.send("NOP\n", publish.substring(0, 20));
+    HeapBudget.Place last = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+    passTurns(200);
+    first.close();
+    for (int at = 20; at < publish.length(); at += 7000) {
+      passTurns(1);
+      assertThat(last.isAdmitted()).isFalse();
+      client.send(publish.substring(at, Math.min(publish.length(), at + 7000)));
+    }
+    client.store(client.append());
+    assertThat(client.frames()).containsExactly("OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"half-close", "error", "drain", "disconnect", "upgrade"})
+  void aClientThatReadsNoRepliesKeepsNoReservation(String event) {
+    String publish = SessionByHand.mpub("orders", "x".repeat(LONG), "y");
+    client.send(publish.substring(0, LONG));
+    assertThat(client.memory.bytes()).isPositive();
+    switch (event) {
+      case "half-close" -> client.session.inputEnded();
+      case "error" -> client.send(publish.substring(LONG, publish.length() - 5), "\0\0\0\0");
+      case "drain" -> client.session.received(ConnectionMessage.Drain.INSTANCE);
+      case "disconnect" -> client.session.received(ConnectionMessage.Disconnect.INSTANCE);
+      default ->
+          client.send(
+              publish.substring(LONG),
+              SessionByHand.withBody("IDENTIFY", "{\"feature_negotiation\":true,\"snappy\":true}"));
+    }
+    assertThat(client.memory.bytes()).isZero();
+    assertThat(client.session.unreservedBytes()).isLessThan(1000);
   }
 
   @Test

@@ -66,7 +66,8 @@ public final class CommandDecoder {
    * @param kind says with which code it can be refused
    * @param bodyBytes the size of its body, as far as it is known
    */
-  public record Unfinished(String command, Kind kind, int bodyBytes, int messages) {}
+  public record Unfinished(
+      String command, Kind kind, TopicName topic, int bodyBytes, int messages) {}
 
   /** Largest body of IDENTIFY and AUTH, which strangers may send. In nsqd it is that of PUB. */
   public static final int INTRODUCTION_BYTES_MAX = 64 << 10;
@@ -152,6 +153,12 @@ public final class CommandDecoder {
   /** Removes and returns the unparsed bytes, which must be decrypted or decompressed first. */
   public byte[] takeRest() {
     return input.takeRest();
+  }
+
+  /** Drops the unparsed bytes. */
+  public void discard() {
+    input.consumeTo(input.end);
+    retain();
   }
 
   /** The publish that {@link #next} waits for; null if its size is not known, or there is none. */
@@ -379,7 +386,7 @@ public final class CommandDecoder {
           ErrorCode.E_BAD_MESSAGE, word + " message too big " + size + " > " + bytesMax);
     }
     boolean isWhole = input.has(bodyAt + 4, size);
-    unfinished = isWhole ? null : new Unfinished(word.name(), word.kind, size, 1);
+    unfinished = isWhole ? null : new Unfinished(word.name(), word.kind, lastTopic, size, 1);
     return isWhole;
   }
 
@@ -391,7 +398,7 @@ public final class CommandDecoder {
     boolean isWhole = mpubScan.advance(input, bodyAt + 4, limits, word.prefix);
     if (!isWhole && mpubScan.count > 0) {
       int bytes = Math.max(bodySize, mpubScan.neededBytes);
-      unfinished = new Unfinished(word.name(), word.kind, bytes, mpubScan.count);
+      unfinished = new Unfinished(word.name(), word.kind, lastTopic, bytes, mpubScan.count);
     }
     return isWhole;
   }
