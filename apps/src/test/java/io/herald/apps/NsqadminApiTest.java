@@ -8,9 +8,11 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
+import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -316,6 +318,35 @@ class NsqadminApiTest {
     assertThat(send("POST", delete, "", "ann").statusCode()).isEqualTo(200);
     assertThat(action()).isEqualTo("delete_topic lost/");
     assertThat(get("/view/topics?filter=lost").path("unseen")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/api/topics", "/config/log_level", "/do/topic/apply?topic=t", "/login"})
+  void onlyAMessageMayHaveALongBody(String path) throws Exception {
+    byte[] body = ("[" + "{},".repeat(22_000) + "{}]").getBytes(UTF_8);
+    HttpRequest chunked =
+        HttpRequest.newBuilder(
+                URI.create("http://" + node.running().console().orElseThrow() + "/nsq" + path))
+            .timeout(Await.patience(NodeUnderTest.PATIENCE))
+            .header("X-Forwarded-User", "ann")
+            .POST(BodyPublishers.ofInputStream(() -> new ByteArrayInputStream(body)))
+            .build();
+    assertThat(HTTP.send(chunked, BodyHandlers.discarding()).statusCode()).isEqualTo(413);
+  }
+
+  @Test
+  void aPublishThroughTheConsoleReservesItsMemoryOnce() throws Exception {
+    HeapBudget clients = HeapBudget.CLIENTS;
+    long taken = clients.bytesMax() - clients.bytes() - 2_900_000; // a publish takes 2 MiB
+    clients.add(taken);
+    try {
+      HttpResponse<String> answer = send("POST", "/do/pub?topic=big", "x".repeat(1_000_000), "ann");
+      assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+    } finally {
+      clients.add(-taken);
+    }
+    assertThat(action()).isEqualTo("pub big/");
+    node.post("/topic/delete?topic=big");
   }
 
   @Test

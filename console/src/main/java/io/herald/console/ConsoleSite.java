@@ -12,12 +12,14 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
+import io.herald.config.ClientMemory;
 import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
 import io.herald.http.answer.Answer;
 import io.herald.http.answer.ClusterAnswer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
+import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
@@ -35,6 +37,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
@@ -76,11 +79,13 @@ public final class ConsoleSite implements HttpSite {
   /** While a view takes longer, the page receives heartbeats at this interval. */
   private static final Duration ALIVE_EVERY = Duration.ofSeconds(3);
 
-  private static final long BODY_BYTES_MAX = 16L << 20;
+  /** Largest body of {@code /do/pub}; the node that gets it checks its own limit. */
+  private static final long MESSAGE_BYTES_MAX = 16L << 20;
+
   private static final long TOKEN_BYTES_MAX = 4L << 10;
 
-  /** Largest body of a request for all nodes; only /topic/apply has one. */
-  private static final long DECLARATION_BYTES_MAX = 64L << 10;
+  /** Largest body of any other change. Parsed JSON can take fifty times as much as its text. */
+  private static final long BODY_BYTES_MAX = 64L << 10;
 
   private final HttpRuntime runtime;
   private final HttpGate gate;
@@ -241,14 +246,16 @@ public final class ConsoleSite implements HttpSite {
     CompletionStage<HttpResponse> answer;
     try {
       check(gate.foreignPage(request));
-      Visitor visitor = Visitor.of(request, gate);
+      // A query must not hold memory for a body while it waits for that of its answer.
+      long bytesMax = request.method().value().equals("GET") ? TOKEN_BYTES_MAX : BODY_BYTES_MAX;
       answer =
           withBody(
-              request,
-              DECLARATION_BYTES_MAX,
-              body ->
+              Visitor.of(request, gate),
+              bytesMax,
+              (visitor, body) ->
                   metered(
-                      request, once -> allNodes.ask(new Visitor(once, visitor.caller()), body)));
+                      visitor.request(),
+                      once -> allNodes.ask(new Visitor(once, visitor.caller()), body)));
     } catch (RuntimeException refusal) {
       request.discardEntityBytes(runtime.materializer());
       answer = CompletableFuture.failedStage(refusal);
@@ -327,36 +334,45 @@ public final class ConsoleSite implements HttpSite {
     String first = path.replaceAll("/.*", "");
     String rest = path.substring(Math.min(path.length(), first.length() + 1));
     if (method.equals("GET") || method.equals("HEAD")) {
-      return body(request, TOKEN_BYTES_MAX) // there is none, but clients may send one
+      return shortBody(request) // there is none, but clients may send one
           .thenComposeAsync(body -> answer(request, first, rest), runtime.executor());
     }
     check(gate.foreignPage(request));
     switch (first) {
       case "login":
-        return body(request, TOKEN_BYTES_MAX)
+        return shortBody(request)
             .thenApplyAsync(
                 token -> login(request, new String(token, StandardCharsets.UTF_8).strip()),
                 runtime.executor());
       case "logout":
-        return body(request, TOKEN_BYTES_MAX)
+        return shortBody(request)
             .thenApply(body -> Answer.json(new byte[0]).addHeader(sessions.end(request)));
       default:
         Visitor visitor = visitor(request); // strangers cannot fill the memory with their bodies
-        return withBody(request, BODY_BYTES_MAX, body -> change(visitor, first, rest, body));
+        long bytesMax = path.equals("do/pub") ? MESSAGE_BYTES_MAX : BODY_BYTES_MAX;
+        return withBody(visitor, bytesMax, (sender, body) -> change(sender, first, rest, body));
     }
   }
 
-  /** Reads a body as soon as there is memory for it, and holds that until it has been used. */
+  /**
+   * Reads a body as soon as there is memory to publish it, and holds that until the work is done.
+   * The work gets a visitor whose requests to this node use the same memory.
+   */
   private CompletionStage<HttpResponse> withBody(
-      HttpRequest request, long bytesMax, Function<byte[], CompletionStage<HttpResponse>> work) {
-    return runtime
-        .memory()
-        .publishes()
-        .spend(
-            Math.min(bytesMax, request.entity().getContentLengthOption().orElse(bytesMax)),
-            runtime.executor(),
-            gone -> {}, // it has begun to send
-            place -> body(request, bytesMax).thenComposeAsync(work, runtime.executor()));
+      Visitor visitor,
+      long bytesMax,
+      BiFunction<Visitor, byte[], CompletionStage<HttpResponse>> work) {
+    Exchange exchange = exchange(visitor.request(), bytesMax);
+    return exchange.spend(
+        runtime.memory().publishes(),
+        ClientMemory.ofPublish(exchange.contentLength().orElse(bytesMax), 1),
+        memory -> {
+          HttpRequest reserved = visitor.request().addAttribute(Exchange.BODY_MEMORY, memory);
+          Visitor sender = new Visitor(reserved, visitor.caller());
+          return exchange
+              .body(bytesMax, bodyTooBig())
+              .thenComposeAsync(body -> work.apply(sender, body), runtime.executor());
+        });
   }
 
   private CompletionStage<HttpResponse> answer(HttpRequest request, String first, String rest) {
@@ -377,20 +393,20 @@ public final class ConsoleSite implements HttpSite {
     }
   }
 
-  private CompletionStage<byte[]> body(HttpRequest request, long bytesMax) {
+  private CompletionStage<byte[]> shortBody(HttpRequest request) {
+    return exchange(request, TOKEN_BYTES_MAX).body(TOKEN_BYTES_MAX, bodyTooBig());
+  }
+
+  /** Refuses a request that declares too long a body, before any of it is read. */
+  private Exchange exchange(HttpRequest request, long bytesMax) {
     if (request.entity().getContentLengthOption().orElse(0) > bytesMax) {
-      throw new HttpError(413, "BODY_TOO_BIG");
+      throw bodyTooBig();
     }
-    return request
-        .entity()
-        .toStrict(Nodes.LONG_TIMEOUT.toMillis(), bytesMax, runtime.materializer())
-        .handle(
-            (whole, failure) -> {
-              if (failure != null) {
-                throw new HttpError(400, "INVALID_REQUEST");
-              }
-              return whole.getData().toArrayUnsafe();
-            });
+    return new Exchange(request, runtime, "");
+  }
+
+  private static HttpError bodyTooBig() {
+    return new HttpError(413, "BODY_TOO_BIG");
   }
 
   /**

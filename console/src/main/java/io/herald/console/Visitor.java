@@ -10,6 +10,7 @@ import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.answer.HttpError;
+import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import java.util.Optional;
@@ -97,7 +98,7 @@ record Visitor(HttpRequest request, Caller caller) {
     if (!credentials().isEmpty()) {
       ask = ask.addHeader(RawHeader.create("Authorization", credentials()));
     }
-    ask = copy(AnswerMemory.OF_REQUEST, ask);
+    ask = copy(Exchange.BODY_MEMORY, copy(AnswerMemory.OF_REQUEST, ask));
     return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
   }
 

@@ -31,6 +31,9 @@ final class ConfigRoutes {
   private static final String LOG_LEVEL = "log_level";
   private static final String LOOKUPDS = "nsqlookupd_tcp_addresses";
 
+  /** A list of addresses takes far more memory than its JSON. */
+  private static final int VALUE_BYTES_MAX = 64 << 10;
+
   private final ConfigOptions options;
   private final BrokerSettings settings;
   private final Nsqlookupds lookupds;
@@ -46,7 +49,8 @@ final class ConfigRoutes {
 
   CompletionStage<?> config(Exchange exchange) {
     return exchange.method().equals("PUT")
-        ? value(exchange, settings.maxMsgSize()).thenApply(value -> set(exchange, value))
+        ? value(exchange, Math.min(settings.maxMsgSize(), VALUE_BYTES_MAX))
+            .thenApply(value -> set(exchange, value))
         : CompletableFuture.completedFuture(show(exchange));
   }
 

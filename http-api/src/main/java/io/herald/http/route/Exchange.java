@@ -2,6 +2,7 @@ package io.herald.http.route;
 
 import akka.Done;
 import akka.actor.Cancellable;
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
@@ -36,6 +37,13 @@ import scala.concurrent.duration.FiniteDuration;
 
 /** One HTTP request while it is handled. */
 public final class Exchange {
+  /**
+   * On a request that a node sends to itself: the memory that was reserved when its body arrived.
+   * Reserving it again would queue behind requests that wait for the first reservation to end.
+   */
+  public static final AttributeKey<HeapBudget.Place> BODY_MEMORY =
+      AttributeKey.create("body memory", HeapBudget.Place.class);
+
   /**
    * Maximum size of an unwanted body that is read and dropped. After a longer one, the connection
    * is closed.
@@ -247,6 +255,10 @@ public final class Exchange {
    */
   public <T> CompletionStage<T> spend(
       HeapBudget.Line line, long bytes, Function<HeapBudget.Place, CompletionStage<T>> work) {
+    Optional<HeapBudget.Place> reserved = request.getAttribute(BODY_MEMORY);
+    if (reserved.isPresent() && line.equals(runtime.memory().publishes())) {
+      return work.apply(reserved.get());
+    }
     if (line.refuses(bytes)) {
       throw HttpError.shortOfMemory();
     }
