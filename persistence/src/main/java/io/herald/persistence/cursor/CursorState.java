@@ -40,6 +40,9 @@ public record CursorState(
     Counters counters,
     List<DeferredSpan> parked) {
 
+  /** Most offsets listed after a lost flush, which may have skipped billions after a restore. */
+  private static final int UNKNOWN_MAX = 100_000;
+
   public static final CursorState NEVER_OPENED =
       new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY, false);
 
@@ -129,19 +132,24 @@ public record CursorState(
   }
 
   private CursorState onAdvanced(CursorAdvanced event) {
-    return event.readFrom() > readTo ? afterLoss(event).advanced(event) : advanced(event);
+    return event.readFrom() > readTo ? afterLoss(event) : advanced(event);
   }
 
   /**
    * A power cut has destroyed earlier events, and with them what became of the messages that the
-   * channel read then. Those that are not known to be finished count as never delivered.
+   * channel read then. Those that are not known to be finished count as never delivered. If they
+   * are too many to list, only the event's ack floor is applied, so the channel reads them again.
    */
   private CursorState afterLoss(CursorAdvanced next) {
     long from = Math.max(readTo, next.ackFloor());
     OffsetRanges unknown = acked.union(next.finished()).gapsWithin(from, next.readFrom());
+    if (unknown.offsetCount() > UNKNOWN_MAX) {
+      return settled(next.ackFloor(), acked, readTo, PendingMessages.EMPTY, retired, parked);
+    }
     PendingMessages all = pending.merge(PendingMessages.neverDelivered(unknown), ackFloor, acked);
     return new CursorState(ackFloor, acked, readTo, all, paused, retired, replayedTo)
-        .parking(parked);
+        .parking(parked)
+        .advanced(next);
   }
 
   private CursorState advanced(CursorAdvanced event) {

@@ -139,6 +139,20 @@ class CursorStateTest {
         .isEqualTo(pending(11, 900, 3, 30, 0, 2, 44, 7000, 1));
   }
 
+  @Test
+  void aRestoreGapInALostEventIsReadAgainInsteadOfListed() {
+    long end = 20_000_000_000L;
+    CursorState replayed =
+        HALFWAY
+            .apply(advanced(OffsetRanges.of(end, end + 2), end + 5, end))
+            .apply(advanced(OffsetRanges.EMPTY, end + 9, end + 5));
+    assertThat(replayed).isEqualTo(HALFWAY);
+
+    CursorState readAgain = replayed.apply(advanced(OffsetRanges.of(46, end), end + 9, 40));
+    assertThat(readAgain.unfinished().within(40, Long.MAX_VALUE))
+        .isEqualTo(OffsetRanges.of(40, 46, end, end + 9));
+  }
+
   private static CursorAdvanced advanced(OffsetRanges finished, long readTo, long readFrom) {
     return new CursorAdvanced(
         10,
