@@ -51,9 +51,6 @@ public final class NodeClock {
   /** After so long without a step, the clock is trusted with any age. */
   private static final long TRUSTED_AFTER = Duration.ofHours(1).toNanos();
 
-  /** A longer downtime is more likely a wrong clock, and is treated as a jump. */
-  private static final long DOWNTIME_MAX = Duration.ofDays(30).toNanos();
-
   /**
    * Time between two readings of the system's clock. In between, only the monotonic clock is read,
    * because each message needs the time several times.
@@ -153,6 +150,11 @@ public final class NodeClock {
     return node.wasDoubted && node.steadyNanos() < TRUSTED_AFTER;
   }
 
+  /** Whether this clock is not in doubt, and no jump of the system clock is pending. */
+  public static boolean isTrusted() {
+    return node.jump == null && !isInDoubt(); // in this order: a step sets the doubt first
+  }
+
   /** Suspends {@link #mayExpire} as a step does, because other nodes have another time. */
   public static void doubt() {
     node.beginDoubt();
@@ -179,7 +181,7 @@ public final class NodeClock {
   /** Stores the time, unless it is in doubt; call it every few seconds. Does not fsync. */
   public static void save(Path file) {
     long now = nanos();
-    if (!isInDoubt() && node.jump == null) {
+    if (isTrusted()) {
       byte[] saved =
           ByteBuffer.allocate(FILE_BYTES).putLong(now).putLong(node.steadyNanos()).array();
       try {
@@ -198,12 +200,13 @@ public final class NodeClock {
   private synchronized void resume(long savedNanos, long savedSteadyNanos) {
     long downtime = now() - savedNanos;
     long read = monotonic.getAsLong();
-    if (downtime < -SET_BACK_MAX || downtime > DOWNTIME_MAX) {
+    if (downtime < -SET_BACK_MAX) {
       last.set(new Sample(savedNanos, read, false));
       steadySince = read;
       lacksDowntime = true;
       onJump(downtime, read);
     } else if (downtime > ERROR_MAX.toNanos()) {
+      // Not a jump, however long: the stored time may be stale, and would backdate new messages.
       beginDoubt();
       warnings.accept(
           ("by the system clock, this node was stopped for %s. In case the clock is wrong, ttl,"

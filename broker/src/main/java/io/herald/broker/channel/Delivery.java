@@ -76,6 +76,7 @@ final class Delivery {
   private final MessageFetch redeliveries;
   private final long startedMillis = NodeClock.millis();
   private final SpanReader spans;
+  private final DelayLimit delayLimit;
   private final ChannelMemory memory;
   private final ExpiryClock expiry = new ExpiryClock();
   private final Map<Long, Outbox> outboxes = new HashMap<>();
@@ -131,7 +132,7 @@ final class Delivery {
     this.batches = new BatchSource(context, ledger, foreign, deferred);
     this.oldest = new OldestMessage(context, ledger, times, this.stats);
     this.redeliveries = new MessageFetch(context, new Redelivered());
-    ledger.limitDelays(context.shared().broker().plausibleDelayMillis(), NodeClock.millis());
+    this.delayLimit = new DelayLimit(context, ledger);
     this.spans = new SpanReader(context, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
   }
@@ -274,8 +275,9 @@ final class Delivery {
     expiry.ttl(ttl);
   }
 
-  /** Lets messages expire unless the clock is in doubt; called after the time has been read. */
-  private void applyTtl() {
+  /** Applies ttl and the longest delay unless the clock is in doubt. */
+  private void applyTimeLimits(long now) {
+    delayLimit.update(now);
     if (ttlMillis > 0 || isTtlApplied) {
       isTtlApplied = ttlMillis > 0 && NodeClock.mayExpire(ttlMillis);
       ledger.ttl(isTtlApplied ? ttlMillis : 0);
@@ -324,7 +326,7 @@ final class Delivery {
   /** Time of the next check for messages that are due, timed out or expired. */
   long nextWakeMillis() {
     long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
-    next = Math.min(next, finishUnwantedFromMillis());
+    next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
 
@@ -395,7 +397,7 @@ final class Delivery {
 
   /** Offers redeliveries and unread messages to the ledger, and requests the next batch. */
   private void offerWaiting(long now) {
-    applyTtl();
+    applyTimeLimits(now);
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
@@ -528,7 +530,7 @@ final class Delivery {
       times.note(batch);
       filtered = batch;
       long now = NodeClock.millis();
-      applyTtl();
+      applyTimeLimits(now);
       boolean isForIt = batch.metadata().isFor(name);
       if (!ledger.admit(offset, isForIt, batch.deferrals().dueMillisOf(offset), now)) {
         return;

@@ -10,13 +10,17 @@ import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.stats.Count;
 import io.herald.config.NodeClock;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -168,6 +172,56 @@ class WrongClockTest {
     world.publish("next");
     assertThat(consumer.next().body()).isEqualTo("next");
     consumer.expectNothing();
+  }
+
+  /** As after a long downtime, or in an old disk snapshot. */
+  @Test
+  void aStaleClockFileDeliversNothingEarlyAndBackdatesNothing() throws IOException {
+    world.drain();
+    world.stop();
+    NodeClock.save(clockFile);
+    clock.pass(Duration.ofDays(31));
+    long now = NodeClock.millis();
+    Path mark = Files.createFile(clockFile.resolveSibling("restored"));
+    Files.setLastModifiedTime(mark, FileTime.fromMillis(now));
+
+    clock.restart(clockFile);
+    assertThat(NodeClock.millis()).isGreaterThanOrEqualTo(now);
+    assertThat(RestoreMark.millis(mark.getParent())).isEqualTo(now);
+
+    startPartition();
+    pass(Duration.ofMinutes(2));
+    world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
+    restart(Duration.ZERO); // in doubt, so the file stays stale
+    assertOnlyNewMessagesAreDelivered();
+  }
+
+  private TestConsumer assertOnlyNewMessagesAreDelivered() {
+    TestConsumer consumer = world.subscribe("c", LONG).ready(9);
+    world.publish("next");
+    assertThat(consumer.consume(1)).containsExactly("next");
+    consumer.expectNothing();
+    return consumer;
+  }
+
+  @Test
+  void aClockThatIsAYearBehindDeliversNothingEarly() {
+    world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
+    clock.error(YEAR.negated());
+    pass(Duration.ofMinutes(2));
+    assertOnlyNewMessagesAreDelivered();
+  }
+
+  @Test
+  void aMessageDeferredByAClockAYearAheadIsDeliveredOnceTheClockIsTrusted() {
+    restart(YEAR);
+    world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
+    clock.error(Duration.ZERO);
+    pass(Duration.ofMinutes(2));
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+    pass(Duration.ofHours(1));
+    world.publish("later"); // wakes the channel, whose timer does not see time pass
+    assertThat(consumer.consume(2)).containsExactlyInAnyOrder("deferred", "later");
   }
 
   @Test

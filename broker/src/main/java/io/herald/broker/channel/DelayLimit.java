@@ -1,0 +1,35 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.config.NodeClock;
+
+/**
+ * Lets a ledger correct due times that are too far ahead, but only while the clock is trusted.
+ * Otherwise the clock may be what is wrong, and all deferred messages would be delivered early.
+ */
+final class DelayLimit {
+  private static final long CHECK_INTERVAL_MILLIS = 60_000;
+
+  private final ChannelLedger ledger;
+  private final long maxMillis;
+  private boolean isApplied;
+
+  DelayLimit(ChannelContext context, ChannelLedger ledger) {
+    this.ledger = ledger;
+    this.maxMillis = context.shared().broker().plausibleDelayMillis();
+    update(NodeClock.millis());
+  }
+
+  /** Applies or lifts the limit; call it after reading the time, which may cause a step. */
+  void update(long nowMillis) {
+    if (isApplied != NodeClock.isTrusted()) {
+      isApplied = !isApplied;
+      ledger.limitDelays(isApplied ? maxMillis : Long.MAX_VALUE, nowMillis);
+    }
+  }
+
+  /** Time of the next {@link #update}, in milliseconds since 1970; Long.MAX_VALUE = never. */
+  long nextMillis() {
+    return isApplied ? Long.MAX_VALUE : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
+  }
+}
