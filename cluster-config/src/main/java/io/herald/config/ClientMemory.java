@@ -25,6 +25,19 @@ public final class ClientMemory {
   /** Up to this size, nothing waits. */
   public static final int SHORT_BYTES = HeapBudget.BLOCK_BYTES;
 
+  /**
+   * The most messages in one publish: one for each 384 bytes of heap. A publish is stored and read
+   * back as one event, in which the frame headers of short messages take many times the size of the
+   * request. With nsqd's default body size, 384 MiB admit every MPUB, and 1 GiB every {@code
+   * /mpub}.
+   */
+  public static final long PUBLISH_MESSAGES_MAX = Runtime.getRuntime().maxMemory() / 384;
+
+  /** The reason for refusing a publish above {@link #PUBLISH_MESSAGES_MAX}. */
+  public static final String TOO_MANY_MESSAGES =
+      "this node has memory for %d messages in one publish; send fewer, or raise HERALD_HEAP"
+          .formatted(PUBLISH_MESSAGES_MAX);
+
   /** Heap for a stored message beside its body: its frame's header, and where it begins. */
   private static final int MESSAGE_BYTES = 40;
 

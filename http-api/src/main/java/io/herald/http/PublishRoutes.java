@@ -268,11 +268,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         if (bodyBytes > limits.maxBodySize()) {
           throw new HttpError(413, "BODY_TOO_BIG");
         }
+        refuseTooLarge();
         BodyBuffer messages = splitter.messages;
         if (!place.covers(ClientMemory.ofPublish(messages.closedBytes(), messages.count()))) {
           throw new HttpError(503, "NOT_AVAILABLE", "too little memory for so many short messages");
         }
-        refuseLongWithKey();
       } catch (HttpError broken) {
         refusal = broken;
         return DONE;
@@ -288,7 +288,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       if (refusal == null) {
         try {
           splitter.end();
-          refuseLongWithKey();
+          refuseTooLarge();
         } catch (HttpError early) {
           refusal = early;
         }
@@ -300,7 +300,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           done -> refusal == null ? DONE : CompletableFuture.failedStage(refusal));
     }
 
-    private void refuseLongWithKey() {
+    private void refuseTooLarge() {
+      if (splitter.messages.count() > ClientMemory.PUBLISH_MESSAGES_MAX) {
+        throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.TOO_MANY_MESSAGES);
+      }
       if (metadata.key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
         throw new HttpError(
             413, "BODY_TOO_BIG - with a publish key up to " + ATOMIC_BYTES + " bytes of messages");

@@ -54,7 +54,7 @@ class GreedyClientsTest {
         () -> allButTheEnd(join("  V2NOP\n", CommandBytes.mpub("greedy", messages(4, MEBIBYTE))))),
     TINY_MESSAGES(
         BrokerProcess::tcp,
-        () -> join("  V2NOP\n", CommandBytes.mpub("greedy", messages(1_000_000, 1)))),
+        () -> join("  V2NOP\n", CommandBytes.mpub("greedy", messages(750_000, 1)))),
     UNREAD_ERRORS(
         BrokerProcess::tcp,
         () -> join("  V2SUB greedy channel\n", "FIN 0123456789abcdef\n".repeat(300_000))),

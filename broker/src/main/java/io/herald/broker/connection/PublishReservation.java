@@ -50,6 +50,8 @@ final class PublishReservation {
     long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), arriving.messages());
     if (bytes <= ClientMemory.SHORT_BYTES) {
       end();
+    } else if (arriving.messages() > ClientMemory.PUBLISH_MESSAGES_MAX) {
+      throw refusal(ClientMemory.TOO_MANY_MESSAGES);
     } else if (place != null) {
       require(place.covers(bytes)); // it is larger than first announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {

@@ -73,13 +73,15 @@ public final class HistoryReader {
     /** The next batches, or empty at the segment's current end. One pull at a time. */
     public CompletionStage<Optional<List<MessageBatch>>> pull() {
       Stream open;
+      ReadReply.Stored location;
       synchronized (this) {
         isPulling = true;
         open = stream;
+        location = rest;
       }
       memory.notIdle(closer);
       CompletionStage<Optional<List<EventEnvelope>>> pulled =
-          open == null ? memory.reserve().thenCompose(this::open) : open.pull();
+          open == null ? memory.reserve(location).thenCompose(this::open) : open.pull();
       return pulled
           .whenComplete((group, failure) -> pulled(failure == null ? group : Optional.empty()))
           .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
@@ -107,7 +109,9 @@ public final class HistoryReader {
         isOver = isCancelled || group.isEmpty();
         if (!isOver) {
           long next = group.get().get(group.get().size() - 1).sequenceNr() + 1;
-          rest = new ReadReply.Stored(rest.persistenceId(), next, rest.endOffset());
+          rest =
+              new ReadReply.Stored(
+                  rest.persistenceId(), next, rest.endOffset(), rest.eventMessagesMax());
         }
       }
       if (isOver) {
@@ -181,7 +185,7 @@ public final class HistoryReader {
   /** The first batch that satisfies the condition, or empty; reads all batches before it. */
   public CompletionStage<Optional<MessageBatch>> readFirst(
       ReadReply.Stored stored, Predicate<MessageBatch> wanted) {
-    return first(batches(stored).filter(wanted::test));
+    return first(stored, batches(stored).filter(wanted::test));
   }
 
   /**
@@ -191,6 +195,7 @@ public final class HistoryReader {
    */
   public CompletionStage<Boolean> scan(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return first(
+            stored,
             batches(stored)
                 .map(visitor::test)
                 .takeWhile(wantsMore -> wantsMore, true)
@@ -199,9 +204,16 @@ public final class HistoryReader {
         .thenApply(wantsMore -> wantsMore.orElse(true));
   }
 
-  private <T> CompletionStage<Optional<T>> first(Source<T, akka.NotUsed> source) {
+  /** Like {@link #scan}, but all such scans together leave streams for channels. */
+  CompletionStage<Boolean> scanForClient(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
+    return memory.runForClient(() -> scan(stored, visitor));
+  }
+
+  private <T> CompletionStage<Optional<T>> first(
+      ReadReply.Stored stored, Source<T, akka.NotUsed> source) {
     var head = akka.stream.scaladsl.Sink.<T>headOption();
     return memory.run(
+        stored,
         () ->
             plain(source.toMat(head, Keep.right()).addAttributes(ENDS_RELIABLY).run(materializer)));
   }

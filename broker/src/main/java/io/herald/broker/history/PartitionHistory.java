@@ -105,7 +105,7 @@ public final class PartitionHistory {
     Segment segment = segments.get(at);
     int next = at + 1;
     return reader
-        .scan(stored(segment, segment.index().floorSequenceNr(offset)), visitor)
+        .scanForClient(stored(segment, segment.index().floorSequenceNr(offset)), visitor)
         .thenCompose(
             wantsMore ->
                 wantsMore
@@ -114,8 +114,7 @@ public final class PartitionHistory {
   }
 
   private ReadReply.Stored stored(Segment segment, long sequenceNr) {
-    return new ReadReply.Stored(
-        id.segmentPersistenceId(segment.number()), sequenceNr, segment.endOffset());
+    return ReadReply.Stored.of(id.segmentPersistenceId(segment.number()), segment, sequenceNr);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.herald.broker.history;
 
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
 
@@ -21,8 +22,17 @@ public sealed interface ReadReply {
    * It is in the store, in this event or a later one, unless it is lost.
    *
    * @param endOffset the end of the segment
+   * @param eventMessagesMax no event of the segment has more messages
    */
-  record Stored(String persistenceId, long fromSequenceNr, long endOffset) implements ReadReply {}
+  record Stored(String persistenceId, long fromSequenceNr, long endOffset, long eventMessagesMax)
+      implements ReadReply {
+
+    /** The events of a segment from a sequence number on. */
+    public static Stored of(String persistenceId, Segment segment, long fromSequenceNr) {
+      return new Stored(
+          persistenceId, fromSequenceNr, segment.endOffset(), segment.eventMessagesMax());
+    }
+  }
 
   /** It does not exist yet, or all messages below {@code nextOffset} have been deleted. */
   record Missing(long nextOffset) implements ReadReply {}

@@ -9,6 +9,7 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageFrame;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +22,7 @@ import java.util.function.Predicate;
  * @param from where to begin; if earlier than history, the start of history
  */
 public record ReadHistory(int partition, SeekTarget from) implements PartitionRequest, Repeatable {
-  /** The size of an answer, unless a single batch is larger: small enough for another node. */
+  /** The size of an answer, unless a single message is larger: small enough for another node. */
   private static final int BYTES_MAX = 1 << 20;
 
   /**
@@ -65,19 +66,36 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
       if (bytes > 0 && bytes + batch.sizeBytes() > BYTES_MAX) {
         return false;
       }
-      if (batch.metadata().audience().isEmpty()) {
-        add(batch, batch.metadata().headers());
+      if (batch.metadata().audience().isPresent()) {
+        next = batch.endOffset();
+        return true;
       }
-      next = batch.endOffset();
-      return true;
-    }
-
-    private void add(MessageBatch batch, Headers headers) {
       FrameSlice slice =
-          new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count())
-              .withHeaders(batch.baseOffset(), headers, Headers.Layout.IF_ANY);
+          head(batch)
+              .withHeaders(batch.baseOffset(), batch.metadata().headers(), Headers.Layout.IF_ANY);
       slices.add(slice);
       bytes += slice.sizeBytes();
+      next = batch.baseOffset() + slice.count();
+      return next == batch.endOffset();
+    }
+
+    /** The first frames of a batch that fit into an answer; at least one. */
+    private static FrameSlice head(MessageBatch batch) {
+      if (batch.sizeBytes() <= BYTES_MAX) {
+        return new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count());
+      }
+      int to = batch.from();
+      int count = 0;
+      for (long size = 0; count < batch.count(); count++) {
+        int end = MessageFrame.next(batch.bytes(), to);
+        size +=
+            (long) end - to + batch.metadata().headers().of(batch.baseOffset() + count).length();
+        if (count > 0 && size > BYTES_MAX) {
+          break;
+        }
+        to = end;
+      }
+      return new FrameSlice(batch.bytes(), batch.from(), to, count);
     }
 
     /**

@@ -78,7 +78,11 @@ final class NeededReader {
         next >= end
             ? CompletableFuture.completedStage(true)
             : history.scan(
-                new ReadReply.Stored(persistenceId, segment.index().floorSequenceNr(next), end),
+                new ReadReply.Stored(
+                    persistenceId,
+                    segment.index().floorSequenceNr(next),
+                    end,
+                    segment.eventMessagesMax()),
                 batch -> chunkBytes < CHUNK_BYTES && add(batch, keeps));
     return scan.thenAccept(
         isAtEnd -> {

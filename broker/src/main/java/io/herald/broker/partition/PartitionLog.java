@@ -669,12 +669,9 @@ final class PartitionLog {
     if (offset < holder.baseOffset()) {
       return new ReadReply.Missing(holder.baseOffset());
     }
-    long sequenceNr =
-        (holder.isOpen() ? segmentState.index() : holder.index()).floorSequenceNr(offset);
-    return new ReadReply.Stored(
-        id.segmentPersistenceId(holder.number()),
-        sequenceNr,
-        holder.isOpen() ? tail : holder.endOffset());
+    Segment known = holder.isOpen() ? closedNow(holder) : holder;
+    return ReadReply.Stored.of(
+        id.segmentPersistenceId(known.number()), known, known.index().floorSequenceNr(offset));
   }
 
   /**

@@ -2,11 +2,15 @@ package io.herald.broker.connection;
 
 import static io.herald.broker.connection.SessionByHand.pub;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
+import io.herald.protocol.command.ClientCommand.Publish.Kind;
+import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -84,6 +88,15 @@ class PublishReservationTest {
     passTurns(21);
     assertThat(client.frames()).singleElement().asString().contains("too slowly");
     assertThat(other.isAdmitted()).isTrue();
+  }
+
+  @Test
+  void moreMessagesThanTheHeapCanReadBackAreRefused() {
+    int count = Math.toIntExact(ClientMemory.PUBLISH_MESSAGES_MAX + 1);
+    Unfinished publish = new Unfinished("MPUB", Kind.MPUB, new TopicName("orders"), LONG, count);
+    assertThatThrownBy(() -> new PublishReservation(client.memory).expect(publish, false))
+        .hasMessageContaining("messages in one publish");
+    assertThat(client.memory.bytes()).isZero();
   }
 
   @Test

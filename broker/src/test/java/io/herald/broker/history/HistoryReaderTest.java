@@ -14,6 +14,8 @@ import akka.stream.javadsl.Source;
 import akka.stream.snapshot.MaterializerState;
 import com.typesafe.config.ConfigFactory;
 import io.herald.config.HeapBudget;
+import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -35,7 +37,7 @@ import scala.jdk.javaapi.FutureConverters;
 class HistoryReaderTest {
   private static final int EVENTS = 40;
   private static final byte[] FRAMES = new byte[100 << 10];
-  private static final ReadReply.Stored SEGMENT = new ReadReply.Stored("segment", 1, EVENTS);
+  private static final ReadReply.Stored SEGMENT = new ReadReply.Stored("segment", 1, EVENTS, 1);
   private static final ActorSystem SYSTEM =
       ActorSystem.create("history", ConfigFactory.defaultReference());
 
@@ -112,6 +114,39 @@ class HistoryReaderTest {
     stalled.forEach(HistoryReader.Reading::cancel);
   }
 
+  @Test
+  void clientScansLeaveAStreamForChannels() throws Exception {
+    CompletableFuture<NotUsed> disk = new CompletableFuture<>();
+    HistoryReader slow =
+        new HistoryReader(
+            (id, from, to) ->
+                id.equals("slow")
+                    ? Source.completionStage(disk).flatMapConcat(go -> events("segment", from, to))
+                    : events(id, from, to),
+            Materializer.matFromSystem(SYSTEM),
+            new ReadMemory(budget));
+    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1);
+    List<CompletionStage<Boolean>> scans =
+        IntStream.range(0, 10).mapToObj(n -> slow.scanForClient(searched, batch -> true)).toList();
+    assertThat(result(rest(slow.read(SEGMENT, 0), new ArrayList<>()))).hasSize(EVENTS);
+    disk.complete(NotUsed.getInstance());
+    for (CompletionStage<Boolean> scan : scans) {
+      assertThat(result(scan)).isTrue();
+    }
+  }
+
+  @Test
+  void aSegmentWithAHugeEventIsReadByOneStreamAtATime() throws Exception {
+    OffsetIndex index = OffsetIndex.EMPTY.with(0, 1).with(10, 2).with(1_000_010, 3);
+    Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, 1, index, 0);
+    ReadMemory memory = new ReadMemory(budget);
+    HeapBudget.Place first = result(memory.reserve(ReadReply.Stored.of("segment", segment, 1)));
+    CompletionStage<HeapBudget.Place> second = memory.reserve(SEGMENT);
+    assertThat(second).isNotDone();
+    first.close();
+    result(second).close();
+  }
+
   /** The journal's stream ends while the reader cancels it. */
   @Test
   void aReadOfTheLastBatchLeavesNoStreamBehind() throws Exception {
@@ -146,7 +181,7 @@ class HistoryReaderTest {
 
   @Test
   void readsThatFailOrAreCancelledReleaseTheirMemory() {
-    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS);
+    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1);
     for (int n = 0; n < 10; n++) {
       assertThatThrownBy(() -> result(reader.readOne(damaged, 0))).hasMessageContaining("unread");
       assertThatThrownBy(() -> result(reader.read(damaged, 0).pull()))

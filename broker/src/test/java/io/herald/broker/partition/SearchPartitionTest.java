@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
@@ -130,6 +131,21 @@ class SearchPartitionTest {
       }
       assertThat(rest).isEqualTo(bodies.subList(skipped, 300));
     }
+  }
+
+  @Test
+  void aLargeBatchIsReadInParts() {
+    publish(Collections.nCopies(3000, "x".repeat(1000)), 3000);
+    long next = read(SeekTarget.BEGINNING).endOffset() - 3000;
+    long messages = 0;
+    HistoryPart part;
+    do {
+      part = read(SeekTarget.offset(next));
+      assertThat(part.frames().length).isBetween(1, 1 << 20);
+      messages += part.frames().length / (MessageFrame.HEADER_BYTES + 1000);
+      next = part.nextOffset();
+    } while (next < part.endOffset());
+    assertThat(messages).isEqualTo(3000);
   }
 
   private HistoryPart read(SeekTarget from) {

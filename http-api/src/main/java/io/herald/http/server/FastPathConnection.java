@@ -158,7 +158,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
       return;
     }
     run.find(unread);
-    if (!run.isEmpty() && reserve(run.heapBytes())) {
+    if (!run.isEmpty() && run.fitsOnePublish() && reserve(run.heapBytes())) {
       publish();
     } else if (!run.isEmpty()
         || run.needsFallback()

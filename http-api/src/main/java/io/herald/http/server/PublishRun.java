@@ -217,6 +217,10 @@ final class PublishRun {
     return taken - begin;
   }
 
+  boolean fitsOnePublish() {
+    return messages <= ClientMemory.PUBLISH_MESSAGES_MAX;
+  }
+
   /** The memory that its messages take until they are stored. */
   long heapBytes() {
     return ClientMemory.ofPublish(bytes(), messages);

@@ -51,4 +51,16 @@ public record Segment(
   public boolean isOpen() {
     return endOffset == Long.MAX_VALUE;
   }
+
+  /** An upper bound of the messages in one event, because no event spans an entry of the index. */
+  public long eventMessagesMax() {
+    long most = 0;
+    long from = baseOffset;
+    for (int n = 0; n <= index.size(); n++) {
+      long to = n < index.size() ? index.offset(n) : endOffset;
+      most = Math.max(most, to - from);
+      from = to;
+    }
+    return carriedCount > 0 ? Math.min(most, carriedCount) : most;
+  }
 }
