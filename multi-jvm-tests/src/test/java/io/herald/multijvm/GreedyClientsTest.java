@@ -18,11 +18,16 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -162,6 +167,26 @@ class GreedyClientsTest {
       consumer.sub(topic, "channel");
       consumer.rdy(1);
       assertThat(consumer.delivery().text()).isEqualTo("acknowledged");
+    }
+  }
+
+  @Test
+  void onlyPublishesThatCanBeReadBackAreStored() throws Exception {
+    HttpProbe http = BROKER.http();
+    String topic = BROKER.topic();
+    HttpProbe.Answer refused = http.post("/mpub?topic=" + topic, "a\n".repeat(2_621_440));
+    assertThat(refused.status()).isEqualTo(413);
+    assertThat(refused.text()).contains("messages in one publish");
+    assertThat(http.post("/mpub?topic=" + topic, "a\n".repeat(750_000)).status()).isEqualTo(200);
+
+    ExecutorService readers = Executors.newFixedThreadPool(6);
+    try {
+      Callable<Integer> read = () -> http.get("/message/read?topic=" + topic).status();
+      for (Future<Integer> status : readers.invokeAll(Collections.nCopies(6, read))) {
+        assertThat(status.get()).isEqualTo(200);
+      }
+    } finally {
+      readers.shutdown();
     }
   }
 
