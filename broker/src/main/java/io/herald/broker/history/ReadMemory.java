@@ -32,7 +32,7 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final Line line;
 
-  /** Counts no memory of its own: a client's scan passes it before it joins {@link #line}. */
+  /** A concurrency limit, not memory: a client's scan passes it before it joins {@link #line}. */
   private final Line clientScans;
 
   private final Executor starter = new DaemonThread("herald-reads").pool(1);
