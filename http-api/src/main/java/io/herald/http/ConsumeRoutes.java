@@ -4,7 +4,9 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static io.herald.http.route.Access.CONSUME;
 
 import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import io.herald.broker.Broker;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
@@ -15,6 +17,8 @@ import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.NodeClock;
+import io.herald.http.answer.Answer;
+import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
 import io.herald.http.answer.MessageAnswer;
 import io.herald.http.route.Exchange;
@@ -73,8 +77,9 @@ record ConsumeRoutes(Broker broker) {
       Instant publishedAt,
       long timestamp,
       int attempts,
-      @JsonInclude(NON_EMPTY) Map<String, String> headers,
-      String body,
+      @JsonInclude(NON_EMPTY) @JsonSerialize(contentUsing = HeraldJson.Payload.class)
+          Map<String, String> headers,
+      @JsonSerialize(using = HeraldJson.Payload.class) String body,
       String bodyEncoding) {
     private static Message of(Received message) {
       MessageAnswer.Text body = MessageAnswer.Text.of(message.body(), false);
@@ -112,7 +117,7 @@ record ConsumeRoutes(Broker broker) {
             "POST", "/channel/touch", CONSUME, it -> of.apply(it).settle(it, Settlement.TOUCH));
   }
 
-  private CompletionStage<Messages> receive(Exchange exchange) {
+  private CompletionStage<HttpResponse> receive(Exchange exchange) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     if (channel.isEphemeral()) {
@@ -120,6 +125,7 @@ record ConsumeRoutes(Broker broker) {
           "channel: must not be ephemeral, because it would end between two requests");
     }
     QueryParameters query = exchange.query();
+    CompletableFuture<Void> responded = new CompletableFuture<>();
     ReceiveRequest request =
         new ReceiveRequest(
             topic,
@@ -127,11 +133,16 @@ record ConsumeRoutes(Broker broker) {
             (int) query.number("max", 1, MESSAGES_MAX, MESSAGES_DEFAULT),
             query.duration("wait", SHORTEST, WAIT_MAX).orElse(WAIT_DEFAULT),
             query.duration("timeout", SHORTEST, Duration.ofDays(1)),
-            client(exchange));
+            client(exchange),
+            responded);
     CompletionStage<List<Received>> received = broker.receive(request);
     exchange.onDisconnect(() -> received.toCompletableFuture().cancel(false));
-    return received.thenApply(
-        taken -> new Messages(topic, channel, taken.stream().map(Message::of).toList()));
+    return received
+        .thenApplyAsync(
+            taken ->
+                Answer.json(new Messages(topic, channel, taken.stream().map(Message::of).toList())),
+            exchange.runtime().executor())
+        .whenComplete((response, failure) -> responded.complete(null));
   }
 
   /** What the channel's list of clients shows. */

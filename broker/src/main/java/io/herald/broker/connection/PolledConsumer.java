@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
@@ -74,8 +75,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** After so many bytes of messages, no more are requested. */
   private static final int ANSWER_BYTES = 4 << 20;
 
-  /** Number of copies of a message in memory until the response is sent. */
-  private static final int COPIES = 3;
+  /** Number of copies of a message in memory until the response is built: itself and its JSON. */
+  private static final int COPIES = 2;
 
   /**
    * A client's request.
@@ -84,6 +85,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    * @param patience how long to wait for the first one
    * @param messageTimeout time after which unfinished messages are delivered again; empty = the
    *     node's setting
+   * @param responded completes when the response is built, or has failed. Until then, the messages
+   *     count as unwritten deliveries, so that channels send no faster than responses are encoded
    */
   public record ReceiveRequest(
       TopicName topic,
@@ -91,7 +94,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       int max,
       Duration patience,
       Optional<Duration> messageTimeout,
-      ClientStats client) {
+      ClientStats client,
+      CompletionStage<?> responded) {
 
     private ReceiveRequest within(BrokerSettings settings) {
       Duration longest = settings.maxMsgTimeout();
@@ -100,7 +104,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
         String message = "timeout: must be at most %s, the setting --max-msg-timeout";
         throw new BrokerException(Reason.INVALID, message.formatted(GoDuration.format(longest)));
       }
-      return new ReceiveRequest(topic, channel, max, patience, Optional.of(timeout), client);
+      return new ReceiveRequest(
+          topic, channel, max, patience, Optional.of(timeout), client, responded);
     }
   }
 
@@ -139,6 +144,10 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     CHECK
   }
 
+  private enum Responded {
+    INSTANCE
+  }
+
   private enum Phase {
     RECEIVING,
     CLOSING,
@@ -167,6 +176,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final List<Received> messages = new ArrayList<>();
   private long messageBytes;
   private long countedBytes; // see ClientMemory.recount
+  private boolean hasResponded;
   private Phase phase = Phase.RECEIVING;
 
   private PolledConsumer(
@@ -278,6 +288,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       return Behaviors.stopped();
     } else if (message instanceof Timer timer) {
       onTimer(timer);
+    } else if (message == Responded.INSTANCE) {
+      onResponded();
     } else if (message == Disconnect.INSTANCE) {
       String reason = "the channel was deleted, or its topic has failed";
       answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, reason));
@@ -322,6 +334,16 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     }
   }
 
+  /** From now on, the HTTP connection counts the messages. */
+  private void onResponded() {
+    hasResponded = true;
+    messageBytes = 0;
+    count();
+    links.values().stream()
+        .filter(link -> link.unreportedBytes >= Subscriber.WRITTEN_BYTES_PER_REPORT)
+        .forEach(link -> ready(link, 0, false));
+  }
+
   private void onTimer(Timer timer) {
     if (timer == Timer.TURN) {
       shares.turn();
@@ -349,14 +371,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       phase = Phase.HOLDING;
       timers.cancel(Timer.TOO_LATE);
       timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
-      messageBytes = 0;
-      count(); // from now on, the HTTP connection counts them
       answer.complete(List.copyOf(messages));
       answer = CompletableFuture.completedFuture(List.of()); // or this actor would keep them
       messages.clear();
-      links.values().stream()
-          .filter(link -> link.unreportedBytes >= Subscriber.WRITTEN_BYTES_PER_REPORT)
-          .forEach(link -> ready(link, 0, false));
+      ActorRef<Object> self = getContext().getSelf();
+      var unused =
+          request.responded().whenComplete((done, failure) -> self.tell(Responded.INSTANCE));
     }
     boolean isAnyHeld = links.values().stream().anyMatch(link -> link.inFlight > 0);
     return isAnyHeld ? this : Behaviors.stopped();
@@ -382,7 +402,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     link.unanswered += toBeAnswered ? 1 : 0;
     Settlement settlement = new Settlement();
     settlement.add(toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, 0, count);
-    long written = phase == Phase.HOLDING ? link.unreportedBytes : 0;
+    long written = hasResponded ? link.unreportedBytes : 0;
     link.unreportedBytes -= written;
     link.channel.tell(new Channel.Settle(id, settlement, written));
   }

@@ -8,16 +8,20 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.connection.ConnectionMessage.Deliver;
+import io.herald.broker.connection.ConnectionMessage.ReadySet;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.Topics;
+import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
 import io.herald.config.Settings;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -28,14 +32,16 @@ import org.junit.jupiter.api.Test;
 
 class PolledConsumerTest {
   private final ActorTestKit kit = ActorTestKit.create();
+  private final ClientMemory memory = new ClientMemory(64 << 20);
+  private final CompletableFuture<List<Received>> answer = new CompletableFuture<>();
+  private final CompletableFuture<Void> responded = new CompletableFuture<>();
 
   @AfterEach
   void stop() {
     kit.shutdownTestKit();
   }
 
-  @Test
-  void aRequestDoesNotGoOnWaitingForAPartitionThatHasMoved() {
+  private ActorRef<Object> spawn() {
     TestProbe<Topics.Command> topics = kit.createTestProbe();
     var client = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
     var request =
@@ -45,16 +51,38 @@ class PolledConsumerTest {
             1,
             Duration.ofHours(1),
             Optional.empty(),
-            client);
-    var answer = new CompletableFuture<List<Received>>();
-    ActorRef<Object> consumer =
-        kit.spawn(
-            PolledConsumer.create(
-                Settings.defaults().broker(),
-                new Connections(ClientMemory.ofThisProcess()),
-                topics.ref(),
-                request,
-                answer));
+            client,
+            responded);
+    return kit.spawn(
+        PolledConsumer.create(
+            Settings.defaults().broker(), new Connections(memory), topics.ref(), request, answer));
+  }
+
+  @Test
+  void messagesAreChargedUntilTheResponseIsBuilt() {
+    ActorRef<Object> consumer = spawn();
+    TestProbe<Channel.Command> channel = kit.createTestProbe();
+    byte[] frame = ByteBuffer.allocate(1 << 20).putInt((1 << 20) - Integer.BYTES).array();
+    consumer.tell(new Subscribed(0, channel.ref()));
+    consumer.tell(new Deliver(0, List.of(new FrameSlice(frame, 0, frame.length, 1))));
+    for (int i = 0; i < 10; i++) { // at least one for each ready count that was to be answered
+      consumer.tell(new ReadySet(0, 1, false));
+    }
+    assertThat(answer).succeedsWithin(PATIENCE);
+    assertThat(memory.bytes()).isGreaterThan(frame.length);
+
+    responded.complete(null);
+    long written = 0;
+    while (written == 0) {
+      written = channel.expectMessageClass(Channel.Settle.class, PATIENCE).writtenBytes();
+    }
+    assertThat(written).isEqualTo(frame.length);
+    assertThat(memory.bytes()).isLessThan(frame.length);
+  }
+
+  @Test
+  void aRequestDoesNotGoOnWaitingForAPartitionThatHasMoved() {
+    ActorRef<Object> consumer = spawn();
     ActorRef<Channel.Command> channel = kit.<Channel.Command>createTestProbe().ref();
     consumer.tell(new Subscribed(0, channel));
     consumer.tell(new ChannelMoved(0, channel));

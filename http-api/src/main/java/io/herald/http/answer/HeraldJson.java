@@ -7,9 +7,11 @@ import com.fasterxml.jackson.core.SerializableString;
 import com.fasterxml.jackson.core.io.CharacterEscapes;
 import com.fasterxml.jackson.core.io.SerializedString;
 import com.fasterxml.jackson.core.util.ByteArrayBuilder;
+import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies.SnakeCaseStrategy;
+import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.cfg.EnumFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
@@ -23,7 +25,8 @@ import java.time.Duration;
 
 /**
  * Reads and writes JSON. A record component {@code isInFlight} becomes the field {@code in_flight}.
- * The bytes are those of Go's encoding/json: no spaces, HTML characters escaped.
+ * The bytes are those of Go's encoding/json: no spaces, HTML characters escaped, except in a {@link
+ * Payload}.
  */
 public final class HeraldJson {
   public static final ObjectMapper MAPPER =
@@ -66,6 +69,20 @@ public final class HeraldJson {
     }
   }
 
+  /**
+   * Writes a message's body or header without escaping HTML characters, which could make it six
+   * times as long. Only Herald's own endpoints return messages, so nsqd's bytes do not matter.
+   */
+  public static final class Payload extends JsonSerializer<String> {
+    @Override
+    public void serialize(String text, JsonGenerator json, SerializerProvider provider)
+        throws IOException {
+      CharacterEscapes escapes = json.getCharacterEscapes();
+      json.setCharacterEscapes(null).writeString(text);
+      json.setCharacterEscapes(escapes);
+    }
+  }
+
   private static long millis(Age age) {
     return Math.max(0, Duration.between(age.since(), NodeClock.instant()).toMillis());
   }
@@ -85,15 +102,21 @@ public final class HeraldJson {
 
   private static final class GoEscapes extends CharacterEscapes {
     private static final long serialVersionUID = 1L;
-    private static final int LINE_SEPARATOR = 0x2028;
-    private static final int PARAGRAPH_SEPARATOR = 0x2029;
+    private static final SerializedString LINE_SEPARATOR = escape(0x2028);
+    private static final SerializedString PARAGRAPH_SEPARATOR = escape(0x2029);
 
     private final int[] ascii = standardAsciiEscapesForJSON();
+    private final SerializedString[] sequences = new SerializedString[ascii.length];
 
     GoEscapes() {
       for (char c : "<>&\b\f".toCharArray()) {
         ascii[c] = ESCAPE_CUSTOM;
+        sequences[c] = escape(c);
       }
+    }
+
+    private static SerializedString escape(int c) {
+      return new SerializedString(String.format("\\u%04x", c));
     }
 
     @Override
@@ -103,11 +126,11 @@ public final class HeraldJson {
 
     @Override
     public SerializableString getEscapeSequence(int c) {
-      boolean escaped =
-          c == LINE_SEPARATOR
-              || c == PARAGRAPH_SEPARATOR
-              || (c < ascii.length && ascii[c] == ESCAPE_CUSTOM);
-      return escaped ? new SerializedString(String.format("\\u%04x", c)) : null;
+      return switch (c) {
+        case 0x2028 -> LINE_SEPARATOR;
+        case 0x2029 -> PARAGRAPH_SEPARATOR;
+        default -> c < sequences.length ? sequences[c] : null;
+      };
     }
   }
 }

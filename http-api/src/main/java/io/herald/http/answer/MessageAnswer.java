@@ -6,6 +6,7 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.ChannelTrace.TraceEvent;
@@ -49,9 +50,10 @@ public record MessageAnswer(
     String publishedBy,
     @JsonInclude(NON_ABSENT) Optional<ChannelName> onlyFor,
     @JsonInclude(NON_ABSENT) Optional<Instant> publishedFor,
-    @JsonInclude(NON_EMPTY) Map<String, String> headers,
+    @JsonInclude(NON_EMPTY) @JsonSerialize(contentUsing = HeraldJson.Payload.class)
+        Map<String, String> headers,
     int size,
-    String body,
+    @JsonSerialize(using = HeraldJson.Payload.class) String body,
     String bodyEncoding,
     boolean bodyTruncated) {
   private static final String UNKNOWN = "unknown";
@@ -85,8 +87,14 @@ public record MessageAnswer(
 
   /** A body in JSON: as it is, or in base64 if it is binary. */
   public record Text(String text, String encoding) {
+    /** Up to this length, a body in UTF-8 is text, whatever its characters are. */
+    private static final int SHORT_BYTES = 1024;
+
     /** Leaves out an incomplete last character. */
     public static Text of(byte[] bytes, boolean isCut) {
+      if (bytes.length > SHORT_BYTES && controlCharacters(bytes) > bytes.length / 5) {
+        return base64(bytes); // JSON has six bytes for each of them
+      }
       int shortest = isCut ? Math.max(0, bytes.length - CONTINUATION_BYTES_MAX) : bytes.length;
       for (int length = bytes.length; length >= shortest; length--) {
         try {
@@ -96,7 +104,20 @@ public record MessageAnswer(
           // shorter, if it may have been cut
         }
       }
+      return base64(bytes);
+    }
+
+    private static Text base64(byte[] bytes) {
       return new Text(Base64.getEncoder().encodeToString(bytes), "base64");
+    }
+
+    private static int controlCharacters(byte[] bytes) {
+      int count = 0;
+      for (byte each : bytes) {
+        boolean isSpace = each == '\n' || each == '\r' || each == '\t';
+        count += each >= 0 && each < ' ' && !isSpace ? 1 : 0;
+      }
+      return count;
     }
   }
 

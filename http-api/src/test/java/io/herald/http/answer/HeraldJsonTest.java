@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What is written is read back as the same record. */
 @Tag("fast")
@@ -35,6 +37,24 @@ class HeraldJsonTest {
             1_795_702_432_129L,
             1_795_702_492_129L,
             timeline));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"<", "&", "\"", "\n", "\b", "\0", "\0aaaa", "\0\"\"\"\"", "é", "😀"})
+  void aLongBodyTakesAtMostThreeTimesItsSize(String piece) {
+    byte[] body = piece.repeat(10_000).getBytes(StandardCharsets.UTF_8);
+    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", body.length, body);
+    assertThat(HeraldJson.write(MessageAnswer.of(message)).length)
+        .isLessThan(3 * body.length + 500);
+  }
+
+  @Test
+  void onlyBodiesAndHeadersKeepTheirHtmlCharacters() {
+    var message =
+        new StoredMessage(1, 1, 0, "", Optional.empty(), "{\"h\":\"&\"}", 1, new byte[] {'<'});
+    assertThat(HeraldJson.text(List.of(MessageAnswer.of(message), ">\u2028é")))
+        .contains("\"h\":\"&\"", "\"body\":\"<\"")
+        .endsWith("\"\\u003e\\u2028é\"]");
   }
 
   @Test
@@ -65,7 +85,7 @@ class HeraldJsonTest {
             """
             {"topic":"orders","id":"00011555e2a1e000","partition":1,"offset":23458618662912,\
             "published_at":"2026-11-26T14:13:50.385159179Z","timestamp":1795702430385159179,\
-            "published_by":"unknown","size":9,"body":"\\u003co 2é","body_encoding":"utf-8",\
+            "published_by":"unknown","size":9,"body":"<o 2é","body_encoding":"utf-8",\
             "body_truncated":true,"channels":[{"channel":"a","state":"unread"},\
             {"channel":"b","state":"in_flight","attempts":2,"client_id":"me","hostname":"shop",\
             "remote_address":"10.0.0.7:1","since":"2026-11-26T14:13:52.129Z",\
