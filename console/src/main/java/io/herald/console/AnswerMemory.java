@@ -22,12 +22,38 @@ final class AnswerMemory implements AutoCloseable {
 
   private static final int ELEMENT_BYTES = 64;
 
+  /** An HTML character is written again as six bytes, into a buffer and then into an array. */
+  private static final int ESCAPE_BYTES = 10;
+
   private final HeapBudget budget;
+  private final HeapBudget share; // of the budget, charged as well; null = none
+  private AnswerMemory inShare;
   private long bytes;
   private boolean isClosed;
 
   AnswerMemory(HeapBudget budget) {
+    this(budget, null);
+  }
+
+  private AnswerMemory(HeapBudget budget, HeapBudget share) {
     this.budget = budget;
+    this.share = share;
+  }
+
+  /**
+   * The account for answers that must also fit into a share of the budget. It is closed with this
+   * one.
+   *
+   * @param limited the same in all calls
+   */
+  synchronized AnswerMemory within(HeapBudget limited) {
+    if (inShare == null) {
+      inShare = new AnswerMemory(budget, limited);
+      if (isClosed) {
+        inShare.close();
+      }
+    }
+    return inShare;
   }
 
   /** Runs the work for a request, which finds its memory with {@link #of}. */
@@ -53,7 +79,11 @@ final class AnswerMemory implements AutoCloseable {
    * An estimate of the heap that JSON takes as a tree; {@code [{},{}]} takes far more than text.
    */
   static long treeBytes(byte[] json) {
-    return containers(json) * CONTAINER_BYTES + count(json, ',') * ELEMENT_BYTES + json.length;
+    long escapes = count(json, '<') + count(json, '>') + count(json, '&');
+    return containers(json) * CONTAINER_BYTES
+        + count(json, ',') * ELEMENT_BYTES
+        + escapes * ESCAPE_BYTES
+        + json.length;
   }
 
   /** An upper bound of the number of values in JSON. */
@@ -80,13 +110,31 @@ final class AnswerMemory implements AutoCloseable {
    */
   synchronized void take(long more) {
     if (bytes + more <= HeapBudget.BLOCK_BYTES) {
-      budget.add(more); // a short answer may confirm a change, which must not look refused
-    } else if (bytes + more > budget.bytesMax() / 4 * 3 || !budget.tryTake(more)) {
+      add(more); // a short answer may confirm a change, which must not look refused
+    } else if (bytes + more > budget.bytesMax() / 4 * 3 || !tryTake(more)) {
       throw HttpError.shortOfMemory();
     }
     bytes += more;
     if (isClosed) {
       close();
+    }
+  }
+
+  private boolean tryTake(long more) {
+    if (share != null && !share.tryTake(more)) {
+      return false;
+    }
+    boolean isTaken = budget.tryTake(more);
+    if (share != null && !isTaken) {
+      share.add(-more);
+    }
+    return isTaken;
+  }
+
+  private void add(long more) {
+    budget.add(more);
+    if (share != null) {
+      share.add(more);
     }
   }
 
@@ -105,7 +153,10 @@ final class AnswerMemory implements AutoCloseable {
   @Override
   public synchronized void close() {
     isClosed = true;
-    budget.add(-bytes);
+    add(-bytes);
     bytes = 0;
+    if (inShare != null) {
+      inShare.close();
+    }
   }
 }

@@ -76,6 +76,10 @@ final class Nodes {
   private final Place place;
   private final boolean isAlone;
   private final Supplier<HttpClient> client;
+
+  /** What the answers of all registered nsqds may take together, because anybody can be one. */
+  private final HeapBudget nsqdShare;
+
   private final Map<String, Integer> httpsPorts = new ConcurrentHashMap<>();
   private final Map<String, Silence> silent = new ConcurrentHashMap<>();
 
@@ -203,6 +207,9 @@ final class Nodes {
     this.place = place;
     this.isAlone = isAlone;
     this.client = client;
+    // A standalone console has no publishers to leave memory for.
+    this.nsqdShare =
+        new HeapBudget("nsqds", runtime.memory().bytesMax() / (place.self().isPresent() ? 4 : 1));
   }
 
   /** The HTTP threads, for work that takes longer. */
@@ -577,12 +584,13 @@ final class Nodes {
     if (!credentials.isEmpty()) {
       request.header("Authorization", credentials);
     }
-    return receive(request.build())
+    return receive(node, request.build())
         .handleAsync(
             (answer, failure) -> {
               if (failure == null) {
                 silent.remove(node.name());
-                return new Reply(answer.statusCode(), answer.body(), visitor.memory());
+                return new Reply(
+                    answer.statusCode(), answer.body(), accountFor(node, visitor.memory()));
               }
               if (HttpError.rootOf(failure) instanceof HttpError shortage) {
                 throw shortage; // which is not that node's fault
@@ -595,13 +603,20 @@ final class Nodes {
             runtime.executor());
   }
 
+  private AnswerMemory accountFor(Node node, AnswerMemory memory) {
+    return node.isHerald() ? memory : memory.within(nsqdShare);
+  }
+
   /** Sends a request, and charges its answer to the budget while it arrives. */
-  private CompletionStage<HttpResponse<byte[]>> receive(java.net.http.HttpRequest request) {
+  private CompletionStage<HttpResponse<byte[]>> receive(
+      Node node, java.net.http.HttpRequest request) {
     HeapBudget budget = runtime.memory().budget();
-    AnswerMemory memory = new AnswerMemory(budget);
+    AnswerMemory memory = accountFor(node, new AnswerMemory(budget));
+    long anyMax = AnswerMemory.bodyBytesMax(budget);
+    long bytesMax = node.isHerald() ? anyMax : Math.min(anyMax, nsqdShare.bytesMax() / 3);
     BoundedBody.Limit limit =
         bytes -> {
-          BoundedBody.require(bytes, AnswerMemory.bodyBytesMax(budget));
+          BoundedBody.require(bytes, bytesMax);
           memory.growTo(EXCHANGE_BYTES / 2 + 2 * bytes); // its parts, and then one array
         };
     return CompletableFuture.completedFuture(request)
