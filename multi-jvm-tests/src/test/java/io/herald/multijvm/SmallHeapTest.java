@@ -14,6 +14,7 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -124,6 +125,27 @@ class SmallHeapTest {
         ok(BROKER.http().post("/channel/finish?topic=wide&channel=received", receipt));
       }
     }
+  }
+
+  @Test
+  void manyRequestsReceiveABodyOfHtmlCharactersAtOnce() throws Exception {
+    ok(BROKER.http().post("/topic/create?topic=html"));
+    List<Socket> receivers = new ArrayList<>();
+    for (int n = 0; n < 200; n++) {
+      String query = "?topic=html&wait=50s&channel=c" + n;
+      ok(BROKER.http().post("/channel/create" + query));
+      String head = " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
+      receivers.add(stall(BROKER.process().http(), "POST /channel/receive" + query + head));
+    }
+    ok(BROKER.http().post("/pub?topic=html", "<".repeat(1 << 20)));
+    for (Socket receiver : receivers) {
+      try (receiver) {
+        receiver.getInputStream().readNBytes(12);
+      } catch (SocketException evicted) {
+        // allowed, because it reads too little
+      }
+    }
+    ok(BROKER.http().post("/topic/delete?topic=html"));
   }
 
   @Test
