@@ -126,10 +126,13 @@ public final class HeraldJson {
 
     @Override
     public SerializableString getEscapeSequence(int c) {
+      if (c < sequences.length) {
+        return sequences[c];
+      }
       return switch (c) {
         case 0x2028 -> LINE_SEPARATOR;
         case 0x2029 -> PARAGRAPH_SEPARATOR;
-        default -> c < sequences.length ? sequences[c] : null;
+        default -> null;
       };
     }
   }
