@@ -24,6 +24,9 @@ public record HeaderFilter(
   /** Wants all messages. */
   public static final HeaderFilter NONE = new HeaderFilter("", List.of(), false, false);
 
+  /** Estimated memory of a condition's objects, without its characters. */
+  private static final int CONDITION_BYTES = 256;
+
   public enum Kind {
     EQUAL,
     REGEX,
@@ -93,6 +96,28 @@ public record HeaderFilter(
     conditions.stream()
         .filter(condition -> condition.kind() != Kind.EQUAL)
         .forEach(condition -> RegexSet.check(condition.regex(), RegexSet.FROM_ANYBODY));
+  }
+
+  /** Estimated bytes of heap for one copy of this filter, not compiled; 0 for {@link #NONE}. */
+  public long textBytes() {
+    long bytes = 2L * tag.length();
+    for (Condition condition : conditions) {
+      bytes += CONDITION_BYTES + 2L * (condition.header().length() + condition.value().length());
+    }
+    return bytes;
+  }
+
+  /**
+   * Estimated bytes of heap for the patterns of one result of {@link #compile}.
+   *
+   * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet#compile}
+   */
+  public long compiledBytes() {
+    return conditions.stream()
+        .filter(condition -> condition.kind() != Kind.EQUAL)
+        .map(condition -> new RegexSet(RegexSet.FROM_ANYBODY).compile(condition.regex()))
+        .mapToLong(RegexSet::heapBytes)
+        .sum();
   }
 
   /**

@@ -37,6 +37,7 @@ final class ConnectionMemory {
     SECRET,
     GRANT,
     SUBSCRIPTION,
+    FILTER_COPIES,
     PUBLISH_COUNTS
   }
 

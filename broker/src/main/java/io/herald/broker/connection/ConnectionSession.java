@@ -4,6 +4,7 @@ import static io.herald.broker.connection.ConnectionMemory.PARTITION_BYTES;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.auth.AuthGrant;
+import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
@@ -94,6 +95,7 @@ final class ConnectionSession {
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
+  private long filterCopyBytes; // what each partition keeps of the consumer's filter
   private PublishReservation reservation; // null unless a publish has arrived in part
 
   /** Number of received bytes of the magic, the first four bytes, which identify the protocol. */
@@ -171,6 +173,7 @@ final class ConnectionSession {
     return takesCommands()
         && (reservation == null || reservation.hasRoom())
         && !publishing.isFull()
+        && (subscription == null || !subscription.isFull())
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
@@ -380,7 +383,9 @@ final class ConnectionSession {
             identify.length(),
             context.settings(),
             context.tls().isPresent());
-    long identityBytes = (long) client.identity().length() * ConnectionMemory.CHARACTER_BYTES;
+    long identityBytes =
+        (long) client.identity().length() * ConnectionMemory.CHARACTER_BYTES
+            + client.filter().textBytes();
     memory.require(Part.IDENTITY, identityBytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     stats.identity(client.identity());
     publishing.identified(client);
@@ -460,6 +465,9 @@ final class ConnectionSession {
     OpenTopic open = context.directory().find(sub.topic());
     long partitions = open == null ? 1 : open.spec().partitions();
     memory.require(Part.SUBSCRIPTION, partitions * PARTITION_BYTES, ErrorCode.E_SUB_FAILED, "SUB");
+    HeaderFilter filter = client.validFilter();
+    filterCopyBytes = filter.textBytes() + filter.compiledBytes();
+    reserveFilterCopies(partitions);
     Subscriber consumer =
         new Subscriber(
             id,
@@ -467,11 +475,29 @@ final class ConnectionSession {
             stats,
             client.messageTimeoutMillis(),
             client.headers(),
-            client.validFilter(),
+            filter,
             false,
             authentication != null && !authentication.allowsDeadLetters(sub));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
     context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
+  }
+
+  private void reserveFilterCopies(long partitions) throws ProtocolException {
+    memory.require(Part.FILTER_COPIES, partitions * filterCopyBytes, ErrorCode.E_SUB_FAILED, "SUB");
+  }
+
+  /** Disconnects a consumer whose filter does not fit into more partitions than SUB knew of. */
+  private boolean tryReserveFilterCopies(long partitions) {
+    try {
+      reserveFilterCopies(partitions);
+      return true;
+    } catch (ProtocolException shortage) {
+      if (closing == Closing.NOT_YET) {
+        refuse(shortage);
+      }
+      close(Closing.NOW);
+      return false;
+    }
   }
 
   private void stopConsuming() {
@@ -551,8 +577,10 @@ final class ConnectionSession {
     } else if (message instanceof SubscribeFailed failed) {
       onSubscribeFailed(failed);
     } else if (message instanceof TopicExpanded expanded) {
-      if (subscription != null) {
-        subscription.expanded(expanded.topic(), expanded.partitions());
+      if (subscription != null
+          && subscription.consumes(expanded.topic())
+          && tryReserveFilterCopies(expanded.partitions())) {
+        subscription.expanded(expanded.partitions());
       }
     } else if (message instanceof AuthAnswered answered) {
       onAuthAnswered(answered);
@@ -570,6 +598,9 @@ final class ConnectionSession {
   private void onSubscribed(Subscribed subscribed) {
     memory.grown(Part.SUBSCRIPTION, (subscribed.partition() + 1L) * PARTITION_BYTES);
     subscription.subscribed(subscribed);
+    if (!tryReserveFilterCopies(subscribed.partition() + 1L)) {
+      return;
+    }
     if (isSubscribing()) { // the first partition answers SUB; the others join
       enter(SessionPhase.SUBSCRIBED);
       outbound.ok();

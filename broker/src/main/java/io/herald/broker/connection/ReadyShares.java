@@ -115,6 +115,13 @@ public final class ReadyShares {
     }
   }
 
+  /** Repeats a partition's ready count, so that it answers once it has executed all before it. */
+  void requestAnswer(int partition) {
+    Share share = find(partition);
+    sendReady(share, share.given);
+    share.isAsked = shares.size() > 1; // the answer of a single partition is ignored
+  }
+
   private Share touch(int partition) {
     Share share = find(partition);
     if (share != null) {

@@ -39,6 +39,9 @@ import java.util.function.Consumer;
  * <p>When a partition moves, its messages in flight are delivered again by its next owner. The
  * connection subscribes there; until it has, FIN, REQ and TOUCH of these messages are refused as if
  * they had timed out.
+ *
+ * <p>Mailboxes have no limit, so the socket is not read while the channels are far behind ({@link
+ * #isFull}). A channel's answer to a ready count acknowledges all commands before it.
  */
 public final class Subscription {
   /** Limit for {@link #startAgain}. */
@@ -53,6 +56,20 @@ public final class Subscription {
   /** Turns after which an unanswered subscription counts as lost, and is tried again. */
   private static final int TIMEOUT_TURNS = 100;
 
+  /** Estimated memory of a settlement without commands, in a channel's mailbox. */
+  private static final int SETTLEMENT_BYTES = 256;
+
+  /** The same for one command, whose answer may be an error. */
+  private static final int COMMAND_BYTES = 64;
+
+  /** After so many bytes of settlements, the channels are asked to acknowledge them. */
+  private static final int UNREQUESTED_BYTES_MAX = 256 << 10;
+
+  /** Leaves room for 2,500 single FINs to a partition that is unreachable for a while. */
+  private static final int UNACKNOWLEDGED_BYTES_MAX = 5 * UNREQUESTED_BYTES_MAX;
+
+  private static final int NO_READY_COUNT = -1;
+
   private final ConnectionContext context;
   private final Sub sub;
   private final Subscriber consumer;
@@ -66,6 +83,9 @@ public final class Subscription {
   private int quickRetries; // left since a partition has moved
   private int restarts;
   private boolean isStopped;
+  private int nextReadyCount = NO_READY_COUNT; // the last RDY of the current chunk
+  private long unacknowledgedBytes; // of all links
+  private long unrequestedBytes; // the part of them for which no answer is on its way
 
   /** One partition's channel. */
   private static final class Link {
@@ -80,6 +100,10 @@ public final class Subscription {
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
     long writtenBytes; // not reported to the channel yet
+    long unrequestedBytes; // of commands since the last ready count that must be answered
+
+    /** For each answer that is due, the bytes that it acknowledges. */
+    final Deque<Long> requestedBytes = new ArrayDeque<>(1);
 
     Link(int partition, ActorRef<Channel.Command> channel) {
       this.partition = partition;
@@ -116,6 +140,7 @@ public final class Subscription {
     Link before = link(partition);
     if (before != null) {
       unsubscribed -= before.channel == null ? 1 : 0;
+      forgetUnacknowledged(before);
       shares.leave(partition); // its new channel has no ready count yet
     }
     retryInTurns = unsubscribed > 0 ? retryInTurns : 0;
@@ -143,6 +168,7 @@ public final class Subscription {
     } else if (message instanceof SettleFailed failed) {
       failed.failures().forEach(this::refuse);
     } else if (message instanceof ReadySet set) {
+      acknowledged(link(set.partition()));
       shares.readySet(set.partition(), set.inFlight(), set.moreWaits());
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
@@ -151,6 +177,37 @@ public final class Subscription {
     } else {
       throw new AssertionError("unhandled " + message);
     }
+  }
+
+  /** Whether the channels must catch up before more commands are read. */
+  boolean isFull() {
+    return unacknowledgedBytes > UNACKNOWLEDGED_BYTES_MAX;
+  }
+
+  private void countUnacknowledged(Link link, long bytes) {
+    link.unrequestedBytes += bytes;
+    unrequestedBytes += bytes;
+    unacknowledgedBytes += bytes;
+  }
+
+  private void acknowledged(Link link) {
+    if (link != null && !link.requestedBytes.isEmpty()) {
+      unacknowledgedBytes -= link.requestedBytes.removeFirst();
+    }
+  }
+
+  private void forgetUnacknowledged(Link link) {
+    countUnacknowledged(link, -link.unrequestedBytes);
+    while (!link.requestedBytes.isEmpty()) {
+      acknowledged(link);
+    }
+  }
+
+  private void add(Link link, byte kind, long offset, long argument, String why) {
+    int overhead = link.settlement.size() == 0 ? SETTLEMENT_BYTES : 0;
+    countUnacknowledged(link, overhead + COMMAND_BYTES + 2L * why.length());
+    link.settlement.add(kind, offset, argument);
+    link.settlement.because(why);
   }
 
   private void refuse(Failure failure) {
@@ -170,6 +227,7 @@ public final class Subscription {
     link.channel = null;
     link.gone = channel;
     link.settlement = new Settlement();
+    forgetUnacknowledged(link);
     unsubscribed++;
     shares.leave(partition);
     if (!isStopped) {
@@ -219,11 +277,12 @@ public final class Subscription {
     }
   }
 
+  boolean consumes(TopicName topic) {
+    return !isStopped && topic.equals(sub.topic());
+  }
+
   /** The topic has been given more partitions: subscribes to the new ones. */
-  void expanded(TopicName topic, int partitions) {
-    if (isStopped || !topic.equals(sub.topic())) {
-      return;
-    }
+  void expanded(int partitions) {
     for (int partition = 0; partition < partitions; partition++) {
       if (link(partition) == null) {
         link(partition, null);
@@ -240,8 +299,7 @@ public final class Subscription {
     if (link == null || link.channel == null) {
       refuse(Failure.notInFlight(kind, messageId));
     } else {
-      link.settlement.add(kind, MessageId.offset(messageId), argument);
-      link.settlement.because(why);
+      add(link, kind, MessageId.offset(messageId), argument, why);
       link.isSettling = true;
     }
   }
@@ -250,19 +308,26 @@ public final class Subscription {
     return partition < links.length ? links[partition] : null;
   }
 
+  /** RDY. Only the last of a chunk is applied, because each is a command to every partition. */
   void ready(int count) {
-    shares.ready(count);
+    nextReadyCount = count;
   }
 
   /** CLS: the client wants no more messages, and may still finish those it has. */
   void stop() {
     isStopped = true;
-    shares.ready(0);
+    nextReadyCount = 0;
   }
 
   private void ready(int partition, int count, boolean toBeAnswered) {
     byte kind = toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY;
-    links[partition].settlement.add(kind, 0, count);
+    Link link = links[partition];
+    add(link, kind, 0, count, "");
+    if (toBeAnswered) {
+      link.requestedBytes.addLast(link.unrequestedBytes);
+      unrequestedBytes -= link.unrequestedBytes;
+      link.unrequestedBytes = 0;
+    }
   }
 
   private void delivered(Deliver deliver) {
@@ -333,7 +398,15 @@ public final class Subscription {
 
   /** Sends the collected commands to their channels. */
   void send() {
+    if (nextReadyCount != NO_READY_COUNT) {
+      shares.ready(nextReadyCount);
+      nextReadyCount = NO_READY_COUNT;
+    }
+    boolean needsAnswers = unrequestedBytes > UNREQUESTED_BYTES_MAX;
     for (Link link : links) {
+      if (needsAnswers && link != null && link.unrequestedBytes > 0) {
+        shares.requestAnswer(link.partition);
+      }
       if (link != null && link.settlement.size() > 0) {
         if (link.isSettling) {
           shares.settling(link.partition);
@@ -385,7 +458,7 @@ public final class Subscription {
 
     /**
      * RDY {@link #argument}, which the channel must answer. Used by connections to several
-     * partitions.
+     * partitions, and for backpressure.
      */
     public static final byte READY_ANSWERED = 4;
 

@@ -8,6 +8,9 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
+import io.herald.config.HeapBudget;
+import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -53,6 +56,36 @@ class ConnectionSessionTest {
     client.send(fast, slow, fast, slow);
     client.send("NOP\n");
     assertThat(client.heartbeatIntervals).containsExactly(30_000L, 2000L);
+  }
+
+  private static String identifyWithFilter(int type, String data) {
+    String filter = "{\"type\":%d,\"filter_ext_key\":\"a\",\"filter_data\":\"%s\"}";
+    return withBody("IDENTIFY", "{\"ext_filter\":" + filter.formatted(type, data) + "}");
+  }
+
+  @Test
+  void aFilterIsChargedFromIdentifyAndForEachPartitionUntilTheConnectionEnds() {
+    long before = HeapBudget.CONNECTIONS.bytes();
+    SessionByHand client = beginningWith("  V2");
+    client.openPlain("wide", 100);
+    client.send(identifyWithFilter(1, "x".repeat(1024)));
+    assertThat(HeapBudget.CONNECTIONS.bytes() - before).isGreaterThan(2048);
+    client.send(identifyWithFilter(2, "\\\\pL".repeat(3)), "SUB wide ch\n");
+    assertThat(HeapBudget.CONNECTIONS.bytes() - before).isGreaterThan(100 * 11_000);
+    client.session.ended();
+    assertThat(HeapBudget.CONNECTIONS.bytes()).isLessThanOrEqualTo(before);
+  }
+
+  @Test
+  void aConsumerIsDisconnectedIfItsFilterDoesNotFitIntoNewPartitions() {
+    SessionByHand client = beginningWith("  V2");
+    client.send(identifyWithFilter(2, "a+"), "SUB orders ch\n");
+    client.session.received(new TopicExpanded(new TopicName("other"), Integer.MAX_VALUE));
+    assertThat(client.session.isClosing()).isFalse();
+    client.session.received(new TopicExpanded(new TopicName("orders"), Integer.MAX_VALUE));
+    assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
+    assertThat(client.session.isClosing()).isTrue();
+    client.session.ended();
   }
 
   @Test

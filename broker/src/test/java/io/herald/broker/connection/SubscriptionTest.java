@@ -31,6 +31,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** One connection that consumes from several partitions, whose channels the test plays. */
 @Timeout(120)
@@ -110,7 +112,7 @@ class SubscriptionTest {
     client.send("RDY 7\n");
     assertThat(told(0)).containsExactly("RDY:0:7");
     client.send("RDY 3\nFIN " + id(0, 5) + "\n");
-    assertThat(told(0)).containsExactly("RDY:0:3", "FIN:5:0");
+    assertThat(told(0)).containsExactly("FIN:5:0", "RDY:0:3");
     assertThat(client.session.needsTurn()).isFalse();
   }
 
@@ -126,6 +128,64 @@ class SubscriptionTest {
         "FIN " + id(1, 4) + "\n");
     assertThat(told(0)).containsExactly("FIN:1:0", "TOUCH:3:0");
     assertThat(told(1)).containsExactly("REQ:2:50", "FIN:4:0");
+  }
+
+  @Test
+  void onlyTheLastReadyCountOfAChunkIsApplied() {
+    subscribe(2);
+    told(0);
+    client.send("RDY 2500\nRDY 0\n".repeat(1000), "RDY 10\n");
+    assertThat(told(0)).containsExactly("RDY?:0:5");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,FIN ID", "3,FIN ID", "1,REQ ID 0", "3,TOUCH ID", "1,RDY N", "3,RDY N"})
+  void aFloodIsNotReadUntilTheChannelsHaveCaughtUp(int partitions, String command) {
+    subscribe(partitions);
+    for (int round = 0; round < 2; round++) {
+      flood(command);
+      client.send("NOP\n");
+      for (int partition = 0; partition < partitions; partition++) {
+        answerAll(partition);
+      }
+      assertThat(client.session.wantsInput()).isTrue();
+    }
+  }
+
+  @Test
+  void aPartitionThatMovesOwesNoAnswers() {
+    subscribe(2);
+    flood("FIN ID");
+    client.session.received(new ChannelMoved(0, channels.get(0).ref()));
+    assertThat(client.session.wantsInput()).isTrue();
+  }
+
+  @Test
+  void anUnreachablePartitionDoesNotStopAnOrdinaryConsumer() {
+    subscribe(2);
+    for (int offset = 0; offset < 2500; offset++) {
+      client.send("FIN " + id(0, offset) + "\n");
+    }
+    assertThat(client.session.wantsInput()).isTrue();
+  }
+
+  private void flood(String command) {
+    for (int n = 0; n < 10_000 && client.session.wantsInput(); n++) {
+      String count = n % 2 == 0 ? " 2500" : " 0";
+      client.send(command.replace(" N", count).replace("ID", id(0, n)) + "\n");
+    }
+    assertThat(client.session.wantsInput()).isFalse();
+  }
+
+  /** Answers the ready counts that a channel has received so far. */
+  private void answerAll(int partition) {
+    var end = new Settle(-1, new Settlement(), 0);
+    channels.get(partition).ref().tell(end);
+    for (Settle next = settle(partition); !next.equals(end); next = settle(partition)) {
+      commands(next).stream()
+          .filter(command -> command.startsWith("RDY?"))
+          .forEach(command -> client.session.received(new ReadySet(partition, 0, false)));
+    }
   }
 
   @Test

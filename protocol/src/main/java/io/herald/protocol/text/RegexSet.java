@@ -52,6 +52,12 @@ public final class RegexSet {
 
   private static final int UNICODE_CLASS_CHARACTERS = 256;
 
+  // For heapBytes. Characters count because the ranges of a class are not instructions.
+  private static final int PATTERN_BYTES = 1 << 10;
+  private static final int INSTRUCTION_BYTES = 160;
+  private static final int CHARACTER_BYTES = 24;
+  private static final int UNICODE_CLASS_BYTES = 6 << 10;
+
   /** The largest repetition that RE2 accepts. */
   private static final int REPEAT_MAX = 1000;
 
@@ -96,6 +102,17 @@ public final class RegexSet {
    */
   public static void check(String regex, Limits limits) {
     new RegexSet(limits).reserve(regex);
+  }
+
+  /** Estimated bytes of heap that a compiled regex keeps, with the state of one matcher. */
+  public static long heapBytes(Pattern pattern) {
+    String regex = pattern.pattern();
+    long bytes = PATTERN_BYTES + (long) INSTRUCTION_BYTES * pattern.programSize();
+    for (int at = 0; at < regex.length(); at++) {
+      boolean isUnicodeClass = regex.startsWith("\\p", at) || regex.startsWith("\\P", at);
+      bytes += isUnicodeClass ? UNICODE_CLASS_BYTES : CHARACTER_BYTES;
+    }
+    return bytes;
   }
 
   private void reserve(String regex) {
