@@ -48,6 +48,19 @@ record RegistryPart(
     return count;
   }
 
+  /** The number of pairs of a producer and a topic or channel in which it is registered. */
+  int registrationCount() {
+    int count = 0;
+    for (TopicRows topic : topics.values()) {
+      for (TopicRows.OwnerSlot slot : topic.slots().values()) {
+        for (Map<Long, Long> registered : slot.rows().values()) {
+          count += registered.size();
+        }
+      }
+    }
+    return count;
+  }
+
   RegistryPart join(RegistryPart other) {
     Map<String, TopicRows> joined = new HashMap<>();
     topics.forEach(

@@ -21,6 +21,9 @@ import java.util.stream.Stream;
  * all changes that it has seen; between concurrent changes the clocks decide.
  */
 final class Replica {
+  /** Registrations are limited to this multiple of the row limit; each takes about 60 bytes. */
+  static final int REGISTRATIONS_PER_ROW = 5;
+
   private final NodeId self;
   private final Map<Integer, RegistryPart> written = new HashMap<>();
   private final Map<Registration, Long> ownDeletions = new HashMap<>();
@@ -30,6 +33,7 @@ final class Replica {
   private final long[] changedAt = new long[RegistryParts.COUNT];
   private long revision;
   private int rowCount;
+  private int registrationCount;
 
   Replica(NodeId self, int rowsMax) {
     this(self, rowsMax, PartRevisions.NONE, 0);
@@ -43,6 +47,7 @@ final class Replica {
     Arrays.fill(changedAt, revision);
     this.revision = revision;
     this.rowCount = parts.all().stream().mapToInt(RegistryPart::rowCount).sum();
+    this.registrationCount = parts.all().stream().mapToInt(RegistryPart::registrationCount).sum();
   }
 
   PartRevisions revisions() {
@@ -202,7 +207,7 @@ final class Replica {
   private boolean register(long serial, Registration registration, Instant now) {
     // This node's broker may exceed the limit, because its topics exist anyway.
     boolean isOwn = serial == ProducerId.OWN_BROKER;
-    if (!isOwn && (parts.producer(id(serial)) == null || isFullFor(registration))) {
+    if (!isOwn && (parts.producer(id(serial)) == null || isFullFor(serial, registration))) {
       return false;
     }
     TopicChange change = change(registration.topic(), now);
@@ -248,6 +253,12 @@ final class Replica {
   private boolean isFullFor(Registration registration) {
     return rowCount >= rowsMax
         && !parts.topic(registration.topic()).isListed(registration.channel());
+  }
+
+  private boolean isFullFor(long serial, Registration registration) {
+    return isFullFor(registration)
+        || (registrationCount >= (long) REGISTRATIONS_PER_ROW * rowsMax
+            && !parts.topic(registration.topic()).isRegistered(id(serial), registration.channel()));
   }
 
   private boolean create(Registration registration, Instant now) {
@@ -350,6 +361,7 @@ final class Replica {
       changedAt[index] = ++revision;
     }
     rowCount += part.rowCount() - parts.part(index).rowCount();
+    registrationCount += part.registrationCount() - parts.part(index).registrationCount();
     parts = parts.with(index, part);
   }
 }

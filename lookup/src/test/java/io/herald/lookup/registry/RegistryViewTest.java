@@ -42,6 +42,21 @@ class RegistryViewTest {
   }
 
   @Test
+  void registrationsInTheSameTopicAreLimitedUntilAProducerLeaves() {
+    int limit = 8 * Replica.REGISTRATIONS_PER_ROW;
+    for (int serial = 1; serial < limit; serial++) {
+      connect(here, serial, "host" + serial, "t");
+    }
+    connect(here, limit, "last", "t");
+    var known = new RegistryChange.Register(1, Registration.of(new TopicName("t")));
+    var another = new RegistryChange.Register(1, Registration.of(new TopicName("u")));
+    assertThat(here.apply(known, START)).isTrue();
+    assertThat(here.apply(another, START)).isFalse();
+    apply(here, new RegistryChange.Disconnect(limit));
+    assertThat(here.apply(another, START)).isTrue();
+  }
+
+  @Test
   void aTombstoneHoldsForItsLifetimeAndNoLonger() {
     connect(here, 1, "host", "t");
     apply(here, new RegistryChange.TombstoneTopic("t", "host:4151"));
