@@ -108,10 +108,10 @@ record NsqadminApi(
         visitor.requireReadAll(); // the target can name any topic
         yield graphite.rate(query);
       }
-      case "POST topics" -> create(visitor, read(body));
-      case "POST topics/*", "POST topics/*/*" -> act(visitor, first, second, read(body));
+      case "POST topics" -> create(visitor, read(visitor, body));
+      case "POST topics/*", "POST topics/*/*" -> act(visitor, first, second, read(visitor, body));
       case "DELETE topics/*", "DELETE topics/*/*" -> delete(visitor, first, second);
-      case "DELETE nodes/*" -> tombstone(visitor, first, read(body));
+      case "DELETE nodes/*" -> tombstone(visitor, first, read(visitor, body));
       default ->
           throw route.matches("\\w+ (topics(/\\*){0,2}|nodes(/\\*)?|counter|graphite)")
               ? new HttpError(405, "METHOD_NOT_ALLOWED")
@@ -298,7 +298,8 @@ record NsqadminApi(
     return counters;
   }
 
-  private static JsonNode read(byte[] body) {
+  private static JsonNode read(Visitor visitor, byte[] body) {
+    visitor.memory().take(AnswerMemory.treeBytes(body));
     try {
       JsonNode json = HeraldJson.MAPPER.readTree(body);
       if (json.isObject()) {

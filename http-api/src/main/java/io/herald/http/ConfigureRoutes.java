@@ -26,7 +26,6 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -106,7 +105,9 @@ record ConfigureRoutes(Broker broker) {
 
   /** Creates the topic and its channels unless they exist, and applies the declared settings. */
   private CompletionStage<Declared> apply(Exchange exchange, byte[] body) {
-    return apply(exchange.topic(), DeclarationBody.read(body))
+    TopicName topic = exchange.topic();
+    return exchange
+        .holding(DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body)))
         .thenApply(
             declared -> {
               exchange.remark(String.join(",", declared.changes())); // the query does not show them
@@ -193,12 +194,9 @@ record ConfigureRoutes(Broker broker) {
    * as dashes.
    */
   private static Map<String, String> values(QueryParameters query, RuntimeSettings settings) {
-    Map<String, String> given = new TreeMap<>();
-    for (String parameter : query.names()) {
-      if (!parameter.equals("topic") && !parameter.equals("channel")) {
-        given.put(parameter, query.find(parameter).orElseThrow());
-      }
-    }
+    Map<String, String> given = query.toMap();
+    given.remove("topic");
+    given.remove("channel");
     return DeclarationBody.checked(settings, given, "");
   }
 

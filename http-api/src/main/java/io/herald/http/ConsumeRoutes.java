@@ -62,6 +62,11 @@ record ConsumeRoutes(Broker broker) {
   /** Enough for the receipts of as many messages as one request can take. */
   private static final int BODY_BYTES_MAX = 64 << 10;
 
+  /** Heap for the request to the broker that each {@link Holding} needs, and for each id in it. */
+  private static final long HOLDING_BYTES = 1200;
+
+  private static final long ID_BYTES = 64;
+
   /** {@code POST /channel/receive}. */
   record Messages(TopicName topic, ChannelName channel, List<Message> messages) {}
 
@@ -170,7 +175,11 @@ record ConsumeRoutes(Broker broker) {
             .toMillis();
     return exchange
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
-        .thenCompose(body -> settle(topic, channel, kind, idsOf(exchange.query(), body), delay))
+        .thenCompose(
+            body -> // parsed twice, so that only the body is kept while it waits for memory
+            exchange.holding(
+                    heapBytes(idsOf(exchange.query(), body)) + body.length,
+                    () -> settle(topic, channel, kind, idsOf(exchange.query(), body), delay)))
         .thenApply(
             outcome -> {
               if (outcome.done() == 0) {
@@ -220,6 +229,10 @@ record ConsumeRoutes(Broker broker) {
                       .toList();
               return new Outcome(topic, channel, asked - failed.size(), failed);
             });
+  }
+
+  private static long heapBytes(Map<Holding, List<Long>> ids) {
+    return ids.values().stream().mapToLong(held -> HOLDING_BYTES + ID_BYTES * held.size()).sum();
   }
 
   /** The messages of the receipts in the query and in the body. */

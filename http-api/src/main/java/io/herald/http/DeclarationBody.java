@@ -40,6 +40,18 @@ record DeclarationBody(
   private static final String ORDERED = "ordered";
   private static final String CHANNELS = "channels";
 
+  /** Heap for a channel or setting, in all copies that exist while a declaration is applied. */
+  private static final int ENTRY_BYTES = 400;
+
+  /** An estimate of the heap that a declaration takes until it is applied. */
+  static long heapBytes(byte[] json) {
+    long entries = 1;
+    for (byte each : json) {
+      entries += each == ',' || each == '{' || each == '\\' ? 1 : 0; // a comma can be escaped
+    }
+    return entries * ENTRY_BYTES + 4L * json.length;
+  }
+
   /** Reads JSON, or refuses it with a sentence that names what is wrong. */
   static DeclarationBody read(byte[] json) {
     JsonNode wanted;

@@ -10,12 +10,14 @@ import static io.herald.http.route.Access.READ_TOPIC;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
+import io.herald.http.answer.Answer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.answer.HttpError;
 import io.herald.http.route.Exchange;
@@ -27,7 +29,6 @@ import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -166,12 +167,21 @@ public final class LookupRoutes extends RouteTable {
     return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
   }
 
-  private Object debug() {
-    Map<String, List<Map<String, Object>>> rows = new LinkedHashMap<>();
-    lookup
-        .debug()
-        .forEach((key, row) -> rows.put(key, row.stream().map(LookupRoutes::debug).toList()));
-    return rows;
+  /** Converts one row at a time: each repeats its producer. */
+  private HttpResponse debug() {
+    return Answer.json(
+        HeraldJson.write(
+            json -> {
+              json.writeStartObject();
+              for (var rows : lookup.debug().entrySet()) {
+                json.writeArrayFieldStart(rows.getKey());
+                for (LookupRegistry.DebugAnswer row : rows.getValue()) {
+                  json.writeObject(debug(row));
+                }
+                json.writeEndArray();
+              }
+              json.writeEndObject();
+            }));
   }
 
   /** In alphabetical order, as Go writes a map. */

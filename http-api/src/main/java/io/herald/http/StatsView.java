@@ -19,6 +19,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
+import io.herald.http.answer.AnswerBuffer;
 import io.herald.http.answer.HeraldJson;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.name.ChannelName;
@@ -322,14 +323,17 @@ record StatsView(
   }
 
   /** /stats for people: nsqd's lines and columns (nsqd, printStats and ClientV2Stats.String). */
-  record StatsText(StatsView view, Instant now, StringBuilder out) {
+  record StatsText(StatsView view, Instant now, AnswerBuffer out) {
     private static final long NANOS_OF_MINUTE = 60_000_000_000L;
 
-    static String write(StatsView view, String health, Instant now) {
-      return new StatsText(view, now, new StringBuilder()).write(health);
+    static byte[] write(StatsView view, String health, Instant now) {
+      try (AnswerBuffer out = new AnswerBuffer()) {
+        new StatsText(view, now, out).write(health);
+        return out.toByteArray();
+      }
     }
 
-    private String write(String health) {
+    private void write(String health) {
       Instant start = view.stats().startedAt();
       line("nsqd v%s (Herald %s)", HeraldVersion.NSQ_VERSION, HeraldVersion.HERALD_VERSION);
       line("start_time %s", start.truncatedTo(ChronoUnit.SECONDS));
@@ -341,7 +345,6 @@ record StatsView(
       }
       writeTopics(view.topics().orElse(List.of()));
       writeProducers(view.producers());
-      return out.toString();
     }
 
     private void writeTopics(Collection<TopicStats> topics) {
@@ -349,7 +352,7 @@ record StatsView(
         line("\nTopics: None");
         return;
       }
-      out.append("\nTopics:");
+      out.print("\nTopics:");
       for (TopicStats topic : topics) {
         line(
             "\n%s[%-15s] depth: %-5d be-depth: %-5d msgs: %-8d e2e%%: %s",
@@ -460,7 +463,7 @@ record StatsView(
     }
 
     private void line(String format, Object... values) {
-      out.append(String.format(Locale.ROOT, format, values)).append('\n');
+      out.print(String.format(Locale.ROOT, format, values) + "\n");
     }
   }
 }

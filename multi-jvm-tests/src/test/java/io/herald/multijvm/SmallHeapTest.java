@@ -149,6 +149,70 @@ class SmallHeapTest {
   }
 
   @Test
+  void manyRequestsWaitWithManyQueryParameters() throws Exception {
+    ok(BROKER.http().post("/topic/create?topic=idle"));
+    String keys = joined(2000, "&%x");
+    for (int n = 0; n < 1000; n++) {
+      stall(
+          BROKER.process().http(),
+          post("/channel/receive?topic=idle&channel=c&wait=5s" + keys, ""));
+    }
+    awaitAnswers();
+    ok(BROKER.http().post("/topic/delete?topic=idle"));
+  }
+
+  @Test
+  void manyRequestsFinishReceiptsOfManyHolders() throws Exception {
+    String receipts = joined(1950, "0000000000000001%016x\n");
+    sendAtOnce(900, post("/channel/finish?topic=wide&channel=peeked", receipts));
+  }
+
+  @Test
+  void manyRequestsDeclareManyChannels() throws Exception {
+    String channels = "{\"channels\":\"" + joined(13_000, "%x,") + "\"}";
+    sendAtOnce(500, post("/topic/apply?topic=wide", channels));
+  }
+
+  private static String joined(int count, String format) {
+    return IntStream.rangeClosed(1, count)
+        .mapToObj(n -> format.formatted(n))
+        .collect(Collectors.joining());
+  }
+
+  private static String post(String target, String body) {
+    return "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s"
+        .formatted(target, body.length(), body);
+  }
+
+  /** Holds back the last byte of each request, so that all are complete at the same time. */
+  private void sendAtOnce(int count, String request) throws IOException {
+    int last = request.length() - 1;
+    List<Socket> senders = new ArrayList<>();
+    for (int n = 0; n < count; n++) {
+      senders.add(stall(BROKER.process().http(), request.substring(0, last)));
+    }
+    for (Socket sender : senders) {
+      try {
+        sender.getOutputStream().write(request.charAt(last));
+      } catch (SocketException evicted) {
+        // allowed, because it has paused
+      }
+    }
+    awaitAnswers();
+  }
+
+  private void awaitAnswers() throws IOException {
+    for (Closeable client : clients) {
+      try (Socket socket = (Socket) client) {
+        socket.setSoTimeout((int) PATIENCE.toMillis());
+        socket.getInputStream().readNBytes(12);
+      } catch (SocketException evicted) {
+        // allowed while memory is short
+      }
+    }
+  }
+
+  @Test
   void consumersThatDoNotReadMakeRoomForOneThatDoes() throws Exception {
     for (int n = 0; n < 3; n++) {
       stall(BROKER.process().tcp(), "  V2SUB wide stalled\nRDY 2500\n");

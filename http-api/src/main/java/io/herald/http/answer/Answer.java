@@ -58,6 +58,11 @@ public final class Answer {
     return body.isEmpty() ? done() : plain(200, body).addHeader(NSQ);
   }
 
+  /** 200 with a text in UTF-8 that is not empty. */
+  public static HttpResponse text(byte[] body) {
+    return HttpResponse.create().withEntity(HttpEntities.create(TEXT, body)).addHeader(NSQ);
+  }
+
   /** 200 with a JSON that is written already. */
   public static HttpResponse json(byte[] body) {
     return HttpResponse.create().withEntity(HttpEntities.create(JSON, body)).addHeader(NSQ);

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
 import com.fasterxml.jackson.core.io.CharacterEscapes;
 import com.fasterxml.jackson.core.io.SerializedString;
-import com.fasterxml.jackson.core.util.ByteArrayBuilder;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -41,16 +40,18 @@ public final class HeraldJson {
 
   private HeraldJson() {}
 
+  /** The JSON of a record, without a limit. */
   public static String text(Object record) {
-    return new String(write(record), StandardCharsets.UTF_8);
-  }
-
-  public static byte[] write(Object record) {
     try {
-      return MAPPER.writeValueAsBytes(record);
+      return new String(MAPPER.writeValueAsBytes(record), StandardCharsets.UTF_8);
     } catch (JsonProcessingException impossible) {
       throw new IllegalStateException(impossible);
     }
+  }
+
+  /** The JSON of an answer, or 503 if it does not fit; see {@link AnswerBuffer}. */
+  public static byte[] write(Object record) {
+    return write(json -> MAPPER.writeValue(json, record));
   }
 
   /** Writes fields one by one, for answers that are too large to make records of. */
@@ -58,14 +59,18 @@ public final class HeraldJson {
     void write(JsonGenerator json) throws IOException;
   }
 
+  /** The JSON of an answer, or 503 if it does not fit; see {@link AnswerBuffer}. */
   public static byte[] write(Content content) {
-    try (ByteArrayBuilder bytes = new ByteArrayBuilder(4096)) {
+    try (AnswerBuffer bytes = new AnswerBuffer()) {
       try (JsonGenerator json = MAPPER.createGenerator(bytes)) {
-        content.write(json);
+        content.write(json.disable(JsonGenerator.Feature.AUTO_CLOSE_TARGET));
       }
       return bytes.toByteArray();
-    } catch (IOException impossibleInMemory) {
-      throw new UncheckedIOException(impossibleInMemory);
+    } catch (IOException failure) {
+      if (failure.getCause() instanceof HttpError refusal) { // wrapped by the mapper
+        throw refusal;
+      }
+      throw new UncheckedIOException(failure);
     }
   }
 

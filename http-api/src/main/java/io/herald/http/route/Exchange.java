@@ -12,6 +12,7 @@ import akka.http.javadsl.model.RequestEntity;
 import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.javadsl.Sink;
 import akka.util.ByteString;
+import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.http.access.Caller;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import scala.concurrent.duration.FiniteDuration;
@@ -168,7 +170,10 @@ public final class Exchange {
     return request.entity().getContentLengthOption();
   }
 
-  /** Reads a short body; longer ones are refused with {@code tooLong}. */
+  /**
+   * Reads a short body; longer ones are refused with {@code tooLong}. It is charged only while it
+   * arrives: a route that keeps it, or what it parses from it, uses {@link #holding}.
+   */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
     if (request.entity() instanceof HttpEntity.Strict strict) {
       bodyTaken = true;
@@ -283,6 +288,30 @@ public final class Exchange {
                   }
                 });
     return answer;
+  }
+
+  /**
+   * Runs work that expands the request and then waits, and keeps memory reserved until it is done.
+   * Queues with long answers, so that a quarter of the budget remains for publishes.
+   *
+   * @param bytes the heap that the parsed request and what it starts will take
+   * @param work parses the request; what it captures is not counted while it waits for its turn
+   * @throws HttpError as {@link #spend}
+   */
+  public <T> CompletionStage<T> holding(long bytes, Supplier<CompletionStage<T>> work) {
+    if (bytes <= ClientMemory.SHORT_BYTES) {
+      return work.get();
+    }
+    if (request.getAttribute(BODY_MEMORY).isEmpty()) {
+      return spend(runtime.memory().answers(), bytes, place -> work.get());
+    }
+    HeapBudget budget = runtime.memory().budget();
+    if (!budget.tryTake(bytes)) { // waiting for more while holding some could be a deadlock
+      throw HttpError.shortOfMemory();
+    }
+    return CompletableFuture.completedFuture(work)
+        .thenCompose(Supplier::get)
+        .whenComplete((done, failure) -> budget.add(-bytes));
   }
 
   /** Ends the wait when the client disconnects, or when it has lasted too long. */

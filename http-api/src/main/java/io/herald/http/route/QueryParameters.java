@@ -7,23 +7,27 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
  * A query string, parsed as Go's {@code url.ParseQuery} does: {@code +} is a space, the first value
  * of a key counts, and one bad escape or semicolon makes the whole query invalid.
+ *
+ * <p>Keeps only the raw query and scans it for each lookup. A map would take fifty times as much
+ * memory for as long as the request waits.
  */
 public final class QueryParameters {
-  private static final Pattern ESCAPE = Pattern.compile("%[0-9A-Fa-f]{2}");
+  private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9A-Fa-f]{2})");
 
-  private final Map<String, List<String>> values = new HashMap<>();
+  private final String raw;
 
-  private QueryParameters() {}
+  private QueryParameters(String raw) {
+    this.raw = raw;
+  }
 
   /**
    * Parses a raw query.
@@ -31,33 +35,60 @@ public final class QueryParameters {
    * @throws HttpError 400 INVALID_REQUEST
    */
   public static QueryParameters parse(String query) {
-    QueryParameters parsed = new QueryParameters();
-    for (String pair : query.split("&", -1)) {
-      if (pair.indexOf(';') >= 0) {
-        throw invalid();
-      }
-      if (!pair.isEmpty()) {
-        int equals = pair.indexOf('=');
-        String key = decode(equals < 0 ? pair : pair.substring(0, equals));
-        String value = equals < 0 ? "" : decode(pair.substring(equals + 1));
-        parsed.values.computeIfAbsent(key, any -> new ArrayList<>()).add(value);
-      }
+    if (query.indexOf(';') >= 0 || (query.indexOf('%') >= 0 && BAD_ESCAPE.matcher(query).find())) {
+      throw new HttpError(400, "INVALID_REQUEST");
     }
-    return parsed;
+    return new QueryParameters(query);
   }
 
   /** The first value of a parameter. */
   public Optional<String> find(String key) {
-    return Optional.ofNullable(values.get(key)).map(all -> all.get(0));
+    return values(key, 1).stream().findFirst();
   }
 
   /** All values of a key that may be repeated, in their order. */
   public List<String> all(String key) {
-    return List.copyOf(values.getOrDefault(key, List.of()));
+    return values(key, Integer.MAX_VALUE);
   }
 
-  public Set<String> names() {
-    return values.keySet();
+  private List<String> values(String key, int max) {
+    List<String> values = new ArrayList<>();
+    for (int start = 0; start < raw.length() && values.size() < max; ) {
+      int end = endOfPair(start);
+      int keyEnd = endOfKey(start, end);
+      if (start < end && decode(start, keyEnd).equals(key)) {
+        values.add(decode(keyEnd + 1, end));
+      }
+      start = end + 1;
+    }
+    return values;
+  }
+
+  /** The first value of each parameter, in a new map that is sorted by name. */
+  public Map<String, String> toMap() {
+    Map<String, String> values = new TreeMap<>();
+    for (int start = 0; start < raw.length(); ) {
+      int end = endOfPair(start);
+      int keyEnd = endOfKey(start, end);
+      if (start < end) {
+        values.putIfAbsent(decode(start, keyEnd), decode(keyEnd + 1, end));
+      }
+      start = end + 1;
+    }
+    return values;
+  }
+
+  private int endOfPair(int start) {
+    int end = raw.indexOf('&', start);
+    return end < 0 ? raw.length() : end;
+  }
+
+  private int endOfKey(int start, int endOfPair) {
+    int end = start;
+    while (end < endOfPair && raw.charAt(end) != '=') {
+      end++;
+    }
+    return end;
   }
 
   /** The value, or 400 with {@code code}. */
@@ -140,14 +171,7 @@ public final class QueryParameters {
     return digits.length == MessageId.LENGTH ? MessageId.decode(digits, 0) : MessageId.NONE;
   }
 
-  private static String decode(String text) {
-    if (text.indexOf('%') >= 0 && ESCAPE.matcher(text).replaceAll("").indexOf('%') >= 0) {
-      throw invalid();
-    }
-    return URLDecoder.decode(text, StandardCharsets.UTF_8);
-  }
-
-  private static HttpError invalid() {
-    return new HttpError(400, "INVALID_REQUEST");
+  private String decode(int start, int end) {
+    return start < end ? URLDecoder.decode(raw.substring(start, end), StandardCharsets.UTF_8) : "";
   }
 }

@@ -111,10 +111,14 @@ public final class HttpConnection {
   }
 
   /**
-   * Records the size of the largest request head so far; the HTTP parser retains that much memory.
+   * Records the heap that the largest request head so far takes; the HTTP parser retains it. A
+   * client whose long head finds the memory overdrawn is disconnected.
    */
   synchronized void headParsed(long bytes) {
     if (bytes != headBytes) {
+      if (bytes > ClientMemory.SHORT_BYTES && memory.isOverdrawn()) {
+        evict(Reason.MEMORY);
+      }
       headBytes = bytes;
       count();
     }

@@ -192,7 +192,7 @@ public final class HttpServer {
                     RequestFraming::new,
                     (framing, input) -> {
                       SessionBytes passed = framing.pass(input);
-                      connection.headParsed(framing.longestHead());
+                      connection.headParsed(framing.headHeapBytes());
                       return Pair.create(framing, passed);
                     },
                     RequestFraming::end)));

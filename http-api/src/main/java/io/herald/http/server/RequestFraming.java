@@ -35,6 +35,17 @@ final class RequestFraming {
   /** Maximum size of a head, and of all trailers of a body. */
   static final int HEAD_BYTES_MAX = 64 << 10;
 
+  /** Akka keeps about 100 bytes for each segment of a path, however short it is. */
+  private static final int SEGMENTS_MAX = 64;
+
+  /** Akka keeps a head as bytes and as strings, and a few objects for each line; measured. */
+  private static final int HEAD_COPIES = 3;
+
+  private static final int LINE_BYTES = 200;
+
+  /** Akka refuses more: max-header-count in reference.conf. */
+  private static final int LINES_MAX = 128;
+
   /** Akka answers 400, because the header Host is missing. */
   private static final byte[] MALFORMED = "GET / HTTP/1.1\r\n\r\n".getBytes(US_ASCII);
 
@@ -72,7 +83,8 @@ final class RequestFraming {
   private long contentLength = UNKNOWN;
   private boolean isChunked;
   private long left; // bytes of the body or chunk
-  private int longestHead;
+  private int headLines;
+  private int headHeapBytes;
   private ByteArrayOutputStream passed;
   private ByteString passedBefore; // ends with a part of a long body
   private SSLSession session;
@@ -107,9 +119,9 @@ final class RequestFraming {
     return Optional.of(takePassed());
   }
 
-  /** The size of the longest head so far, whether complete or not. */
-  int longestHead() {
-    return longestHead;
+  /** An estimate of the heap that the largest head so far takes, whether complete or not. */
+  int headHeapBytes() {
+    return headHeapBytes;
   }
 
   private SessionBytes takePassed() {
@@ -153,7 +165,8 @@ final class RequestFraming {
       end++;
     }
     line.write(bytes, from, end - from);
-    longestHead = Math.max(longestHead, head.length() + line.size());
+    int parsed = HEAD_COPIES * (head.length() + line.size()) + LINE_BYTES * headLines;
+    headHeapBytes = Math.max(headHeapBytes, parsed);
     if (head.length() + line.size() > headBytesMax()) {
       refuse(part == Part.HEAD ? TOO_LARGE : MALFORMED_CHUNK);
     } else if (end < bytes.length) {
@@ -220,10 +233,22 @@ final class RequestFraming {
   private boolean handleHead(String text) {
     boolean isRequestLine = head.length() == 0;
     head.append(text).append("\r\n");
+    headLines = Math.min(headLines + 1, LINES_MAX);
     if (isRequestLine) {
-      return REQUEST_LINE.matcher(text).matches();
+      return REQUEST_LINE.matcher(text).matches() && segments(text) <= SEGMENTS_MAX;
     }
     return text.isEmpty() ? endHead() : readHeader(text);
+  }
+
+  /** Counts the slashes in front of the query. */
+  private static int segments(String requestLine) {
+    int query = requestLine.indexOf('?');
+    int end = query < 0 ? requestLine.lastIndexOf(' ') : query;
+    int count = 0;
+    for (int i = 0; i < end; i++) {
+      count += requestLine.charAt(i) == '/' ? 1 : 0;
+    }
+    return count;
   }
 
   private boolean readHeader(String text) {
@@ -268,6 +293,7 @@ final class RequestFraming {
     line =
         new ByteArrayOutputStream(); // the old ones keep their size, and the connection may be idle
     head = new StringBuilder();
+    headLines = 0;
     contentLength = UNKNOWN;
     isChunked = false;
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.http.answer.HttpError;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,13 @@ class QueryParametersTest {
     assertThat(QueryParameters.parse("topic=a+b").find("topic")).contains("a b");
     assertThat(QueryParameters.parse("topic").find("topic")).contains("");
     assertThat(QueryParameters.parse("").find("topic")).isEmpty();
+  }
+
+  @Test
+  void keysAreDecodedAndEndAtTheFirstEqualsSign() {
+    QueryParameters query = QueryParameters.parse("&%61=1=2&a=3&ab&=4&b+c=&");
+    assertThat(query.all("a")).containsExactly("1=2", "3");
+    assertThat(query.toMap()).isEqualTo(Map.of("a", "1=2", "ab", "", "", "4", "b c", ""));
   }
 
   @Test

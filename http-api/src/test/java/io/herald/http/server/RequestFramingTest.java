@@ -62,6 +62,7 @@ public class RequestFramingTest {
           "POST /pub?topic=t\tHTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "POST /pub?topic=t\nHTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "POST /pub?topic=t HTTP/1.1\nHost: x\nContent-Length: 5\n\n",
+          "POST " + "/a".repeat(65) + " HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "\r\n" + POST + "Content-Length: 5\r\n\r\n");
 
   public static final List<String> MALFORMED_CHUNKS =

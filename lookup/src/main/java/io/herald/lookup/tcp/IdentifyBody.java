@@ -8,6 +8,7 @@ import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Parses the JSON body of IDENTIFY by the rules of Go's decoder, and writes the answer. */
 final class IdentifyBody {
@@ -23,6 +24,13 @@ final class IdentifyBody {
   /** Herald only; nsqlookupd hands out any address. */
   private static final String BAD_ADDRESS =
       "E_BAD_BODY IDENTIFY broadcast_address, tcp_port or http_port is not valid";
+
+  /** Answers repeat these fields for each topic and channel of the producer. */
+  private static final int TEXT_LENGTH_MAX = 255;
+
+  /** Herald only. */
+  private static final String TOO_LONG =
+      "E_BAD_BODY IDENTIFY hostname, version, topology_zone or topology_region is too long";
 
   private IdentifyBody() {}
 
@@ -43,6 +51,14 @@ final class IdentifyBody {
               && !producer.version().isEmpty();
       if (!complete) {
         return new LookupCommand.Refused(INCOMPLETE);
+      }
+      if (Stream.of(
+              producer.hostname(),
+              producer.version(),
+              producer.topologyZone(),
+              producer.topologyRegion())
+          .anyMatch(text -> text.length() > TEXT_LENGTH_MAX)) {
+        return new LookupCommand.Refused(TOO_LONG);
       }
       boolean isAddress =
           ServerAddress.isHost(producer.broadcastAddress())

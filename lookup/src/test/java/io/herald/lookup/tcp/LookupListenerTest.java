@@ -120,6 +120,15 @@ class LookupListenerTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"hostname", "version", "topology_zone", "topology_region"})
+  void aLongFieldOfIdentifyIsRefused(String field) throws IOException {
+    aBadIdentifyBodyIsRefused(
+        "{\"broadcast_address\":\"b\",\"tcp_port\":1,\"http_port\":1,\"version\":\"1\",\"%s\":\"%s\"}"
+            .formatted(field, "x".repeat(256)),
+        "E_BAD_BODY IDENTIFY hostname, version, topology_zone or topology_region is too long");
+  }
+
   @Test
   void aWrongMagicIsAnsweredAndClosed() throws IOException {
     try (LookupPeer peer = new LookupPeer(listener.address())) {

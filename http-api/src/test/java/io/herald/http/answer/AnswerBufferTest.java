@@ -1,0 +1,49 @@
+package io.herald.http.answer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.config.ClientMemory;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class AnswerBufferTest {
+  private static final int BUDGET_BYTES = 1 << 20;
+
+  private final ClientMemory memory = new ClientMemory(BUDGET_BYTES);
+
+  @Test
+  void anAnswerIsChargedWhileItGrowsAndRefusedWhenItOverdrawsTheBudget() {
+    String half = "x".repeat(BUDGET_BYTES / 2);
+    try (AnswerBuffer buffer = new AnswerBuffer(memory)) {
+      buffer.print(half);
+      assertThat(memory.bytes()).isEqualTo(BUDGET_BYTES);
+      assertThatThrownBy(() -> buffer.print(half)).isInstanceOf(HttpError.class);
+    }
+    assertThat(memory.bytes()).isZero();
+  }
+
+  @Test
+  void aShortAnswerIsNeverRefused() {
+    memory.budget().add(2L * BUDGET_BYTES);
+    try (AnswerBuffer buffer = new AnswerBuffer(memory)) {
+      buffer.print("x".repeat(BUDGET_BYTES / 16));
+      assertThat(buffer.toByteArray()).hasSize(BUDGET_BYTES / 16);
+    }
+  }
+
+  record TooLong(String value) {
+    @Override
+    public String value() {
+      throw HttpError.shortOfMemory();
+    }
+  }
+
+  @Test
+  void aRefusalIsNotWrappedByTheMapper() {
+    assertThatThrownBy(() -> HeraldJson.write(List.of(new TooLong(""))))
+        .isInstanceOf(HttpError.class);
+  }
+}
