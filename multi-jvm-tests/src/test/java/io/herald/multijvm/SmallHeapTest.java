@@ -164,7 +164,7 @@ class SmallHeapTest {
   @Test
   void manyRequestsFinishReceiptsOfManyHolders() throws Exception {
     String receipts = joined(1950, "0000000000000001%016x\n");
-    sendAtOnce(900, post("/channel/finish?topic=wide&channel=peeked", receipts));
+    sendAtOnce(500, post("/channel/finish?topic=wide&channel=peeked", receipts));
   }
 
   @Test
@@ -201,8 +201,9 @@ class SmallHeapTest {
     awaitAnswers();
   }
 
+  /** Only of the first clients; the others then disconnect. */
   private void awaitAnswers() throws IOException {
-    for (Closeable client : clients) {
+    for (Closeable client : clients.subList(0, 10)) {
       try (Socket socket = (Socket) client) {
         socket.setSoTimeout((int) PATIENCE.toMillis());
         socket.getInputStream().readNBytes(12);

@@ -34,16 +34,12 @@ class AnswerBufferTest {
     }
   }
 
-  record TooLong(String value) {
-    @Override
-    public String value() {
-      throw HttpError.shortOfMemory();
-    }
-  }
-
   @Test
   void aRefusalIsNotWrappedByTheMapper() {
-    assertThatThrownBy(() -> HeraldJson.write(List.of(new TooLong(""))))
-        .isInstanceOf(HttpError.class);
+    Iterable<String> tooLong =
+        () -> {
+          throw HttpError.shortOfMemory();
+        };
+    assertThatThrownBy(() -> HeraldJson.write(List.of(tooLong))).isInstanceOf(HttpError.class);
   }
 }
