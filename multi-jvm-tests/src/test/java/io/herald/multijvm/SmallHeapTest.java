@@ -162,12 +162,6 @@ class SmallHeapTest {
   }
 
   @Test
-  void manyRequestsFinishReceiptsOfManyHolders() throws Exception {
-    String receipts = joined(1950, "0000000000000001%016x\n");
-    sendAtOnce(500, post("/channel/finish?topic=wide&channel=peeked", receipts));
-  }
-
-  @Test
   void manyRequestsDeclareManyChannels() throws Exception {
     String channels = "{\"channels\":\"" + joined(13_000, "%x,") + "\"}";
     sendAtOnce(500, post("/topic/apply?topic=wide", channels));

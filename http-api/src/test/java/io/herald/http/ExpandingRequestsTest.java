@@ -1,0 +1,54 @@
+package io.herald.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.config.ClientMemory;
+import io.herald.testkit.Await;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A short request that takes much memory once it is parsed must reserve that memory. */
+class ExpandingRequestsTest {
+  @RegisterExtension static final TestNode node = TestNode.start();
+
+  private static final String RECEIPTS =
+      IntStream.rangeClosed(1, 100)
+          .mapToObj(holder -> "%016x%016x".formatted(1, holder))
+          .collect(Collectors.joining(","));
+
+  @ParameterizedTest
+  @ValueSource(strings = {"finish", "requeue", "touch"})
+  void receiptsOfManyHoldersWaitForMemory(String change) throws Exception {
+    String target = "/channel/" + change + "?topic=t&channel=c";
+    expectToWait(target, RECEIPTS);
+    expectToWait(target + "&receipt=" + RECEIPTS, "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"{\"channels\":\"LIST\"}", "{\"channels\":[LIST]}"})
+  void aDeclarationOfManyChannelsWaitsForMemory(String json) throws Exception {
+    String names =
+        IntStream.range(0, 100).mapToObj(Integer::toString).collect(Collectors.joining(","));
+    expectToWait("/topic/apply?topic=t", json.replace("LIST", names));
+  }
+
+  private static void expectToWait(String target, String body) throws Exception {
+    ClientMemory memory = node.runtime.memory();
+    long others = memory.bytesMax() / 4 * 3;
+    memory.budget().add(others);
+    var reply = CompletableFuture.supplyAsync(() -> node.probe().post(target, body));
+    try {
+      Await.until("it waits", () -> memory.answers().waiting() == 1);
+    } finally {
+      memory.budget().add(-others);
+    }
+    assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS).text())
+        .doesNotContain("short of memory");
+    Await.until("its memory is released", () -> memory.bytes() == 0);
+  }
+}
