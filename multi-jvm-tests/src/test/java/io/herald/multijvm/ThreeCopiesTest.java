@@ -28,6 +28,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.api.parallel.Resources;
 
 /**
  * A node gets two others with {@code --store=replicated}. Then machines burn, but messages do not.
@@ -226,6 +228,7 @@ class ThreeCopiesTest {
   @Test
   @Tag("long")
   @Tag(BULK)
+  @ResourceLock(Resources.GLOBAL) // beside another cluster, both take several times as long
   void tenTimesTheHeapPassesThroughThem() throws Exception {
     byte[] small = "%099d\n".formatted(0).repeat(9000).getBytes(US_ASCII);
     byte[] largest = new byte[1 << 20];
