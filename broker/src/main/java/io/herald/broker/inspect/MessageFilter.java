@@ -5,6 +5,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.text.ByteSearch;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.util.List;
 
@@ -18,7 +19,7 @@ import java.util.List;
  */
 public record MessageFilter(String contains, String field, String value, String header) {
 
-  private static final JsonFactory JSON = new JsonFactory();
+  private static final JsonFactory JSON = UntrustedJson.factory();
   private static final ByteSearch ESCAPE = new ByteSearch("\\"); // names may contain escapes
 
   /** Prepares the filter for matching many bodies. */

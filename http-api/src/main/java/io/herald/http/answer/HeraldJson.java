@@ -1,6 +1,5 @@
 package io.herald.http.answer;
 
-import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
@@ -16,6 +15,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
 import io.herald.broker.wire.Shapes;
 import io.herald.config.NodeClock;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +32,7 @@ public final class HeraldJson {
       new Shapes()
           .add(Age.class, Long.class, HeraldJson::millis, HeraldJson::age)
           .addText(Path.class, Path::toString, Path::of)
-          .addTo(JsonMapper.builder(new JsonFactory().setCharacterEscapes(new GoEscapes())))
+          .addTo(JsonMapper.builder(UntrustedJson.factory().setCharacterEscapes(new GoEscapes())))
           .propertyNamingStrategy(new Names())
           .enable(EnumFeature.WRITE_ENUMS_TO_LOWERCASE)
           .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)

@@ -29,6 +29,7 @@ import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.text.GoDuration;
+import io.herald.protocol.text.UntrustedJson;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -49,7 +50,7 @@ import org.slf4j.LoggerFactory;
  */
 final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnection.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(LookupdConnection.class);
-  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final ObjectMapper JSON = new ObjectMapper(UntrustedJson.factory());
   private static final String MAGIC = "  V1";
   private static final String IDENTIFY = "IDENTIFY";
   private static final String PING = "PING";

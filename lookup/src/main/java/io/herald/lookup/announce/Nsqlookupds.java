@@ -16,6 +16,7 @@ import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.WholeAnswer;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpClient;
@@ -46,7 +47,7 @@ public final class Nsqlookupds {
   private static final int CHANNELS_BYTES_MAX = 256 << 10;
 
   private static final Logger LOG = LoggerFactory.getLogger(Nsqlookupds.class);
-  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final ObjectMapper JSON = new ObjectMapper(UntrustedJson.factory());
 
   private final ActorSystem<?> system;
   private final Timing timing;

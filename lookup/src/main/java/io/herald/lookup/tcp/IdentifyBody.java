@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -13,7 +14,8 @@ import java.util.stream.Stream;
 /** Parses the JSON body of IDENTIFY by the rules of Go's decoder, and writes the answer. */
 final class IdentifyBody {
   private static final ObjectMapper JSON =
-      new ObjectMapper().enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+      new ObjectMapper(UntrustedJson.factory())
+          .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
 
   /** What nsqd sends in place of a port if it listens on a path. */
   private static final int UNIX_SOCKET = -1;

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -61,7 +62,7 @@ public record DeadLetter(
   /** A letter that has failed so often stays where it is, because it may be going round. */
   public static final int ROUNDS_MAX = 5;
 
-  private static final ObjectMapper MAPPER = new ObjectMapper();
+  private static final ObjectMapper MAPPER = new ObjectMapper(UntrustedJson.factory());
 
   /**
    * The dead letter of a message that may be a dead letter itself.
