@@ -50,6 +50,7 @@ public final class ClientMemory {
   private static final ClientMemory OF_THIS_PROCESS = new ClientMemory(HeapBudget.CLIENTS);
 
   private final HeapBudget budget;
+  private final HeapBudget heads;
   private final long shortBytes;
   private final Line publishes;
   private final Line answers;
@@ -61,6 +62,7 @@ public final class ClientMemory {
 
   private ClientMemory(HeapBudget budget) {
     this.budget = budget;
+    this.heads = new HeapBudget("heads", Math.max(1, budget.bytesMax() / 4));
     this.shortBytes = budget.bytesMax() / 4 * 3;
     this.publishes = budget.line(budget.bytesMax());
     this.answers = budget.line(shortBytes);
@@ -84,6 +86,14 @@ public final class ClientMemory {
 
   public HeapBudget budget() {
     return budget;
+  }
+
+  /**
+   * The part of the budget that long HTTP request heads may take; they are charged to both. A
+   * connection retains its longest head, so without this limit idle ones could block all others.
+   */
+  public HeapBudget heads() {
+    return heads;
   }
 
   public long bytes() {

@@ -58,6 +58,7 @@ public final class HttpConnection {
   private long streamBytes;
   private long writes;
   private long countedBytes; // see ClientMemory.recount
+  private long countedHeadBytes;
   private final long opened = now();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private Runnable stopping; // null until something serves the connection
@@ -112,15 +113,16 @@ public final class HttpConnection {
 
   /**
    * Records the heap that the largest request head so far takes; the HTTP parser retains it. A
-   * client whose long head finds the memory overdrawn is disconnected.
+   * client whose long head finds the memory overdrawn, or the share for heads full, is
+   * disconnected.
    */
   synchronized void headParsed(long bytes) {
     if (bytes != headBytes) {
-      if (bytes > ClientMemory.SHORT_BYTES && memory.isOverdrawn()) {
-        evict(Reason.MEMORY);
-      }
       headBytes = bytes;
       count();
+      if (countedHeadBytes > 0 && (memory.isOverdrawn() || memory.heads().isExceeded())) {
+        evict(Reason.MEMORY);
+      }
     }
   }
 
@@ -167,6 +169,7 @@ public final class HttpConnection {
   }
 
   private synchronized void count() {
+    countedHeadBytes = memory.heads().recount(countedHeadBytes, ended.isDone() ? 0 : headBytes);
     countedBytes =
         memory.recount(countedBytes, ended.isDone() ? 0 : headBytes + unreadBytes + streamBytes);
   }

@@ -6,6 +6,8 @@ import io.herald.broker.stats.ConnectionCounters;
 import io.herald.config.ClientMemory;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Who has to leave first when there are too many. */
@@ -13,6 +15,19 @@ class HttpConnectionTest {
   private final EmbeddedChannel socket = new EmbeddedChannel();
   private final HttpConnection connection =
       new HttpConnection(socket, new ConnectionCounters(), 500, new ClientMemory(1 << 20));
+
+  @Test
+  void longHeadsLeaveMemoryForOtherClients() {
+    ClientMemory memory = new ClientMemory(1 << 20);
+    List<EmbeddedChannel> sockets = Stream.generate(EmbeddedChannel::new).limit(30).toList();
+    for (EmbeddedChannel each : sockets) {
+      new HttpConnection(each, new ConnectionCounters(), 500, memory).headParsed(64 << 10);
+    }
+    assertThat(sockets).filteredOn(EmbeddedChannel::isOpen).hasSize(4);
+    assertThat(memory.bytes()).isEqualTo(memory.bytesMax() / 4);
+    sockets.forEach(EmbeddedChannel::finishAndReleaseAll);
+    assertThat(memory.heads().bytes()).isZero();
+  }
 
   @Test
   void aClientKeepsTheNodeWaitingUntilItHasSentAWholeRequest() {
