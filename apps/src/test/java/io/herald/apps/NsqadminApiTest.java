@@ -70,6 +70,14 @@ class NsqadminApiTest {
           exchange.close();
         });
     web.createContext("/channel/seek", NsqadminApiTest::seek);
+    web.createContext(
+        "/stats",
+        exchange -> {
+          byte[] refusal = "x".repeat(100_000).getBytes(UTF_8);
+          exchange.sendResponseHeaders(500, refusal.length);
+          exchange.getResponseBody().write(refusal);
+          exchange.close();
+        });
     web.start();
     String url = "http://127.0.0.1:" + web.getAddress().getPort();
     node =
@@ -373,6 +381,17 @@ class NsqadminApiTest {
       assertThat(moved.body()).contains("\"replayed\":7").contains("\"problems\":[]");
     }
     assertThat(action()).isEqualTo("seek_channel again/ch");
+  }
+
+  /** The console retains errors without charging them to a budget. */
+  @Test
+  void theRefusalOfAnNsqdIsTruncated() throws Exception {
+    try (Socket nsqd =
+        new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
+      register(nsqd, web.getAddress().getPort(), "again");
+      String problem = get("/view/nodes").at("/problems/0/problem").asText();
+      assertThat(problem).isEqualTo("x".repeat(500) + "...");
+    }
   }
 
   private static void register(Socket nsqd, int httpPort, String topic) throws IOException {

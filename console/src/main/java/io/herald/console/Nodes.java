@@ -66,11 +66,14 @@ final class Nodes {
 
   private static final int FORBIDDEN = 403;
 
+  /** Characters of another server's text in an error. Errors are retained, and are not charged. */
+  private static final int ERROR_LENGTH_MAX = 500;
+
   /** The buffers of a request to another node. This also limits the number of sockets. */
   private static final int EXCHANGE_BYTES = 64 << 10;
 
   /** Nodes come and go, so what is remembered of them is forgotten when it is this much. */
-  private static final int REMEMBERED_MAX = 10_000;
+  private static final int REMEMBERED_MAX = 2_000;
 
   private final HttpRuntime runtime;
   private final Place place;
@@ -139,7 +142,7 @@ final class Nodes {
       }
       JsonNode refusal = json();
       String message = refusal.path("message").asText(refusal.asText());
-      throw new HttpError(status, refusal.path("code").asText(message), message);
+      throw new HttpError(status, cut(refusal.path("code").asText(message)), cut(message));
     }
   }
 
@@ -538,7 +541,7 @@ final class Nodes {
    * The visitor's credentials, for nodes of this cluster only. Anybody who reaches port 4160 can
    * register as an nsqd, and nsqds need no tokens.
    */
-  private String credentials(Node node, Visitor visitor) {
+  String credentials(Node node, Visitor visitor) {
     return place.self().isPresent() && node.isHerald() ? visitor.credentials() : "";
   }
 
@@ -654,6 +657,10 @@ final class Nodes {
             : failure instanceof ConnectException
                 ? "connection refused"
                 : "cannot be reached: " + failure.getMessage();
-    return new HttpError(502, SILENT, text);
+    return new HttpError(502, SILENT, cut(text));
+  }
+
+  private static String cut(String text) {
+    return text.length() > ERROR_LENGTH_MAX ? text.substring(0, ERROR_LENGTH_MAX) + "..." : text;
   }
 }

@@ -54,6 +54,10 @@ final class Views {
   private static final int ROWS_DEFAULT = 50;
   private static final int BUSIEST = 8;
   private static final Duration BOOKS_EVERY = Duration.ofMinutes(10);
+
+  /** Graphs in the cache; visitors choose the keys. Further graphs are not cached. */
+  private static final int GRAPHS_MAX = 32;
+
   private static final int SPARK_POINTS = 30;
   private static final long GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(2); // they move every 10 s
   private static final long LONG_GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -358,17 +362,15 @@ final class Views {
     long now = System.nanoTime();
     long until = now + (span.equals("hour") ? GRAPH_FRESH_NANOS : LONG_GRAPH_FRESH_NANOS);
     graphs.values().removeIf(old -> now - old.untilNanos() > 0);
-    return graphs
-        .computeIfAbsent(
-            new Graph(visitor.caller(), visitor.credentials(), heralds, target + isWhole),
-            graph ->
-                new Drawn(
-                    until,
-                    ask(heralds, visitor, target)
-                        .thenCompose(
-                            own -> isWhole ? withGone(own, visitor, target) : completedFuture(own))
-                        .thenApply(History::sum)))
-        .history();
+    Graph graph = new Graph(visitor.caller(), visitor.credentials(), heralds, target + isWhole);
+    Supplier<CompletionStage<History>> draw =
+        () ->
+            ask(heralds, visitor, target)
+                .thenCompose(own -> isWhole ? withGone(own, visitor, target) : completedFuture(own))
+                .thenApply(History::sum);
+    return graphs.size() < GRAPHS_MAX || graphs.containsKey(graph)
+        ? graphs.computeIfAbsent(graph, any -> new Drawn(until, draw.get())).history()
+        : draw.get();
   }
 
   private CompletionStage<List<History>> ask(List<Node> of, Visitor visitor, String target) {

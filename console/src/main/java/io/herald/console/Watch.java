@@ -4,9 +4,11 @@ import io.herald.broker.Broker;
 import io.herald.config.HeapBudget;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
+import io.herald.http.access.BearerToken;
+import io.herald.http.access.Caller;
 import io.herald.http.answer.HeraldJson;
+import io.herald.http.answer.HttpError;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -30,12 +32,15 @@ final class Watch {
   /** Heap for the counters of one topic or channel. */
   private static final int ROW_BYTES = 300;
 
+  /** Readings and failures that are retained; above this number, all are dropped. */
+  private static final int SEEN_MAX = 2_000;
+
   private final Nodes nodes;
   private final Optional<Broker> broker;
   private final Map<Key, Seen> seen = new HashMap<>();
 
   /** Nodes may show different callers different topics. */
-  private record Key(String node, String credentials) {}
+  private record Key(String node, Caller caller, String credentialsHash) {}
 
   /**
    * A node's counters at one moment of the monotonic clock.
@@ -94,6 +99,13 @@ final class Watch {
 
   /** Observes all nodes; the stage does not fail. */
   CompletionStage<Gathered<Observation>> observe(Visitor visitor) {
+    long now = System.nanoTime();
+    synchronized (seen) {
+      boolean isFull = seen.size() > SEEN_MAX;
+      Predicate<Seen> isOld = old -> isFull || now - old.askedNanos > FORGOTTEN_NANOS;
+      seen.values().stream().filter(isOld).forEach(Seen::release);
+      seen.values().removeIf(isOld);
+    }
     return nodes.gather(nodes.all(), node -> observe(node, visitor));
   }
 
@@ -105,13 +117,16 @@ final class Watch {
   }
 
   private CompletionStage<Observation> observe(Node node, Visitor visitor) {
-    Key key = new Key(node.name(), node.isSelf() ? "" : visitor.credentials());
+    Key key =
+        node.isSelf()
+            ? new Key(node.name(), Caller.ANYBODY, "")
+            : new Key(
+                node.name(),
+                visitor.caller(),
+                BearerToken.hashText(nodes.credentials(node, visitor)));
     long now = System.nanoTime();
     CompletableFuture<Moment> answer;
     synchronized (seen) {
-      Predicate<Seen> isOld = old -> now - old.askedNanos > FORGOTTEN_NANOS;
-      seen.values().stream().filter(isOld).forEach(Seen::release);
-      seen.values().removeIf(isOld);
       Seen known = seen.computeIfAbsent(key, any -> new Seen());
       if (known.newest == null || now - known.askedNanos > FRESH_NANOS) {
         known.askedNanos = now;
@@ -163,7 +178,8 @@ final class Watch {
     try {
       return HeraldJson.MAPPER.readValue(json, NodeFigures.class);
     } catch (IOException unknown) {
-      throw new UncheckedIOException("it sent an answer that the console cannot read", unknown);
+      // Without the cause: the failure is retained, and the cause refers to the whole answer.
+      throw new HttpError(502, "NODE_REFUSES", "it sent an answer that the console cannot read");
     }
   }
 }
