@@ -108,7 +108,10 @@ final class HttpEndpoints {
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
-    Lazy<RouteTable> nsqlookupd = new Lazy<>(() -> lookups(runtime, gate, registry, status));
+    boolean isReadPlainly = HttpPort.LOOKUP.demands(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
+    HttpGate lookupGate = isReadPlainly ? gate.needingTlsToChange(this::lookup) : gate;
+    Lazy<RouteTable> nsqlookupd =
+        new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
     Lazy<ConsoleSite> site =
         new Lazy<>(
             () ->
@@ -131,11 +134,7 @@ final class HttpEndpoints {
     boolean isRefused = HttpPort.NSQD.demands(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
     HttpSite plain = isRefused ? HttpGate.requiringTls(runtime, this::httpsPort) : nsqd;
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
-    boolean isReadPlainly = HttpPort.LOOKUP.demands(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
-    HttpGate strict = gate.needingTlsToChange(this::lookup);
-    HttpSite lookups =
-        HttpSite.lazy(
-            () -> isReadPlainly ? lookups(runtime, strict, registry, status) : nsqlookupd.get());
+    HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
     lookup = open(server, HttpPort.LOOKUP, settings.lookup().lookupHttpAddress(), lookups);
     openConsole(server, request -> site.get().handle(request));
     if (console != null) {
@@ -145,11 +144,6 @@ final class HttpEndpoints {
 
   private boolean runsElsewhere(Broker broker, TopicName topic) {
     return settings.store().store().isShared() && !broker.stats().topics().containsKey(topic);
-  }
-
-  private RouteTable lookups(
-      HttpRuntime runtime, HttpGate callers, LookupRegistry registry, NodeStatus status) {
-    return new LookupRoutes(runtime, callers, registry, status).withTopics(nsqd);
   }
 
   private HttpListener open(HttpServer server, HttpPort port, Endpoint address, HttpSite site)

@@ -65,6 +65,28 @@ class NodeHttpTest {
   }
 
   @Test
+  void changesThatNeedTlsAreNotForwardedFromThePlainPort() throws Exception {
+    RunningNode node = start("--tls-required=tcp-https");
+    try {
+      HttpClient client = client(authority.clientContext());
+      String tombstone = "/topic/tombstone?cluster=true&topic=t";
+      for (String change :
+          List.of(
+              tombstone,
+              "/topic/delete?cluster=true&topic=t&name_only=true",
+              "/cluster/forget?cluster=true")) {
+        HttpRequest plain =
+            request("http", node.http(), change, "").POST(BodyPublishers.noBody()).build();
+        assertThat(client.send(plain, BodyHandlers.ofString()).body()).contains("TLS_REQUIRED");
+      }
+      assertThat(post(client, node.https().orElseThrow(), tombstone, "").body())
+          .contains("MISSING_ARG_NODE");
+    } finally {
+      node.stop().run();
+    }
+  }
+
+  @Test
   void tokensAndTlsProtectAllAddresses() throws Exception {
     String token = BearerToken.random();
     String limited = BearerToken.random();

@@ -158,8 +158,9 @@ public final class HttpGate implements AutoCloseable {
 
   /** Checks a request: returns the refusal, or empty after setting the exchange's caller. */
   Optional<HttpResponse> refusal(Exchange exchange, Access access) {
-    if (needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())) {
-      return refuse("", exchange, Answer.tlsRequired(httpsPort.getAsInt()));
+    Optional<HttpResponse> plain = refusalWithoutTls(exchange, access);
+    if (plain.isPresent()) {
+      return plain;
     }
     if (!access.isForPages() && !wantsTokens()) { // a browser shows certificates by itself
       Optional<HttpError> foreign = foreignPage(exchange.request());
@@ -176,6 +177,13 @@ public final class HttpGate implements AutoCloseable {
         : wantsTokens()
             ? refuse("", exchange, unauthorized(exchange))
             : refuseUnknownCertificate(exchange);
+  }
+
+  /** Refuses a change that needs TLS and has arrived without it, at whichever port. */
+  Optional<HttpResponse> refusalWithoutTls(Exchange exchange, Access access) {
+    return needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())
+        ? refuse("", exchange, Answer.tlsRequired(httpsPort.getAsInt()))
+        : Optional.empty();
   }
 
   private static HttpResponse unauthorized(Exchange exchange) {

@@ -250,7 +250,9 @@ public class RouteTable implements HttpSite {
     Route route = routeOf(request);
     Exchange exchange = exchange(request, route);
     try {
-      Optional<HttpResponse> refusal = HttpGate.refusalOf(caller, exchange, route.access);
+      Optional<HttpResponse> refusal =
+          gate.refusalWithoutTls(exchange, route.access)
+              .or(() -> HttpGate.refusalOf(caller, exchange, route.access));
       if (refusal.isEmpty()) {
         authorize(exchange, route.others, body);
       }
