@@ -144,6 +144,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
 
   /** Releases the memory of the current round; also called when the channel has stopped. */
   void release() {
+    fetch.closeStream();
     ClientMemory.ofThisProcess().publishes().giveBack(reservedBytes);
     reservedBytes = 0;
   }

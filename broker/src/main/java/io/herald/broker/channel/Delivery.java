@@ -242,6 +242,7 @@ final class Delivery {
       outbox.connection.tell(last);
       outbox.release();
     }
+    redeliveries.closeStream();
     memory.release();
   }
 

@@ -1,17 +1,25 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Optional;
+import java.util.List;
 
 /**
  * Reads single messages again, from the partition's cache of recent batches or from the store.
- * Handles one round of offsets at a time. Runs in its {@link Channel}.
+ * Handles one round of offsets at a time; those that are close together share a read. Runs in its
+ * {@link Channel}.
  */
 final class MessageFetch {
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
+
+  /** Requested from the cache behind a message, because it may contain the next ones. */
+  private static final int AHEAD_BYTES = 64 << 10;
+
+  /** A new stream begins at an entry of the sparse index and reads ahead, which costs as much. */
+  private static final long SKIPPED_BYTES_MAX = 512 << 10;
 
   /** Receives the result for each message of a round, through exactly one of three methods. */
   interface Taker {
@@ -33,6 +41,7 @@ final class MessageFetch {
   private long[] offsets = new long[0];
   private int next;
   private boolean isBusy;
+  private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the log in which the next message was missing; null = none
 
   MessageFetch(ChannelContext context, Taker taker) {
@@ -57,9 +66,21 @@ final class MessageFetch {
     ask();
   }
 
+  /**
+   * Releases the stream from the store, if one is open; also called when the channel has stopped.
+   */
+  void closeStream() {
+    if (reading != null) {
+      reading.cancel();
+      reading = null;
+    }
+  }
+
   private void ask() {
+    closeStream();
     if (next < offsets.length) {
-      context.read(offsets[next], 0, this::onAnswer);
+      int aheadBytes = next + 1 < offsets.length ? AHEAD_BYTES : 0;
+      context.read(offsets[next], aheadBytes, this::onAnswer);
     } else {
       isBusy = false;
       taker.roundEnded();
@@ -68,32 +89,58 @@ final class MessageFetch {
 
   private void onAnswer(ReadReply reply) {
     if (reply instanceof ReadReply.Found found) {
-      take(found.first());
+      found.batches().forEach(this::take);
       ask();
     } else if (reply instanceof ReadReply.Stored stored
         && !stored.persistenceId().equals(missedIn)) {
-      context.when(
-          context.history().readOne(stored, offsets[next]),
-          (batch, failure) -> onFetched(stored, batch, failure));
+      reading =
+          context.history().read(stored.below(offsets[offsets.length - 1] + 1), offsets[next]);
+      pull(stored, next);
     } else {
       lose();
     }
   }
 
-  private void onFetched(ReadReply.Stored stored, Optional<MessageBatch> batch, Throwable failure) {
-    if (failure != null) {
-      context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
-      while (next < offsets.length) {
-        taker.unreadable(offsets[next++]);
-      }
-      context.after(RETRY_AFTER, this::ask);
-    } else if (batch.isPresent() && batch.get().contains(offsets[next])) {
-      take(batch.get());
-      ask();
-    } else {
+  /** Continues the stream that was opened for {@code offsets[first]}. */
+  private void pull(ReadReply.Stored stored, int first) {
+    context.when(
+        reading.pull(),
+        (batches, failure) -> {
+          if (failure == null) {
+            onPulled(stored, first, batches.orElse(List.of()));
+          } else {
+            onFailed(failure);
+          }
+        });
+  }
+
+  private void onPulled(ReadReply.Stored stored, int first, List<MessageBatch> batches) {
+    batches.forEach(this::take);
+    if (next == first) {
       missedIn = stored.persistenceId(); // another segment may have replaced this one meanwhile
+    }
+    if (!batches.isEmpty() && isNextNear(batches.get(batches.size() - 1), stored)) {
+      pull(stored, first);
+    } else {
       ask();
     }
+  }
+
+  /** Whether reading on from a batch reaches the next message sooner than a new stream would. */
+  private boolean isNextNear(MessageBatch last, ReadReply.Stored stored) {
+    if (next == offsets.length || offsets[next] >= stored.endOffset()) {
+      return false;
+    }
+    long between = offsets[next] - last.endOffset();
+    return between >= 0 && between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count();
+  }
+
+  private void onFailed(Throwable failure) {
+    context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
+    while (next < offsets.length) {
+      taker.unreadable(offsets[next++]);
+    }
+    context.after(RETRY_AFTER, this::ask);
   }
 
   private void lose() {

@@ -32,6 +32,12 @@ public sealed interface ReadReply {
       return new Stored(
           persistenceId, fromSequenceNr, segment.endOffset(), segment.eventMessagesMax());
     }
+
+    /** The same without the events that begin at this offset or later. */
+    public Stored below(long offset) {
+      return new Stored(
+          persistenceId, fromSequenceNr, Math.min(endOffset, offset), eventMessagesMax);
+    }
   }
 
   /** It does not exist yet, or all messages below {@code nextOffset} have been deleted. */

@@ -59,6 +59,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** One partition and its channels over a real store; closing it is a clean stop of the node. */
 public final class PartitionWorld implements AutoCloseable {
@@ -78,6 +79,9 @@ public final class PartitionWorld implements AutoCloseable {
   private Ownership ownership = SoleOwner.INSTANCE;
   private long lastToken;
   private boolean isOrdered;
+
+  /** The number of streams that were opened to read messages from the store. */
+  final AtomicInteger storeReads = new AtomicInteger();
 
   /** A node's limits, smaller than its settings may be. */
   public record Limits(
@@ -158,7 +162,10 @@ public final class PartitionWorld implements AutoCloseable {
                 new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
             new HeapBudget("cache", limits.cacheBytes()),
             new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
-            history,
+            (log, from, to) -> {
+              storeReads.incrementAndGet();
+              return history.currentEventsByPersistenceId(log, from, to);
+            },
             TopicListener.NOBODY,
             KnownChannels.NONE,
             1,
