@@ -6,6 +6,7 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.CarryOverPlanner.Usage;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Segment;
+import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -78,11 +79,8 @@ final class NeededReader {
         next >= end
             ? CompletableFuture.completedStage(true)
             : history.scan(
-                new ReadReply.Stored(
-                    persistenceId,
-                    segment.index().floorSequenceNr(next),
-                    end,
-                    segment.eventMessagesMax()),
+                ReadReply.Stored.of(persistenceId, segment, segment.index().floorSequenceNr(next))
+                    .below(end),
                 batch -> chunkBytes < CHUNK_BYTES && add(batch, keeps));
     return scan.thenAccept(
         isAtEnd -> {
@@ -105,26 +103,28 @@ final class NeededReader {
     long offset = batch.baseOffset();
     int position = batch.from();
     for (int n = 0; n < ranges.rangeCount(); n++) {
-      int from = batch.skip(position, (int) (ranges.start(n) - offset));
+      long first = ranges.start(n);
+      int from = batch.skip(position, (int) (first - offset));
       offset = ranges.end(n);
-      position = batch.skip(from, (int) (offset - ranges.start(n)));
-      byte[] frames = Arrays.copyOfRange(batch.bytes(), from, position);
-      MessageBatch piece = piece(batch, ranges.start(n), offset, frames);
-      account(piece);
+      position = batch.skip(from, (int) (offset - first));
+      Headers headers = batch.metadata().headers().within(first, offset);
+      account(batch.bytes(), from, position, headers.sizeBytes());
       if (keeps) {
+        byte[] frames = Arrays.copyOfRange(batch.bytes(), from, position);
+        MessageBatch piece = piece(batch, first, offset, frames, headers);
         chunk.add(piece);
         chunkBytes += piece.sizeBytes() + BATCH_OVERHEAD_BYTES;
       }
     }
+    count += ranges.offsetCount();
     return true;
   }
 
-  private void account(MessageBatch piece) {
-    count += piece.count();
-    bytes += piece.sizeBytes();
-    int headerBytes = piece.metadata().headers().sizeBytes(); // at most so many belong to one
-    for (int at = 0; at < piece.to(); ) {
-      int after = MessageFrame.next(piece.bytes(), at);
+  /** Measures the frames in {@code [from, to)}; all of their headers may belong to one. */
+  private void account(byte[] frames, int from, int to, int headerBytes) {
+    bytes += to - from + headerBytes;
+    for (int at = from; at < to; ) {
+      int after = MessageFrame.next(frames, at);
       largestBytes = Math.max(largestBytes, after - at + headerBytes);
       at = after;
     }
@@ -141,7 +141,8 @@ final class NeededReader {
   }
 
   /** Part of a batch, without its publish keys, which are in the manifest. */
-  private static MessageBatch piece(MessageBatch batch, long from, long to, byte[] frames) {
+  private static MessageBatch piece(
+      MessageBatch batch, long from, long to, byte[] frames, Headers headers) {
     BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();
     for (long offset = from; offset < to; offset++) {
       publishers.add(batch.publisher(offset), 1);
@@ -157,6 +158,6 @@ final class NeededReader {
             publishers.build(),
             BatchMetadata.PublishKeys.NONE,
             batch.metadata().audience(),
-            batch.metadata().headers().within(from, to)));
+            headers));
   }
 }
