@@ -32,18 +32,6 @@ public record Subscriber(
   /** After so many written bytes, a connection reports to the channel, which may have stopped. */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
-  /** A consumer that no auth server restricts. */
-  public Subscriber(
-      long id,
-      ActorRef<ConnectionMessage> connection,
-      ClientStats stats,
-      long messageTimeoutMillis,
-      Headers.Layout headers,
-      HeaderFilter filter,
-      boolean isPolled) {
-    this(id, connection, stats, messageTimeoutMillis, headers, filter, isPolled, false);
-  }
-
   /** Percentage of the messages to deliver; 0 = all. */
   int sampleRate() {
     return stats.identity().sampleRate();

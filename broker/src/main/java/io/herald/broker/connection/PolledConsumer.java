@@ -207,7 +207,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 timeoutMillis,
                 Headers.Layout.ALWAYS,
                 HeaderFilter.NONE,
-                true)));
+                true,
+                false)));
     var unused =
         answer.whenComplete(
             (taken, failure) -> {

@@ -57,6 +57,7 @@ public final class TestConsumer {
             timeoutMillis,
             Headers.Layout.NONE,
             HeaderFilter.NONE,
+            false,
             false);
   }
 

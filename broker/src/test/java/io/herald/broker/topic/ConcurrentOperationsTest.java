@@ -195,6 +195,7 @@ class ConcurrentOperationsTest {
         1000,
         Headers.Layout.NONE,
         HeaderFilter.NONE,
+        false,
         false);
   }
 

@@ -221,7 +221,7 @@ class TopicsModelTest {
   private static Subscriber subscriber(ActorRef<ConnectionMessage> connection) {
     ClientStats stats = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
     return new Subscriber(
-        1, connection, stats, 1000, Headers.Layout.NONE, HeaderFilter.NONE, false);
+        1, connection, stats, 1000, Headers.Layout.NONE, HeaderFilter.NONE, false, false);
   }
 
   private void begin() {
