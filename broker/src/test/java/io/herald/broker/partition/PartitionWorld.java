@@ -41,6 +41,7 @@ import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -60,6 +61,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongPredicate;
 
 /** One partition and its channels over a real store; closing it is a clean stop of the node. */
 public final class PartitionWorld implements AutoCloseable {
@@ -82,6 +84,9 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** The number of streams that were opened to read messages from the store. */
   final AtomicInteger storeReads = new AtomicInteger();
+
+  /** Reads from the store skip the batches that begin at these offsets. */
+  volatile LongPredicate isLost = offset -> false;
 
   /** A node's limits, smaller than its settings may be. */
   public record Limits(
@@ -164,7 +169,11 @@ public final class PartitionWorld implements AutoCloseable {
             new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
             (log, from, to) -> {
               storeReads.incrementAndGet();
-              return history.currentEventsByPersistenceId(log, from, to);
+              return history
+                  .currentEventsByPersistenceId(log, from, to)
+                  .filterNot(
+                      event ->
+                          isLost.test(((MessagesAppended) event.event()).batch().baseOffset()));
             },
             TopicListener.NOBODY,
             KnownChannels.NONE,
