@@ -179,20 +179,18 @@ public final class NsqdRoutes implements HttpSite {
   /** Counts a backup, which has opened nothing yet, until the result is run. */
   private Runnable beginBackup(Exchange exchange) {
     synchronized (backups) {
+      backups.removeIf(Exchange::isDisconnected); // their streams may never start
       if (backups.size() == BACKUPS_MAX) {
         String message = "this node is already sending %d backups; try again later";
         throw new HttpError(503, "NOT_AVAILABLE", message.formatted(BACKUPS_MAX));
       }
       backups.add(exchange);
     }
-    Runnable end =
-        () -> {
-          synchronized (backups) {
-            backups.remove(exchange);
-          }
-        };
-    exchange.onDisconnect(end); // then its stream may never start
-    return end;
+    return () -> {
+      synchronized (backups) {
+        backups.remove(exchange);
+      }
+    };
   }
 
   /** The routes, which also authorize requests that are forwarded to other nodes. */

@@ -79,6 +79,19 @@ final class FixedStatus implements NodeStatus {
 
   @Override
   public InputStream backup(Set<String> topics) {
+    if (topics.contains("endless")) {
+      return new InputStream() {
+        @Override
+        public int read() {
+          return 0;
+        }
+
+        @Override
+        public int read(byte[] bytes, int from, int length) {
+          return length;
+        }
+      };
+    }
     return new ByteArrayInputStream(topics.toString().getBytes(UTF_8));
   }
 

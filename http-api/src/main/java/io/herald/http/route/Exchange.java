@@ -335,6 +335,14 @@ public final class Exchange {
         .ifPresent(connection -> connection.onDisconnect(action));
   }
 
+  /** Whether the connection of this request is closed; false if it came without one. */
+  public boolean isDisconnected() {
+    return request
+        .getAttribute(HttpConnection.OF_REQUEST)
+        .filter(HttpConnection::isClosed)
+        .isPresent();
+  }
+
   /** The peer's address and port; empty if unknown. */
   public String remoteAddress() {
     return request

@@ -102,6 +102,11 @@ public final class HttpConnection {
     gone.run();
   }
 
+  /** Whether either side has closed the connection. */
+  public boolean isClosed() {
+    return ended.isDone();
+  }
+
   /** Runs this if the client disconnects before the current request is answered. */
   public synchronized void onDisconnect(Runnable action) {
     if (ended.isDone()) {
