@@ -184,7 +184,7 @@ final class FilePatterns {
           whole.toString().contains("**")
               ? Integer.MAX_VALUE
               : whole.getNameCount() - fixed.getNameCount();
-      matcher = matcher(whole.toString());
+      matcher = depth == 0 ? whole::equals : matcher(whole.toString()); // a plain name is no glob
       for (int i = start.getNameCount(); i < whole.getNameCount() - 1; i++) {
         String name = whole.getName(i).toString();
         if (name.contains("**") || (name.contains("{") && !name.contains("}"))) {

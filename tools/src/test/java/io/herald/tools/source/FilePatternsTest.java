@@ -68,6 +68,14 @@ class FilePatternsTest {
   }
 
   @Test
+  void aPathWithoutWildcardsIsTakenLiterally() throws IOException {
+    String name = "dev\\x2dsda.log"; // as systemd escapes names
+    Files.createFile(root.resolve(name));
+    assertThat(find(name)).containsExactly(name);
+    assertThat(problems).isEmpty();
+  }
+
+  @Test
   void whatMatchesAndCannotBeReadIsReported() throws Exception {
     assertThat(new ProcessBuilder("mkfifo", root + "/bad.fifo").start().waitFor()).isZero();
     Files.createSymbolicLink(root.resolve("bad.link"), root.resolve("missing"));
