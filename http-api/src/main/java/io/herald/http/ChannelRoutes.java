@@ -50,6 +50,9 @@ record ChannelRoutes(Broker broker) {
   private static final int CANCEL_IDS_MAX = 100;
   private static final int REDRIVE_LIMIT_DEFAULT = 1000;
 
+  /** Heap for one round of a redrive: a 1 MiB message as dead letter, parsed and republished. */
+  private static final long REDRIVE_BYTES = 8 << 20;
+
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
     Function<Exchange, ChannelRoutes> of = it -> new ChannelRoutes(brokers.apply(it));
     routes
@@ -177,8 +180,10 @@ record ChannelRoutes(Broker broker) {
     int limit = (int) query.number("limit", 1, Redrive.LIMIT_MAX, REDRIVE_LIMIT_DEFAULT);
     Optional<Long> id = query.find("id").map(given -> query.messageId());
     RedriveFilter filter = new RedriveFilter(id, query.find("contains"));
-    return new Redrive(broker)
-        .run(topic, channel, filter, limit, query.isTrue("dry_run"))
+    boolean isDryRun = query.isTrue("dry_run");
+    return exchange
+        .holding(
+            REDRIVE_BYTES, () -> new Redrive(broker).run(topic, channel, filter, limit, isDryRun))
         .thenApply(outcome -> new Redriven(topic, channel, outcome));
   }
 }

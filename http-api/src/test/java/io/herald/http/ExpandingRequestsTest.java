@@ -37,6 +37,12 @@ class ExpandingRequestsTest {
     expectToWait("/topic/apply?topic=t", json.replace("LIST", names));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRedriveWaitsForMemory(boolean isDryRun) throws Exception {
+    expectToWait("/channel/redrive?topic=t&channel=c&dry_run=" + isDryRun, "");
+  }
+
   private static void expectToWait(String target, String body) throws Exception {
     ClientMemory memory = node.runtime.memory();
     long others = memory.bytesMax() / 4 * 3;

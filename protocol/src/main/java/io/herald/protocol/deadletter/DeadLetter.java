@@ -1,6 +1,7 @@
 package io.herald.protocol.deadletter;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -62,7 +63,12 @@ public record DeadLetter(
   /** A letter that has failed so often stays where it is, because it may be going round. */
   public static final int ROUNDS_MAX = 5;
 
-  private static final ObjectMapper MAPPER = new ObjectMapper(UntrustedJson.factory());
+  /** A dead letter has about 50 tokens; the tree of arbitrary JSON can be 30 times its size. */
+  private static final StreamReadConstraints FEW_TOKENS =
+      StreamReadConstraints.builder().maxTokenCount(1000).build();
+
+  private static final ObjectMapper MAPPER =
+      new ObjectMapper(UntrustedJson.factory().setStreamReadConstraints(FEW_TOKENS));
 
   /**
    * The dead letter of a message that may be a dead letter itself.

@@ -32,6 +32,14 @@ class DeadLetterTest {
   }
 
   @Test
+  void jsonWithManyTokensIsNotParsed() {
+    String letter =
+        "{\"id\":\"0000000000000001\",\"at\":\"2026-01-01T00:00:00Z\",\"body\":\"x\",\"more\":[%s0]}";
+    assertThat(DeadLetter.parse(letter.formatted("").getBytes(UTF_8))).isPresent();
+    assertThat(DeadLetter.parse(letter.formatted("{},".repeat(1000)).getBytes(UTF_8))).isEmpty();
+  }
+
+  @Test
   void aDeadLetterIsALineOfJsonThatPeopleCanRead() {
     assertThat(new String(letter("{\"order\":7}".getBytes(UTF_8)).toJson(), UTF_8))
         .isEqualTo(
