@@ -173,7 +173,7 @@ final class BatchSource {
 
   private void hold(MessageBatch batch) {
     batches.add(batch);
-    heldBytes += batch.sizeBytes();
+    heldBytes += batch.heapBytes();
   }
 
   boolean holdsNone() {
@@ -211,7 +211,7 @@ final class BatchSource {
     while (!batches.isEmpty()) {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
-        heldBytes -= batch.sizeBytes();
+        heldBytes -= batch.heapBytes();
         batches.remove(); // removed at once, so that the next new batch can be kept in memory
       } else if (!hasUnread()) {
         return null;

@@ -31,17 +31,17 @@ final class TailCache {
   void add(MessageBatch batch) {
     batches.add(batch);
     account(batch, 1);
+    while (messages > messagesMax) {
+      dropMessages(messages - messagesMax);
+    }
     long quarter = budget.bytesMax() / 4;
     while (size() > 1 && (bytes > quarter || budget.bytes() > 3 * quarter)) {
       dropOldest();
     }
     // Without its own batch, which may be larger than the whole budget.
     boolean isTooMuch = budget.bytes() - bytes > budget.bytesMax();
-    if (isTooMuch && (!isOnlyCopy || bytes > ONLY_COPY_BYTES)) {
+    if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
-    }
-    while (messages > messagesMax) {
-      dropMessages(messages - messagesMax);
     }
   }
 
@@ -102,6 +102,7 @@ final class TailCache {
     MessageBatch oldest = batches.get(dropped);
     if (oldest.count() > excess) {
       MessageBatch rest = oldest.from(oldest.baseOffset() + excess);
+      rest = rest.from() > rest.bytes().length / 2 ? rest.compacted() : rest;
       account(oldest, -1);
       batches.set(dropped, rest);
       account(rest, 1);
@@ -120,8 +121,9 @@ final class TailCache {
   }
 
   private void account(MessageBatch batch, int sign) {
-    bytes += (long) sign * batch.sizeBytes();
+    long heapBytes = sign * batch.heapBytes();
+    bytes += heapBytes;
     messages += (long) sign * batch.count();
-    budget.add((long) sign * batch.sizeBytes());
+    budget.add(heapBytes);
   }
 }

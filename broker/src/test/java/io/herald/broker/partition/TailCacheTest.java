@@ -6,14 +6,22 @@ import io.herald.config.HeapBudget;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import java.util.Arrays;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("fast")
 class TailCacheTest {
-  private final HeapBudget budget = new HeapBudget("cache", 1000);
+  private static final int KB = 1000;
 
-  private static MessageBatch batch(long baseOffset, int count, int bytes) {
+  private final HeapBudget budget = new HeapBudget("cache", 1000 * KB);
+
+  /** A batch that takes this much heap. */
+  private static MessageBatch batch(long baseOffset, int count, int kilobytes) {
+    return sized(baseOffset, count, kilobytes * KB - (int) sized(0, 1, 0).heapBytes());
+  }
+
+  private static MessageBatch sized(long baseOffset, int count, int bytes) {
     return new MessageBatch(baseOffset, count, new byte[bytes], 0, bytes, Deferrals.NONE);
   }
 
@@ -36,8 +44,8 @@ class TailCacheTest {
     assertThat(cache.find(20, 0)).isEmpty();
     assertThat(cache.find(34, 0)).containsExactly(behindAGap);
     assertThat(cache.find(35, 0)).isEmpty();
-    assertThat(cache.find(12, 10)).as("not beyond a gap").containsExactly(first, second);
-    assertThat(cache.find(12, 9)).as("not more bytes than asked for").containsExactly(first);
+    assertThat(cache.find(12, 10 * KB)).as("not beyond a gap").containsExactly(first, second);
+    assertThat(cache.find(12, 9 * KB)).as("not more bytes than asked for").containsExactly(first);
   }
 
   @Test
@@ -66,7 +74,7 @@ class TailCacheTest {
     assertThat(cache.firstOffset(3)).isEqualTo(1);
     cache.clear();
     assertThat(cache.find(2, 0)).isEmpty();
-    budget.add(1000);
+    budget.add(1000 * KB);
     assertThat(budget.isExceeded()).as("everything was given back").isFalse();
     budget.add(1);
     assertThat(budget.isExceeded()).isTrue();
@@ -78,12 +86,12 @@ class TailCacheTest {
     for (int topic = 0; topic < 100; topic++) {
       new TailCache(budget, 1000, false).add(batch(0, 1, 100));
     }
-    assertThat(budget.bytes()).isEqualTo(1100);
+    assertThat(budget.bytes()).isEqualTo(1100 * KB);
     TailCache ephemeral = new TailCache(budget, 1000, true);
-    ephemeral.add(batch(0, 1, 100));
+    ephemeral.add(sized(0, 1, 100));
     assertThat(ephemeral.find(0, 0)).as("it has no other copy").hasSize(1);
-    ephemeral.add(batch(1, 1, 2000));
-    assertThat(budget.bytes()).as("but many long ones would fill the heap").isEqualTo(1100);
+    ephemeral.add(sized(1, 1, 2000));
+    assertThat(budget.bytes()).as("but many long ones would fill the heap").isEqualTo(1100 * KB);
   }
 
   @Test
@@ -96,6 +104,32 @@ class TailCacheTest {
     assertThat(cache.firstOffset(11)).isEqualTo(1);
     cache.add(framed(11, 25));
     assertThat(cache.firstOffset(36)).isEqualTo(26);
+  }
+
+  @Test
+  void theRestOfALongBatchIsChargedForTheArrayThatItKeeps() {
+    for (int count : new int[] {11, 19, 5000}) {
+      TailCache cache = new TailCache(budget, 10, true);
+      MessageBatch whole = framed(0, count);
+      cache.add(whole);
+      MessageBatch rest = cache.find(count - 10, 0).get(0);
+
+      assertThat(Arrays.copyOfRange(rest.bytes(), rest.from(), rest.to()))
+          .isEqualTo(Arrays.copyOfRange(whole.bytes(), whole.position(count - 10), whole.to()));
+      assertThat(rest.bytes().length).isLessThanOrEqualTo(2 * rest.sizeBytes());
+      assertThat(budget.bytes()).isGreaterThan(rest.bytes().length);
+      cache.clear();
+      assertThat(budget.bytes()).isZero();
+    }
+  }
+
+  @Test
+  void shortBatchesAreChargedForTheirObjects() {
+    TailCache cache = new TailCache(budget, Long.MAX_VALUE, false);
+    for (int offset = 0; offset < 5000; offset++) {
+      cache.add(framed(offset, 1));
+    }
+    assertThat(cache.firstOffset(5000)).isGreaterThan(4000);
   }
 
   private static MessageBatch framed(long baseOffset, int count) {

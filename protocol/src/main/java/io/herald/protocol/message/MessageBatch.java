@@ -23,6 +23,14 @@ public record MessageBatch(
     Deferrals deferrals,
     BatchMetadata metadata) {
 
+  /** Heap of a batch with its metadata, without the parts that grow. */
+  private static final int OVERHEAD_BYTES = 256;
+
+  private static final int DEFERRAL_BYTES = 16;
+
+  /** Heap of a deduplication key, or of a publisher's address. */
+  private static final int ENTRY_BYTES = 64;
+
   public MessageBatch(
       long baseOffset, int count, byte[] bytes, int from, int to, Deferrals deferrals) {
     this(baseOffset, count, bytes, from, to, deferrals, BatchMetadata.UNKNOWN);
@@ -80,6 +88,32 @@ public record MessageBatch(
   /** How many bytes the frames and their headers take. */
   public int sizeBytes() {
     return to - from + metadata.headers().sizeBytes();
+  }
+
+  /** Estimates the bytes of heap that this batch keeps alive, with all of its array. */
+  public long heapBytes() {
+    long entries = (long) metadata.keys().entries().size() + metadata.publishers().runCount();
+    return (long) OVERHEAD_BYTES
+        + bytes.length
+        + metadata.headers().sizeBytes()
+        + (long) DEFERRAL_BYTES * deferrals.size()
+        + ENTRY_BYTES * entries;
+  }
+
+  /** The same messages in an array of their own, without what {@link #from(long)} has skipped. */
+  public MessageBatch compacted() {
+    return new MessageBatch(
+        baseOffset,
+        count,
+        Arrays.copyOfRange(bytes, from, to),
+        0,
+        to - from,
+        deferrals.within(baseOffset, endOffset()),
+        new BatchMetadata(
+            metadata.publishers(),
+            metadata.keys(),
+            metadata.audience(),
+            metadata.headers().within(baseOffset, endOffset())));
   }
 
   /**
