@@ -19,7 +19,8 @@ public final class KeyWindow {
   private final long windowMillis; // how long keys are remembered; 0 = they are ignored
   private final int keysMax; // at least 1
   private final LongPredicate mayExpire;
-  private final Map<PublishKey, First> firsts = new LinkedHashMap<>(); // oldest first
+  private Map<PublishKey, First> firsts = new LinkedHashMap<>(); // oldest first
+  private int peakSize; // of this map, whose table never shrinks
 
   private record First(long offset, long millis) {}
 
@@ -60,6 +61,7 @@ public final class KeyWindow {
     }
     firsts.remove(key); // an expired entry may still exist; the new one must be the newest
     firsts.put(key, new First(offset, millis));
+    peakSize = Math.max(peakSize, firsts.size());
     if (firsts.size() > keysMax) {
       removeOldest();
     }
@@ -69,12 +71,21 @@ public final class KeyWindow {
     while (!firsts.isEmpty() && oldest().millis < fromMillis(nowMillis)) {
       removeOldest();
     }
+    shrink();
   }
 
   /** Forgets all keys but the newest {@code count}. */
   public void keepNewest(int count) {
     while (firsts.size() > count) {
       removeOldest();
+    }
+    shrink();
+  }
+
+  private void shrink() {
+    if (firsts.size() < peakSize / 8) {
+      firsts = new LinkedHashMap<>(firsts);
+      peakSize = firsts.size();
     }
   }
 

@@ -21,6 +21,11 @@ final class KeyMemory {
 
   static final int STORED_BYTES = 64;
 
+  private static final int KEY_BYTES = WINDOW_BYTES + STORED_BYTES;
+
+  /** Keys that a partition keeps however full the budget is. */
+  private static final int KEYS_MIN = 8;
+
   private static final Logger LOG = LoggerFactory.getLogger(KeyMemory.class);
   private static final LogLimit LINES = new LogLimit(Duration.ofMinutes(1));
 
@@ -38,26 +43,40 @@ final class KeyMemory {
     this.budget = budget;
   }
 
-  /** Counts the keys, and forgets some if necessary; called for each batch with keys. */
-  void update(long storedKeys) {
+  /**
+   * Counts the keys, and forgets some if necessary; called whenever keys were added.
+   *
+   * @return whether it has forgotten keys, which the caller must then drop from its stored ones
+   */
+  boolean update(long storedKeys) {
+    recount(storedKeys);
+    long excess = budget.bytes() - budget.limitBytes();
+    if (excess <= 0) {
+      return false;
+    }
+    // Idle partitions keep more than their share until their next housekeeping. Meanwhile the share
+    // is halved as the excess grows, or each new partition would add to it without a bound.
+    long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
+    long share = (budget.bytesMax() / Math.max(1, USERS.get()) / KEY_BYTES) >> halvings;
+    long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);
+    if (window.size() <= kept) {
+      return false;
+    }
+    window.keepNewest((int) kept);
+    String ending = LINES.ending(System.nanoTime());
+    if (ending != null) {
+      LOG.warn(
+          "{}: deduplication keys exceed their memory budget; forgetting the oldest before"
+              + " --publish-key-window ends. Raise HERALD_HEAP to keep more{}",
+          id,
+          ending);
+    }
+    return true;
+  }
+
+  /** Counts the keys without forgetting any. */
+  void recount(long storedKeys) {
     count((long) window.size() * WINDOW_BYTES + storedKeys * STORED_BYTES);
-    if (countedBytes == 0 || !budget.isExceeded()) {
-      return;
-    }
-    long share = budget.bytesMax() / Math.max(1, USERS.get()) / (WINDOW_BYTES + STORED_BYTES);
-    if (window.size() > share) {
-      // A sixteenth at a time, because the budget may be exceeded only slightly.
-      window.keepNewest((int) Math.max(share, window.size() - window.size() / 16 - 1));
-      count((long) window.size() * WINDOW_BYTES + storedKeys * STORED_BYTES);
-      String ending = LINES.ending(System.nanoTime());
-      if (ending != null) {
-        LOG.warn(
-            "{}: deduplication keys exceed their memory budget; forgetting the oldest before"
-                + " --publish-key-window ends. Raise HERALD_HEAP to keep more{}",
-            id,
-            ending);
-      }
-    }
   }
 
   /** The partition has stopped. */
@@ -67,7 +86,8 @@ final class KeyMemory {
 
   private void count(long bytes) {
     long before = countedBytes;
-    countedBytes = budget.recount(before, bytes);
+    countedBytes = bytes;
+    budget.add(bytes - before);
     if ((before == 0) != (countedBytes == 0)) {
       USERS.addAndGet(before == 0 ? 1 : -1);
     }

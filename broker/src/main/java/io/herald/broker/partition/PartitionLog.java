@@ -116,6 +116,7 @@ final class PartitionLog {
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
   private long tail;
+  private long keysFrom; // keys of earlier messages were forgotten to save memory
   private boolean isDown = true;
 
   /** Whether the last attempt to recover the manifest or the open segment has failed. */
@@ -336,13 +337,23 @@ final class PartitionLog {
     return manifest
         .state()
         .keys()
+        .from(keysFrom)
         .and(segmentState.keys())
         .newest(keyWindow.keysMax(), keyWindow.fromMillis(NodeClock.millis()));
   }
 
-  private void countKeys() {
+  /** Applies the memory budget to the keys; called after they were added to the window. */
+  void countKeys() {
+    if (keyMemory.update(storedKeys())) {
+      keysFrom = keyWindow.keptFrom(tail);
+      segmentState = segmentState.withKeysFrom(keysFrom);
+      keyMemory.recount(storedKeys());
+    }
+  }
+
+  private long storedKeys() {
     long inManifest = manifest.state() == null ? 0 : manifest.state().keys().size();
-    keyMemory.update(inManifest + segmentState.keys().size());
+    return inManifest + segmentState.keys().size();
   }
 
   /** Returns the partition's memory to the node's budgets, because it has stopped. */
@@ -562,9 +573,6 @@ final class PartitionLog {
       latestDueMillis = Math.max(latestDueMillis, batch.deferrals().latestDueMillis());
     }
     cache.add(batch);
-    if (!batch.metadata().keys().isEmpty()) {
-      countKeys();
-    }
     lastWrittenMillis = NodeClock.monotonicMillis();
     if (!isEphemeral && state.bytes() >= segmentBytesMax) {
       roll();

@@ -508,6 +508,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
     times.stored().add(appends.waitedNanos(), batch.count());
     stats.add(MESSAGE_BYTES, appends.acknowledge(batch));
+    if (!batch.metadata().keys().isEmpty()) {
+      log.countKeys();
+    }
     stats.add(MESSAGES, batch.count());
     channels.tailAdvanced(batch);
     if (phase == Phase.ACTIVE) {
@@ -525,7 +528,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onSegmentRecovered(SegmentRecovered segment) {
     log.segmentRecovered(segment);
-    appends.recovered(log.keys(), NodeClock.millis());
+    recoverKeys();
     if (!isReady && !log.isRestoring()) {
       isReady = true;
       if (log.isShared()) { // a single node starts at zero, as nsqd does
@@ -537,6 +540,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
     }
     writeNext();
+  }
+
+  private void recoverKeys() {
+    appends.recovered(log.keys(), NodeClock.millis());
+    log.countKeys();
   }
 
   private void onManifestReplied(EventKeeper.Reply<ManifestState> reply) {
@@ -554,7 +562,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     long now = NodeClock.millis();
     if (isReady && clockSteps != NodeClock.steps()) {
       clockSteps = NodeClock.steps();
-      appends.recovered(log.keys(), now);
+      recoverKeys();
       channels.restartAll();
     }
     channels.expireHeld();

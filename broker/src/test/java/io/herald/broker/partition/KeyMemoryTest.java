@@ -26,8 +26,30 @@ class KeyMemoryTest {
 
     void publish(int key) {
       window.remember(new PublishKey(0, key), key, 0);
-      memory.update(window.size());
+      count();
     }
+
+    void count() {
+      if (memory.update(window.size())) {
+        memory.recount(window.size());
+      }
+    }
+  }
+
+  @Test
+  void largeBatchesToOnePartitionAfterAnotherStayNearTheBudget() {
+    List<Partition> all = IntStream.range(0, 200).mapToObj(n -> new Partition()).toList();
+    for (Partition partition : all) {
+      for (int key = 0; key < 5000; key++) {
+        partition.window.remember(new PublishKey(0, key), key, 0);
+      }
+      partition.count();
+    }
+    long bytes = budget.bytes();
+    all.forEach(partition -> partition.memory.release());
+
+    assertThat(bytes).isLessThan(2 * budget.bytesMax());
+    assertThat(all.get(199).window.find(new PublishKey(0, 4999), 0)).isEqualTo(4999);
   }
 
   @Test

@@ -137,7 +137,17 @@ public final class KeyLog {
     if (first == from) {
       return this;
     }
-    return first == to ? EMPTY : new KeyLog(shared, first, to);
+    int size = to - first;
+    if (size == 0) {
+      return EMPTY;
+    }
+    if (shared.longs.length / LONGS / 4 <= Math.max(CAPACITY_MIN, size)) {
+      return new KeyLog(shared, first, to);
+    }
+    Shared smaller = new Shared(2 * size); // a few keys must not keep a large array alive
+    System.arraycopy(shared.longs, first * LONGS, smaller.longs, 0, size * LONGS);
+    smaller.used = size;
+    return new KeyLog(smaller, 0, size);
   }
 
   private static final int KEY_BYTES = 18; // at least

@@ -71,6 +71,12 @@ public record SegmentState(
         batch.metadata().keys().isEmpty() ? keys : keys.with(batch));
   }
 
+  /** This state without the keys of messages below an offset. */
+  public SegmentState withKeysFrom(long offset) {
+    return new SegmentState(
+        nextOffset, bytes, lastSequenceNr, index, unindexedBytes, lostMessages, keys.from(offset));
+  }
+
   /** Whether to store a snapshot of this state, whose newest batch is {@code last}. */
   public boolean needsSnapshot(MessageBatch last) {
     return bytes / SNAPSHOT_BYTES > (bytes - last.sizeBytes()) / SNAPSHOT_BYTES;
