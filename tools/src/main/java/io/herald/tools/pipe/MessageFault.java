@@ -1,6 +1,8 @@
 package io.herald.tools.pipe;
 
 import java.io.IOException;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.nio.file.InvalidPathException;
 
 /** Tells failures that one message can cause from those of the pipe's environment. */
@@ -18,6 +20,8 @@ public final class MessageFault {
     Throwable cause = failure;
     for (int i = 0; i < CAUSES_MAX && cause != null; i++, cause = cause.getCause()) {
       if (cause instanceof IOException
+          || cause instanceof UnresolvedAddressException
+          || cause instanceof UnsupportedAddressTypeException
           || cause instanceof InvalidPathException
           || cause instanceof LinkageError) {
         return false;
