@@ -383,6 +383,18 @@ class NsqadminApiTest {
     assertThat(action()).isEqualTo("seek_channel again/ch");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"/metrics", "/backup"})
+  void aStreamIsNotCollectedForTheCluster(String path) throws Exception {
+    URI url = URI.create("http://" + node.running().http() + path + "?cluster=true");
+    for (int i = 0; i < 6; i++) { // more than the limit of concurrent backups
+      Await.until(
+          "it is refused",
+          () -> HTTP.send(HttpRequest.newBuilder(url).build(), BodyHandlers.ofString()).body(),
+          body -> body.contains("ask each node"));
+    }
+  }
+
   /** The console retains errors without charging them to a budget. */
   @Test
   void theRefusalOfAnNsqdIsTruncated() throws Exception {

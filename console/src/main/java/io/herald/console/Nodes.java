@@ -7,6 +7,7 @@ import static java.util.stream.Collectors.toSet;
 
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
+import akka.stream.javadsl.Sink;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.config.Endpoint;
@@ -502,13 +503,16 @@ final class Nodes {
     return site.handle(request).thenCompose(answer -> read(AnswerMemory.of(request), answer));
   }
 
+  /** Refuses a streamed response, such as a backup, because it has no size limit. */
   CompletionStage<Reply> read(AnswerMemory memory, akka.http.javadsl.model.HttpResponse answer) {
-    return answer
-        .entity()
-        .toStrict(LONG_TIMEOUT.toMillis(), runtime.materializer())
-        .thenApplyAsync(
-            whole -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe(), memory),
-            runtime.executor());
+    if (!(answer.entity() instanceof HttpEntity.Strict whole)) {
+      answer.entity().getDataBytes().runWith(Sink.cancelled(), runtime.materializer());
+      return CompletableFuture.failedStage(
+          HttpError.invalid("cluster: not supported by this endpoint; ask each node"));
+    }
+    return CompletableFuture.supplyAsync(
+        () -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe(), memory),
+        runtime.executor());
   }
 
   private CompletionStage<Reply> askOther(

@@ -21,6 +21,7 @@ import io.herald.protocol.text.RegexSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -36,17 +37,31 @@ import java.util.concurrent.CompletionStage;
  */
 record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolean isPerTopic) {
 
+  /** A smaller page does not wait for memory, so that a scrape can report the shortage. */
+  private static final long SMALL_PAGE_BYTES = 256 << 10;
+
   /** As for /stats: a topic that is missing after a start would seem to be deleted. */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
-    return broker.counted().thenApplyAsync(done -> page(exchange), runtime.executor());
+    return broker.counted().thenComposeAsync(done -> reserved(exchange), runtime.executor());
   }
 
-  private HttpResponse page(Exchange exchange) {
+  private CompletionStage<HttpResponse> reserved(Exchange exchange) {
     QueryParameters query = exchange.query();
     StatsView view = StatsView.of(broker.stats(), query, Caller.ANYBODY);
+    Detail detail = detail(query);
+    Collection<TopicStats> topics = topics(view, query);
+    long bytes = MetricsPage.heapBytes(detail, topics);
     String accept = exchange.request().getHeader("accept").map(each -> each.value()).orElse("");
-    MetricsPage page =
-        new MetricsPage(accept, detail(query), topics(view, query), view.channel(), node);
+    return exchange.holding(
+        bytes > SMALL_PAGE_BYTES ? bytes : 0,
+        () -> {
+          MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
+          exchange.chargeStream(bytes);
+          return CompletableFuture.completedFuture(response(page));
+        });
+  }
+
+  private static HttpResponse response(MetricsPage page) {
     return HttpResponse.create()
         .withEntity(
             HttpEntities.create(

@@ -182,6 +182,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   private static final int PIECE_BYTES = 1 << 16;
   private static final int LINES_PER_ROUND = 500;
   private static final int NUMBER_BYTES_MAX = 32;
+  private static final int LABEL_BYTES_MAX = 192;
 
   private final Detail detail;
   private final boolean isOpenMetrics;
@@ -281,6 +282,13 @@ public final class MetricsPage implements Iterator<byte[]> {
     if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
       read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
     }
+  }
+
+  /** The most heap, in bytes, that a page retains of these topics until it has been written. */
+  public static long heapBytes(Detail detail, Collection<TopicStats> topics) {
+    long lines = topics.stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
+    int values = OF_CHANNELS.length + OF_CHANNELS_BY_PROXIMITY.length;
+    return lines * (values * Double.BYTES + (detail == Detail.TOTALS ? 0 : LABEL_BYTES_MAX));
   }
 
   /**

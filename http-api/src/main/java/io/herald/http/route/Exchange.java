@@ -328,6 +328,13 @@ public final class Exchange {
     onDisconnect(late);
   }
 
+  /** Charges the bytes of heap that a streamed response retains, until it has been sent. */
+  public void chargeStream(long bytes) {
+    request
+        .getAttribute(HttpConnection.OF_REQUEST)
+        .ifPresent(connection -> connection.chargeStream(bytes));
+  }
+
   /** Runs this if the client disconnects before it is answered. */
   public void onDisconnect(Runnable action) {
     request

@@ -164,7 +164,13 @@ public final class HttpConnection {
     if (isStreaming && memory.isOverdrawn()) {
       evict(Reason.MEMORY);
     }
-    streamBytes = isStreaming ? STREAM_BYTES : 0;
+    streamBytes = isStreaming ? streamBytes + STREAM_BYTES : 0;
+    count();
+  }
+
+  /** Counts the bytes of heap that the next stream retains besides its buffers, until it ends. */
+  public synchronized void chargeStream(long bytes) {
+    streamBytes += bytes;
     count();
   }
 

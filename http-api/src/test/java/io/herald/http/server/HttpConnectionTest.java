@@ -17,6 +17,17 @@ class HttpConnectionTest {
       new HttpConnection(socket, new ConnectionCounters(), 500, new ClientMemory(1 << 20));
 
   @Test
+  void whatAStreamRetainsIsChargedUntilItEnds() {
+    ClientMemory memory = new ClientMemory(8 << 20);
+    var streaming = new HttpConnection(socket, new ConnectionCounters(), 500, memory);
+    streaming.chargeStream(1 << 20);
+    streaming.streams(true);
+    assertThat(memory.bytes()).isGreaterThan(1 << 20);
+    streaming.streams(false);
+    assertThat(memory.bytes()).isZero();
+  }
+
+  @Test
   void longHeadsLeaveMemoryForOtherClients() {
     ClientMemory memory = new ClientMemory(1 << 20);
     List<EmbeddedChannel> sockets = Stream.generate(EmbeddedChannel::new).limit(30).toList();
