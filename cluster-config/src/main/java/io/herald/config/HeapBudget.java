@@ -25,6 +25,8 @@ public final class HeapBudget {
   /** {@link #recount} counts whole blocks of this size, and one block or less never waits. */
   public static final int BLOCK_BYTES = 16 << 10;
 
+  private static final int CHANNEL_BLOCK_BYTES = 2 << 10;
+
   /** Topics, partitions and channels, without their messages. */
   public static final HeapBudget TOPICS = new HeapBudget("topics", sixtyFourths(19));
 
@@ -164,7 +166,19 @@ public final class HeapBudget {
    * @return what is counted now
    */
   public long recount(long counted, long held) {
-    long blocks = held - held % BLOCK_BYTES;
+    return recount(counted, held, BLOCK_BYTES);
+  }
+
+  /**
+   * Like {@link #recount(long, long)}, for a channel in one partition. These are so many that
+   * uncounted blocks of the usual size would take as much heap as all topics.
+   */
+  public long recountChannel(long counted, long held) {
+    return recount(counted, held, CHANNEL_BLOCK_BYTES);
+  }
+
+  private long recount(long counted, long held, int blockBytes) {
+    long blocks = held - held % blockBytes;
     if (blocks != counted) {
       add(blocks - counted);
     }

@@ -21,6 +21,15 @@ class HeapBudgetTest {
   }
 
   @Test
+  void mostOfWhatThousandsOfSmallChannelsHoldIsCounted() {
+    HeapBudget budget = new HeapBudget("channels", 1 << 20);
+    for (int channel = 0; channel < 1000; channel++) {
+      var unused = budget.recountChannel(0, 15_000);
+    }
+    assertThat(budget.bytes()).isBetween(13_000_000L, 15_000_000L);
+  }
+
+  @Test
   void aBudgetBorrowsOnlyWhatIsFreeNow() {
     AtomicLong free = new AtomicLong(50);
     HeapBudget budget = new HeapBudget("borrower", 100, free::get);

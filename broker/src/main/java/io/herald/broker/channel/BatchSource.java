@@ -164,7 +164,7 @@ final class BatchSource {
   void clear() {
     batches.clear();
     heldBytes = 0;
-    countedBytes = HeapBudget.READ_AHEAD.recount(countedBytes, 0);
+    countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, 0);
     stopReading();
     request++;
     isAsking = false;
@@ -187,7 +187,7 @@ final class BatchSource {
 
   /** Counts the batches that a round has left, and drops them if all channels hold too many. */
   private void countHeld() {
-    countedBytes = HeapBudget.READ_AHEAD.recount(countedBytes, heldBytes);
+    countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
     if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
       clear();
       if (ledger.capacity() > 0) { // no ready consumer wants them, so rereading would not help

@@ -16,6 +16,9 @@ final class ChannelMemory {
   private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
 
+  /** Not counted: the arrays that an idle channel keeps, which must not limit other channels. */
+  private static final int IDLE_BYTES = 8 << 10;
+
   private final ChannelContext context;
   private final ChannelLedger ledger;
   private final DeferredAhead deferred;
@@ -47,7 +50,7 @@ final class ChannelMemory {
   /** Counts what the channel holds after an event. */
   void recount(boolean hasUnread) {
     long bytes = ledger.heapBytes() + deferred.heapBytes() + times.heapBytes();
-    countedBytes = BUDGET.recount(countedBytes, bytes);
+    countedBytes = BUDGET.recountChannel(countedBytes, bytes < IDLE_BYTES ? 0 : bytes);
     boolean wasHolding = isHolding;
     isHolding = hasUnread && ledger.isShortOfMemory();
     if (isHolding && !wasHolding) {

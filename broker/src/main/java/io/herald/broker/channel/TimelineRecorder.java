@@ -4,6 +4,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.ChannelLedger.MessageObserver;
+import io.herald.broker.delivery.MemoryPressure;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.stats.ClientStats;
@@ -122,12 +123,16 @@ final class TimelineRecorder implements MessageObserver {
   /** Leaves half of the budget to delivery, which is more important. */
   private static int entriesMax() {
     HeapBudget budget = HeapBudget.CHANNELS;
-    return budget.bytes() > budget.bytesMax() / 2 ? ENTRIES_SHORT : ENTRIES_MAX;
+    return switch (MemoryPressure.of(budget.bytes(), budget.bytesMax())) {
+      case NONE -> ENTRIES_MAX;
+      case MODERATE, HIGH -> ENTRIES_SHORT;
+      case EXCEEDED, CRITICAL -> 0;
+    };
   }
 
   private void count() {
     long bytes = (storedEntries + pending.size()) * ENTRY_BYTES;
-    countedBytes = HeapBudget.CHANNELS.recount(countedBytes, bytes);
+    countedBytes = HeapBudget.CHANNELS.recountChannel(countedBytes, bytes);
   }
 
   /** The channel has stopped. */
@@ -178,7 +183,7 @@ final class TimelineRecorder implements MessageObserver {
       entries.add(pending.removeFirst());
     }
     kept.persist(
-        List.of(new TimelineAppended(entries, entriesMax())),
+        List.of(new TimelineAppended(entries, Math.max(ENTRIES_SHORT, entriesMax()))),
         () -> {},
         () -> {
           for (int n = entries.size() - 1; n >= 0; n--) {

@@ -12,8 +12,10 @@ public enum MemoryPressure {
   MODERATE(4096, Integer.MAX_VALUE),
   /** Up to all of it. */
   HIGH(4096, 4096),
-  /** More. The minimum that is left is part of the fixed cost of a channel. */
-  EXCEEDED(64, 64);
+  /** Up to one and a half times the budget. */
+  EXCEEDED(64, 64),
+  /** More, because thousands of channels each hold a little. */
+  CRITICAL(4, 4);
 
   /** Messages that are deferred by REQ, and separately those that were published as deferred. */
   final int deferredMax;
@@ -31,6 +33,14 @@ public enum MemoryPressure {
     if (bytes <= bytesMax / 2) {
       return NONE;
     }
-    return bytes <= bytesMax / 4 * 3 ? MODERATE : bytes <= bytesMax ? HIGH : EXCEEDED;
+    if (bytes <= bytesMax) {
+      return bytes <= bytesMax / 4 * 3 ? MODERATE : HIGH;
+    }
+    return bytes <= bytesMax / 2 * 3 ? EXCEEDED : CRITICAL;
+  }
+
+  /** Whether more than the budget is in use. */
+  boolean isExceeded() {
+    return compareTo(EXCEEDED) >= 0;
   }
 }

@@ -140,9 +140,7 @@ public final class ParkedMessages {
   /** Parks the next unread message, unless it is due or there is room for it in memory. */
   boolean park(long offset, long due, long now) {
     MemoryPressure pressure = redeliveries.pressure;
-    if (open != null
-        && offset - open.from() >= limits.spanOffsets()
-        && pressure != MemoryPressure.EXCEEDED) {
+    if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isExceeded()) {
       close();
     }
     if (open != null && (due >= lineMillis() || (due > now && due > outsideDueMillis))) {
@@ -195,7 +193,7 @@ public final class ParkedMessages {
   private int room() {
     MemoryPressure pressure = redeliveries.pressure;
     int wanted = dispatcher.consumerCount() == 0 ? 2 * limits.after() : limits.loadedMax();
-    return pressure == MemoryPressure.EXCEEDED
+    return pressure.isExceeded()
         ? 0
         : Math.min(wanted, pressure.deferredMax) - redeliveries.untriedCount();
   }

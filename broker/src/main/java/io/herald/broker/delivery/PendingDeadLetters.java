@@ -63,7 +63,7 @@ public final class PendingDeadLetters {
 
   /** Records the consumer's reason for a failure, if the message waits to be published. */
   void because(long offset, String why, MemoryPressure pressure) {
-    boolean hasRoom = pressure != MemoryPressure.EXCEEDED || whys.size() < WHYS_MIN;
+    boolean hasRoom = !pressure.isExceeded() || whys.size() < WHYS_MIN;
     if (hasRoom && messages.state(messages.find(offset)) == SPENT) {
       whys.put(offset, why.length() > WHY_MAX ? why.substring(0, WHY_MAX) + "…" : why);
       if (whys.size() > WHYS_MAX) {

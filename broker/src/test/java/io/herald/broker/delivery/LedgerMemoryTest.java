@@ -106,7 +106,7 @@ class LedgerMemoryTest extends LedgerByHand {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"HIGH", "EXCEEDED"})
+  @EnumSource(names = {"HIGH", "EXCEEDED", "CRITICAL"})
   void underPressureDelaysAreRefusedAndDeliveriesFollowTheFinishes(MemoryPressure pressure) {
     open(pressure);
     assertThat(offer(COUNT)).isEqualTo(pressure.activeMax);

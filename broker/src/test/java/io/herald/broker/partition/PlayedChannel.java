@@ -136,7 +136,8 @@ final class PlayedChannel {
         } else if (random.nextInt(10) == 0) {
           cancel();
         } else if (random.nextInt(20) == 0) {
-          ledger.limitMemory(MemoryPressure.values()[random.nextInt(4)]);
+          ledger.limitMemory(
+              MemoryPressure.values()[random.nextInt(MemoryPressure.values().length)]);
         }
       }
     }
