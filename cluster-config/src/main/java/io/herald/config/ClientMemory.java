@@ -47,6 +47,9 @@ public final class ClientMemory {
   /** Of the array itself, and of the head of a message in it. */
   private static final int ARRAY_HEAD_BYTES = 64;
 
+  /** Limit of {@link #refusesUnrequested} while the budget is half full. */
+  private static final int UNREQUESTED_BYTES_MAX = 1 << 20;
+
   private static final ClientMemory OF_THIS_PROCESS = new ClientMemory(HeapBudget.CLIENTS);
 
   private final HeapBudget budget;
@@ -120,6 +123,19 @@ public final class ClientMemory {
    */
   public boolean isOverdrawn() {
     return bytes() > bytesMax() + bytesMax() / 8;
+  }
+
+  /**
+   * Whether a connection must be closed, because more input has arrived than it has requested. One
+   * read can return many TLS records, and when a client hangs up, io_uring and epoll read all that
+   * it has sent.
+   *
+   * @param waitingBytes the input that was already waiting
+   * @param newBytes the input that has just arrived
+   */
+  public boolean refusesUnrequested(long waitingBytes, long newBytes) {
+    return (waitingBytes + newBytes > UNREQUESTED_BYTES_MAX && isHalfFull())
+        || (waitingBytes >= SHORT_BYTES && isOverdrawn());
   }
 
   /** Whether a client waits for memory. Clients that hold memory must then not be slow. */

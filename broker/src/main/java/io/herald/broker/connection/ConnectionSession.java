@@ -10,9 +10,11 @@ import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AuthAnswered;
 import io.herald.broker.connection.ConnectionMessage.ChannelMessage;
+import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.Drain;
 import io.herald.broker.connection.ConnectionMessage.OpenFailed;
+import io.herald.broker.connection.ConnectionMessage.ReadySet;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
@@ -30,6 +32,7 @@ import io.herald.broker.transport.DeflateLayer;
 import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
+import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
@@ -76,6 +79,9 @@ final class ConnectionSession {
   /** With more bytes of unsent replies, the socket is not read. */
   private static final int REPLY_BYTES_MAX = 64 << 10;
 
+  /** While client memory is half full, commands wait if {@link #backlogBytes} is larger. */
+  private static final int SHORT_BACKLOG_BYTES_MAX = 4 << 10;
+
   /** So many topics in {@code pub_counts} are part of a connection's fixed memory. */
   private static final int PUBLISH_COUNTS_FREE = 8;
 
@@ -87,6 +93,7 @@ final class ConnectionSession {
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
   private final ConnectionMemory memory = new ConnectionMemory(HeapBudget.CONNECTIONS);
+  private final ClientMemory clientMemory;
   private final LongConsumer heartbeats;
   private final Publishing publishing;
   private final Authentication authentication; // null without auth servers
@@ -103,6 +110,9 @@ final class ConnectionSession {
 
   private boolean isOtherProtocol;
 
+  private boolean isPaused; // the rest of a chunk waits until the backlog is smaller
+  private boolean awaitsSubscribed; // the first answer to SUB
+  private boolean isDisconnected; // by its channel, which answers no more
   private boolean isDrained; // because the node stops
   private boolean hasReceivedCommand; // a complete one
 
@@ -151,6 +161,7 @@ final class ConnectionSession {
     this.self = self;
     this.watch = watch;
     this.decoder = new CommandDecoder(context.limits());
+    this.clientMemory = context.connections().memory();
     this.heartbeats = heartbeats;
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
@@ -179,7 +190,25 @@ final class ConnectionSession {
 
   /** The memory that this client has filled, apart from messages and a long publish. */
   long heldBytes() {
-    return unreservedBytes() + publishing.unansweredBytes();
+    return unreservedBytes() + backlogBytes();
+  }
+
+  /** The memory of commands that partitions and channels have not answered yet. */
+  private long backlogBytes() {
+    return publishing.unansweredBytes()
+        + (subscription == null ? 0 : subscription.unacknowledgedBytes());
+  }
+
+  /** Checked for each command, because a chunk of short ones takes thirty times its size. */
+  private boolean isBacklogTooLarge() {
+    return backlogBytes() > SHORT_BACKLOG_BYTES_MAX && clientMemory.isHalfFull();
+  }
+
+  private void resumeIfPaused() {
+    if (isPaused && !isBacklogTooLarge()) {
+      isPaused = false;
+      execute();
+    }
   }
 
   /** The part of {@link #heldBytes} that no backpressure limits. */
@@ -228,13 +257,42 @@ final class ConnectionSession {
     }
   }
 
-  void ended() {
+  /**
+   * Whether a connection that ends must wait for answers before its memory is released. Otherwise,
+   * a client could fill the mailboxes of actors by reconnecting.
+   */
+  boolean hasBacklog() {
+    return !isDisconnected && (awaitsSubscribed || backlogBytes() > SHORT_BACKLOG_BYTES_MAX);
+  }
+
+  /** Handles a message after {@link #ended}; returns whether more answers are to be awaited. */
+  boolean awaitsMoreAfter(ConnectionMessage message) {
+    if (message instanceof AppendReply reply) {
+      publishing.forget(reply);
+    } else if (message instanceof ReadySet set) {
+      subscription.acknowledged(set.partition());
+    } else if (message instanceof Subscribed || message instanceof SubscribeFailed) {
+      awaitsSubscribed = false;
+    }
+    return hasBacklog() && message != Disconnect.INSTANCE && !(message instanceof ChannelMoved);
+  }
+
+  /** Releases the memory, after {@link #ended}. */
+  void release() {
     memory.release();
-    endReservation();
+  }
+
+  void ended() {
+    close(Closing.NOW);
+    publishing.ended();
     if (authentication != null) {
       authentication.ended();
     }
     if (subscription != null) {
+      if (backlogBytes() > SHORT_BACKLOG_BYTES_MAX) {
+        subscription.requestAnswers();
+        subscription.send();
+      }
       subscription.ended(isDrained);
     }
   }
@@ -265,7 +323,8 @@ final class ConnectionSession {
 
   /** Whether the next command must wait for the answer to an earlier one. */
   private boolean isWaiting() {
-    return isSubscribing()
+    return isPaused
+        || isSubscribing()
         || publishing.isWaiting()
         || upgrade != null
         || (authentication != null && authentication.isWaiting());
@@ -288,9 +347,14 @@ final class ConnectionSession {
           break;
         }
         hasReceivedCommand = true;
+        boolean isReserved = !isReservationStale && isReceivingLargePublish();
         isReservationStale = true;
         requireTls(command);
+        if (!isReserved && command instanceof ClientCommand.Publish whole) {
+          PublishReservation.checkUnreserved(whole, clientMemory);
+        }
         execute(command);
+        isPaused = decoder.bufferedBytes() > 0 && isBacklogTooLarge();
       }
       publishing.send();
       if (takesCommands()) { // else it may still hold a long one
@@ -322,7 +386,7 @@ final class ConnectionSession {
     }
     if (reservation == null || isReservationStale) {
       endReservation();
-      reservation = new PublishReservation(context.connections().memory());
+      reservation = new PublishReservation(clientMemory);
     }
     reservation.expect(publish, !hasReceivedCommand);
   }
@@ -479,6 +543,7 @@ final class ConnectionSession {
             false,
             authentication != null && !authentication.allowsDeadLetters(sub));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
+    awaitsSubscribed = true;
     context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
   }
 
@@ -513,6 +578,9 @@ final class ConnectionSession {
 
   private void sendSettlements() {
     if (subscription != null) {
+      if (isPaused) {
+        subscription.requestAnswers();
+      }
       subscription.send();
     }
   }
@@ -526,7 +594,8 @@ final class ConnectionSession {
 
   /** Whether {@link #turn} must be called after the current turn. */
   boolean needsTurn() {
-    return isReceivingLargePublish()
+    return isPaused
+        || isReceivingLargePublish()
         || publishing.needsTurn()
         || (subscription != null && subscription.needsTurn());
   }
@@ -545,8 +614,9 @@ final class ConnectionSession {
     }
     if (subscription != null) {
       subscription.turn();
-      subscription.send();
+      sendSettlements();
     }
+    resumeIfPaused();
   }
 
   void terminated(akka.actor.ActorRef actor) {
@@ -586,6 +656,7 @@ final class ConnectionSession {
       onAuthAnswered(answered);
     } else if (message == Disconnect.INSTANCE) {
       if (!isSubscribing() || !subscription.startAgain()) {
+        isDisconnected = true;
         close(Closing.NOW);
       }
     } else if (message == Drain.INSTANCE) {
@@ -593,9 +664,11 @@ final class ConnectionSession {
     } else {
       throw new AssertionError("unhandled " + message);
     }
+    resumeIfPaused();
   }
 
   private void onSubscribed(Subscribed subscribed) {
+    awaitsSubscribed = false;
     memory.grown(Part.SUBSCRIPTION, (subscribed.partition() + 1L) * PARTITION_BYTES);
     subscription.subscribed(subscribed);
     if (!tryReserveFilterCopies(subscribed.partition() + 1L)) {
@@ -609,6 +682,7 @@ final class ConnectionSession {
   }
 
   private void onSubscribeFailed(SubscribeFailed failed) {
+    awaitsSubscribed = false;
     if (isSubscribing()) {
       if (failed.partition() == SubscribeFailed.WHOLE || !subscription.startAgain()) {
         refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));

@@ -42,6 +42,7 @@ import scala.runtime.BoxedUnit;
  */
 final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String BEAT = "beat";
+  private static final String BACKLOG = "backlog";
   private static final String CLOSE = "close";
   private static final String FIRST_COMMAND = "first command";
   private static final String TURN = "turn";
@@ -61,6 +62,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
   /** How long a client has to read its last replies; it may have disabled heartbeats. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
+
+  /** How long a connection that has ended waits for answers, which may have been lost. */
+  private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(30);
 
   /** The length of a turn, after which a session retries and {@link ReadyShares} rotates. */
   private static final Duration TURN_TIME = Duration.ofMillis(100);
@@ -84,14 +88,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private final InetSocketAddress remote;
   private final Channel socket;
   private final Runnable firstCommandReceived;
+  private final Runnable stopped;
 
-  /** Runs {@code firstCommandReceived} when the client has sent its first complete command. */
+  /**
+   * Runs {@code firstCommandReceived} when the client has sent its first complete command, and
+   * {@code stopped} when the connection holds no more memory.
+   */
   ConnectionStage(
       ConnectionContext context,
       long id,
       InetSocketAddress remote,
       Channel socket,
-      Runnable firstCommandReceived) {
+      Runnable firstCommandReceived,
+      Runnable stopped) {
+    this.stopped = stopped;
     this.context = context;
     this.id = id;
     this.remote = remote;
@@ -122,6 +132,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private long countedMessageBytes; // see DeliveryMemory
     private boolean isCheckingUnread;
     private boolean hasShortWaterMarks;
+    private boolean isEnded; // and waits for the answers to its backlog
 
     Logic() {
       super(shape());
@@ -131,6 +142,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     @Override
     public void preStart() {
+      setKeepGoing(true);
       StageActor actor = getStageActor(this::onEnvelope);
       ActorRef<ConnectionMessage> self = Adapter.toTyped(actor.ref());
       String remoteIp = NetUtil.toAddressString(remote.getAddress()); // as nsqd writes it: ::1
@@ -155,6 +167,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private BoxedUnit onEnvelope(Tuple2<akka.actor.ActorRef, Object> envelope) {
+      if (isEnded) {
+        if (envelope._2() instanceof ConnectionMessage late && session.awaitsMoreAfter(late)) {
+          count(session.heldBytes());
+        } else {
+          completeStage();
+        }
+        return BoxedUnit.UNIT;
+      }
       if (envelope._2() instanceof Terminated terminated) {
         session.terminated(terminated.actor());
       } else {
@@ -166,6 +186,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     @Override
     public void onTimer(Object key) {
+      if (isEnded) {
+        if (key.equals(BACKLOG)) {
+          completeStage();
+        }
+        return;
+      }
       if (key.equals(FIRST_COMMAND)) {
         onFirstCommandDeadline();
         return;
@@ -206,7 +232,33 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
      */
     private void abort(String reason) {
       ClientTrouble.log(stats, reason);
-      failStage(new TimeoutException(reason));
+      if (!isClosed(out)) {
+        fail(out, new TimeoutException(reason));
+      }
+      end();
+    }
+
+    /** Ends the connection. The stage stays until actors have answered what it has sent them. */
+    private void end() {
+      if (isEnded) {
+        return;
+      }
+      endSession();
+      if (!session.hasBacklog()) {
+        completeStage();
+        return;
+      }
+      complete(out);
+      cancel(in);
+      count(session.heldBytes());
+      scheduleOnce(BACKLOG, BACKLOG_TIMEOUT);
+    }
+
+    private void endSession() {
+      isEnded = true;
+      session.ended();
+      context.stats().remove(id);
+      context.connections().remove(id);
     }
 
     private void onUnreadCheck() {
@@ -251,6 +303,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     /** Called after every event: writes, reads or closes, whatever is possible now. */
     private void proceed() {
+      if (isEnded) {
+        return;
+      }
       if (isAvailable(out)) {
         if (!session.outbound().isEmpty()) {
           push(out, new Bytes(session.outbound().nextWrite(socket.alloc())));
@@ -260,7 +315,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         }
       }
       if (session.isClosing() && session.outbound().isEmpty()) {
-        completeStage();
+        end();
+        return;
       } else if (session.isClosing() && !isTimerActive(CLOSE)) {
         scheduleOnce(CLOSE, CLOSE_TIMEOUT);
       } else if (session.wantsInput() && !hasBeenPulled(in) && !isClosed(in)) {
@@ -311,12 +367,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     @Override
     public void postStop() {
+      stopped.run();
       if (session != null) {
-        session.ended();
+        if (!isEnded) {
+          endSession();
+        }
+        session.release();
         count(0);
         countedMessageBytes = DeliveryMemory.recount(countedMessageBytes, 0);
-        context.stats().remove(id);
-        context.connections().remove(id);
       }
     }
 
@@ -344,6 +402,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     public void onUpstreamFinish() {
       session.inputEnded();
       proceed();
+    }
+
+    @Override
+    public void onDownstreamFinish(Throwable cause) {
+      end();
     }
 
     @Override

@@ -3,6 +3,8 @@ package io.herald.broker.connection;
 import io.herald.config.ByteSize;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
+import io.herald.protocol.command.ClientCommand.BodyPrefix;
+import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;
 
@@ -20,6 +22,9 @@ final class PublishReservation {
 
   /** A sender may fall behind that rate by two seconds, however fast it was before. */
   private static final int CREDIT_BYTES_MAX = 20 * TURN_BYTES_MIN;
+
+  /** A message with headers counts as so many, because they are copied from map to map. */
+  private static final int HEADERS_WEIGHT = 16;
 
   private static final String SHORTAGE =
       "this node is short of memory for its clients; nothing is stored, try again later";
@@ -47,11 +52,14 @@ final class PublishReservation {
    */
   void expect(Unfinished arriving, boolean isNewcomer) throws ProtocolException {
     publish = arriving;
-    long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), arriving.messages());
+    long messages = weighted(arriving.messages(), arriving.prefix());
+    long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), messages);
     if (bytes <= ClientMemory.SHORT_BYTES) {
       end();
-    } else if (arriving.messages() > ClientMemory.PUBLISH_MESSAGES_MAX) {
-      throw refusal(ClientMemory.TOO_MANY_MESSAGES);
+    } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
+      String weight = "; a message with headers counts as " + HEADERS_WEIGHT;
+      throw refusal(
+          ClientMemory.TOO_MANY_MESSAGES + (messages > arriving.messages() ? weight : ""));
     } else if (place != null) {
       require(place.covers(bytes)); // it is larger than first announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
@@ -65,6 +73,22 @@ final class PublishReservation {
       require(!memory.publishes().refuses(bytes) && !(isNewcomer && memory.isHalfFull()));
       place = memory.publishes().enter(bytes, () -> {}); // seen at the next turn
     }
+  }
+
+  /**
+   * Checks a publish that has arrived in one chunk, and so has no reservation.
+   *
+   * @throws ProtocolException if it is large, and memory is overdrawn
+   */
+  static void checkUnreserved(Publish whole, ClientMemory memory) throws ProtocolException {
+    long bytes = ClientMemory.ofPublish(whole.bodyBytes(), weighted(whole.count(), whole.prefix()));
+    if (bytes > ClientMemory.SHORT_BYTES && memory.isOverdrawn()) {
+      throw new ProtocolException(whole.kind().failure(), whole.word() + " failed: " + SHORTAGE);
+    }
+  }
+
+  private static long weighted(long messages, BodyPrefix prefix) {
+    return prefix == BodyPrefix.NOTHING ? messages : messages * HEADERS_WEIGHT;
   }
 
   /** Whether the next part of it may be read. */

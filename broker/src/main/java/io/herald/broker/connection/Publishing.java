@@ -49,6 +49,9 @@ final class Publishing {
   /** Limit of published bytes without an answer; beyond it, the socket is not read. */
   private static final int UNANSWERED_BYTES_MAX = 1 << 20;
 
+  /** Estimated memory of an append beside its messages, here and in the partition. */
+  private static final int APPEND_BYTES = 512;
+
   /**
    * Turns after which a publish is refused whose partition is unavailable, if another publish key
    * would lead to another one. Longer than a partition takes to move, or to be replaced.
@@ -87,6 +90,7 @@ final class Publishing {
   private final Map<Destination, Route> routes = new HashMap<>();
   private long lastToken;
   private long unansweredBytes;
+  private long collectedBytes; // what the collectors will add to that
   private int outdatedRoutes;
 
   /** The event that the held command waits for. */
@@ -177,7 +181,14 @@ final class Publishing {
       collector.deferNext(command.delayMillis());
     }
     command.forEachBody(collector);
+    collectedBytes += sizeBytes(command) + (first == 0 ? APPEND_BYTES : 0);
     answer(command, collector, first);
+  }
+
+  private static long sizeBytes(Publish command) {
+    return (long) command.count() * MessageFrame.HEADER_BYTES
+        + command.bodyBytes()
+        + command.headers().sizeBytes();
   }
 
   /**
@@ -293,15 +304,17 @@ final class Publishing {
               collector.destination, destination -> new Route(destination, collector.partition));
       route.unanswered++;
       unanswered.put(append.token(), new Unanswered(route, collector.ticket, append));
-      unansweredBytes += append.sizeBytes();
+      unansweredBytes += append.sizeBytes() + APPEND_BYTES;
       route.partition.tell(append);
       stats.published(collector.destination.topic(), collector.count);
     }
     collectors.clear();
+    collectedBytes = 0;
   }
 
+  /** Estimated memory of all publishes that have been accepted and not answered. */
   long unansweredBytes() {
-    return unansweredBytes;
+    return unansweredBytes + collectedBytes + (held == null ? 0 : sizeBytes(held));
   }
 
   /** Whether too much is unanswered, so that the socket must not be read. */
@@ -327,6 +340,24 @@ final class Publishing {
     return held == null;
   }
 
+  /** Handles an answer after the connection has ended: nothing is sent again. */
+  void forget(AppendReply reply) {
+    Unanswered answered = unanswered.get(reply.token());
+    if (answered != null) {
+      settle(answered, reply);
+    }
+  }
+
+  /** Drops the held command, because the connection has ended. */
+  void ended() {
+    held = null;
+    for (Unanswered waiting : List.copyOf(unanswered.values())) {
+      if (waiting.needsResend) {
+        settle(waiting, new AppendReply.TopicGone(waiting.append.token()));
+      }
+    }
+  }
+
   void replied(AppendReply reply) {
     Unanswered answered = unanswered.get(reply.token());
     if (answered == null) {
@@ -348,7 +379,7 @@ final class Publishing {
 
   private void settle(Unanswered answered, AppendReply reply) {
     unanswered.remove(reply.token());
-    unansweredBytes -= answered.append.sizeBytes();
+    unansweredBytes -= answered.append.sizeBytes() + APPEND_BYTES;
     Route route = answered.route;
     route.toResend -= answered.needsResend ? 1 : 0;
     if (--route.unanswered == 0) {

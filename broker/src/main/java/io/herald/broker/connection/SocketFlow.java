@@ -13,6 +13,7 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.protocol.frame.FrameEncoder;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -76,13 +77,6 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
    */
   private static final long SWITCH_MILLIS = 10;
 
-  /**
-   * Bytes of input that a connection may have without having requested them, even if memory is
-   * short. One read can return many TLS records or much that was compressed. There are more if a
-   * client hangs up before all its publishes could be read.
-   */
-  private static final int UNREQUESTED_MAX = 1 << 20;
-
   private static final String BRIDGE = "bridge";
 
   /** Sent through each new layer. */
@@ -126,7 +120,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     return buffers;
   }
 
-  /** Reads small chunks while client memory is half full, because many clients may have to wait. */
+  /**
+   * Reads small chunks while client memory is half full, because many clients may have to wait. The
+   * same with very many connections: with io_uring, even an idle one holds a buffer for its read.
+   */
   private static final class SparingHandle extends DelegatingHandle implements ExtendedHandle {
     private final ExtendedHandle usual;
 
@@ -142,8 +139,11 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
 
     @Override
     public int guess() {
-      return ClientMemory.ofThisProcess().isHalfFull()
-          ? Math.min(RECEIVE_BYTES_SHORT, usual.guess())
+      if (ClientMemory.ofThisProcess().isHalfFull()) {
+        return Math.min(RECEIVE_BYTES_SHORT, usual.guess());
+      }
+      return HeapBudget.CONNECTIONS.borrowedBytes() > 0
+          ? Math.min(ConnectionMemory.CONNECTION_BYTES, usual.guess())
           : usual.guess();
     }
 
@@ -194,6 +194,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     /** Passes input on. Like a socket, it reports the end of the input only to a reader. */
     private void pushInput() {
       arrivalAnnounced = false;
+      if (!channel.isActive()) {
+        pullIfWritable();
+      }
       if (bridge.arrived.isEmpty() && !channel.isActive()) {
         completeStage();
       } else if (isAvailable(fromSocket)) {
@@ -233,8 +236,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
     }
 
+    /** A closed socket drops its output, or the connection would wait for it with unread input. */
     private void pullIfWritable() {
-      if (!closing && channel.isWritable() && !hasBeenPulled(toSocket) && !isClosed(toSocket)) {
+      boolean takesOutput = channel.isWritable() || !channel.isActive();
+      if (!closing && takesOutput && !hasBeenPulled(toSocket) && !isClosed(toSocket)) {
         pull(toSocket);
       }
     }
@@ -262,7 +267,14 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     @Override
     public void onPush() {
       Output write = grab(toSocket);
-      if (write instanceof Bytes output) {
+      if (!channel.isActive() && write instanceof Bytes dropped) {
+        dropped.bytes().release();
+        pullIfWritable();
+        return;
+      } else if (!channel.isActive()) {
+        completeStage(); // the rest of the input needs layers that cannot be added any more
+        return;
+      } else if (write instanceof Bytes output) {
         greet();
         channel.write(output.bytes(), channel.voidPromise());
       } else {
@@ -393,8 +405,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
           logic.greet();
         }
         arrived.addLast(chunk);
+        long waitingBytes = arrivedBytes;
         count(chunk.readableBytes());
-        if (arrivedBytes > UNREQUESTED_MAX && memory.isHalfFull()) {
+        if (memory.refusesUnrequested(waitingBytes, chunk.readableBytes())) {
           stop();
           context.close();
         }

@@ -15,6 +15,7 @@ import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.config.ClientMemory;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
@@ -184,10 +185,34 @@ public final class Subscription {
     return unacknowledgedBytes > UNACKNOWLEDGED_BYTES_MAX;
   }
 
+  /** Estimated memory of the commands that the channels may not have executed yet. */
+  long unacknowledgedBytes() {
+    return unacknowledgedBytes;
+  }
+
+  /** Whether executed commands may be charged to {@link ClientMemory}, for lack of an answer. */
+  private boolean needsAnswers() {
+    return unrequestedBytes >= ClientMemory.SHORT_BYTES;
+  }
+
+  /** Makes the next {@link #send} ask the channels to acknowledge all commands. */
+  void requestAnswers() {
+    for (Link link : links) {
+      if (link != null && link.unrequestedBytes > 0) {
+        shares.requestAnswer(link.partition);
+      }
+    }
+  }
+
   private void countUnacknowledged(Link link, long bytes) {
     link.unrequestedBytes += bytes;
     unrequestedBytes += bytes;
     unacknowledgedBytes += bytes;
+  }
+
+  /** Handles an answer after the connection has ended. */
+  void acknowledged(int partition) {
+    acknowledged(link(partition));
   }
 
   private void acknowledged(Link link) {
@@ -380,12 +405,15 @@ public final class Subscription {
 
   /** Whether {@link #turn} must be called after the current turn. */
   boolean needsTurn() {
-    return retryInTurns > 0 || shares.needsTurn();
+    return retryInTurns > 0 || shares.needsTurn() || needsAnswers();
   }
 
   /** Ends a turn of {@link ReadyShares}, and retries subscriptions that are due. */
   void turn() {
     shares.turn();
+    if (needsAnswers()) {
+      requestAnswers();
+    }
     if (retryInTurns > 0 && --retryInTurns == 0 && !isStopped) {
       for (Link link : links) {
         if (link != null && link.channel == null) {
@@ -402,11 +430,10 @@ public final class Subscription {
       shares.ready(nextReadyCount);
       nextReadyCount = NO_READY_COUNT;
     }
-    boolean needsAnswers = unrequestedBytes > UNREQUESTED_BYTES_MAX;
+    if (unrequestedBytes > UNREQUESTED_BYTES_MAX) {
+      requestAnswers();
+    }
     for (Link link : links) {
-      if (needsAnswers && link != null && link.unrequestedBytes > 0) {
-        shares.requestAnswer(link.partition);
-      }
       if (link != null && link.settlement.size() > 0) {
         if (link.isSettling) {
           shares.settling(link.partition);

@@ -133,8 +133,12 @@ public final class TcpListener {
       }
       budget.add(CONNECTION_BYTES); // in place of the one that is closing
     }
-    socket.closeFuture().addListener(closed -> budget.add(-CONNECTION_BYTES));
     return true;
+  }
+
+  /** Releases what {@link #fits} has reserved. The stream may end before its socket, or after. */
+  private static void releaseWhenClosed(Channel socket) {
+    socket.closeFuture().addListener(closed -> HeapBudget.CONNECTIONS.add(-CONNECTION_BYTES));
   }
 
   /** Closes a connection without a command, because another one needs its place. */
@@ -163,7 +167,12 @@ public final class TcpListener {
     EventLoop loop = socket.eventLoop();
     ConnectionStage stage =
         new ConnectionStage(
-            context, context.connections().nextId(), Listening.peer(socket), socket, commanded);
+            context,
+            context.connections().nextId(),
+            Listening.peer(socket),
+            socket,
+            commanded,
+            () -> releaseWhenClosed(socket));
     return Flow.fromGraph(new SocketFlow(socket, context.connections().memory()))
         .join(Flow.fromGraph(stage))
         .withAttributes(ActorAttributes.dispatcher(EventLoops.dispatcher(loops.indexOf(loop))));

@@ -156,7 +156,7 @@ public record DeflateLayer(int level) implements TransportLayer {
         output.release();
         return false;
       }
-      output.writerIndex(count);
+      output.writerIndex(count).capacity(count); // the socket counts only readable bytes
       context.write(output, context.voidPromise());
       return count == BUFFER_BYTES;
     }

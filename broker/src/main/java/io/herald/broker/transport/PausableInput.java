@@ -1,5 +1,6 @@
 package io.herald.broker.transport;
 
+import io.herald.config.ClientMemory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -14,6 +15,10 @@ import java.util.Deque;
  */
 abstract class PausableInput extends ChannelDuplexHandler {
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
+  private final ClientMemory memory = ClientMemory.ofThisProcess();
+  private boolean isRefused; // for good, because later input would follow a gap
+  private long waitingBytes;
+  private long countedBytes; // see ClientMemory.recount
   private boolean wanted;
 
   /** The event for the end of the input, which is passed on after all waiting input; else null. */
@@ -24,7 +29,20 @@ abstract class PausableInput extends ChannelDuplexHandler {
 
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
-    waiting.addLast((ByteBuf) message);
+    ByteBuf chunk = (ByteBuf) message;
+    isRefused = isRefused || memory.refusesUnrequested(waitingBytes, chunk.readableBytes());
+    if (isRefused) {
+      chunk.release();
+      var unused = context.close();
+    } else {
+      waiting.addLast(chunk);
+      count(waitingBytes + chunk.readableBytes());
+    }
+  }
+
+  private void count(long bytes) {
+    waitingBytes = bytes;
+    countedBytes = memory.recount(countedBytes, bytes);
   }
 
   @Override
@@ -54,6 +72,7 @@ abstract class PausableInput extends ChannelDuplexHandler {
 
   private void serve(ChannelHandlerContext context) {
     ByteBuf piece = next(context, waiting);
+    count(waiting.stream().mapToLong(ByteBuf::readableBytes).sum());
     if (piece != null) {
       wanted = false; // before the call, because it may request the next read
       context.fireChannelRead(piece);
@@ -71,5 +90,6 @@ abstract class PausableInput extends ChannelDuplexHandler {
   public void handlerRemoved(ChannelHandlerContext context) {
     waiting.forEach(ByteBuf::release);
     waiting.clear();
+    count(0);
   }
 }

@@ -73,6 +73,7 @@ class ConnectionSessionTest {
     client.send(identifyWithFilter(2, "\\\\pL".repeat(3)), "SUB wide ch\n");
     assertThat(HeapBudget.CONNECTIONS.bytes() - before).isGreaterThan(100 * 11_000);
     client.session.ended();
+    client.session.release();
     assertThat(HeapBudget.CONNECTIONS.bytes()).isLessThanOrEqualTo(before);
   }
 
@@ -86,6 +87,7 @@ class ConnectionSessionTest {
     assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
     assertThat(client.session.isClosing()).isTrue();
     client.session.ended();
+    client.session.release();
   }
 
   @Test

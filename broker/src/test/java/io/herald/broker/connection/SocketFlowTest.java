@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.stream.javadsl.Flow;
+import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.config.ClientMemory;
@@ -61,6 +62,36 @@ class SocketFlowTest {
     var unused = memory.recount(0, memory.bytesMax());
     receiveRecords();
     assertTrue(channel.isOpen());
+  }
+
+  @Test
+  void aConnectionIsClosedForLittleUnrequestedInputIfMemoryIsOverdrawn() {
+    var unused = memory.recount(0, 2 * memory.bytesMax());
+    for (int n = 0; n < RECORDS && channel.isOpen(); n++) {
+      channel.writeInbound(Unpooled.wrappedBuffer(new byte[RECORD_BYTES]));
+    }
+    assertFalse(channel.isOpen());
+  }
+
+  @Test
+  void aClosedSocketDropsItsOutput() throws Exception {
+    receiveRecords();
+    channel.close().sync();
+    ActorTestKit kit = ActorTestKit.create();
+    try {
+      ByteBuf reply = Unpooled.wrappedBuffer(new byte[1]).retain(RECORDS - 1);
+      var unused =
+          Source.<SocketFlow.Output>repeat(new SocketFlow.Bytes(reply))
+              .take(RECORDS)
+              .watchTermination(Keep.right())
+              .via(Flow.fromGraph(flow))
+              .to(Sink.never())
+              .run(kit.system())
+              .toCompletableFuture()
+              .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+    } finally {
+      kit.shutdownTestKit();
+    }
   }
 
   @Test

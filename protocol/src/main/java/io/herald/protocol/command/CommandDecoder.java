@@ -67,7 +67,7 @@ public final class CommandDecoder {
    * @param bodyBytes the size of its body, as far as it is known
    */
   public record Unfinished(
-      String command, Kind kind, TopicName topic, int bodyBytes, int messages) {}
+      String command, Kind kind, TopicName topic, BodyPrefix prefix, int bodyBytes, int messages) {}
 
   /** Largest body of IDENTIFY and AUTH, which strangers may send. In nsqd it is that of PUB. */
   public static final int INTRODUCTION_BYTES_MAX = 64 << 10;
@@ -386,7 +386,8 @@ public final class CommandDecoder {
           ErrorCode.E_BAD_MESSAGE, word + " message too big " + size + " > " + bytesMax);
     }
     boolean isWhole = input.has(bodyAt + 4, size);
-    unfinished = isWhole ? null : new Unfinished(word.name(), word.kind, lastTopic, size, 1);
+    unfinished =
+        isWhole ? null : new Unfinished(word.name(), word.kind, lastTopic, word.prefix, size, 1);
     return isWhole;
   }
 
@@ -398,7 +399,8 @@ public final class CommandDecoder {
     boolean isWhole = mpubScan.advance(input, bodyAt + 4, limits, word.prefix);
     if (!isWhole && mpubScan.count > 0) {
       int bytes = Math.max(bodySize, mpubScan.neededBytes);
-      unfinished = new Unfinished(word.name(), word.kind, lastTopic, bytes, mpubScan.count);
+      unfinished =
+          new Unfinished(word.name(), word.kind, lastTopic, word.prefix, bytes, mpubScan.count);
     }
     return isWhole;
   }
