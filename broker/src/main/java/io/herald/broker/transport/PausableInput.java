@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.handler.codec.compression.DecompressionException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
@@ -52,10 +53,21 @@ abstract class PausableInput extends ChannelDuplexHandler {
     }
   }
 
+  /** Each piece is a task of its own, so that highly compressed input does not hold the loop. */
   @Override
   public void read(ChannelHandlerContext context) {
     wanted = true;
-    serve(context);
+    context.executor().execute(() -> serveIfWanted(context));
+  }
+
+  private void serveIfWanted(ChannelHandlerContext context) {
+    try {
+      if (wanted && !context.isRemoved()) {
+        serve(context);
+      }
+    } catch (DecompressionException broken) {
+      context.fireExceptionCaught(broken);
+    }
   }
 
   @Override

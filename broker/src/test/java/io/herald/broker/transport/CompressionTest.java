@@ -70,6 +70,29 @@ class CompressionTest {
   }
 
   @Test
+  void otherTasksRunBetweenThePiecesOfABomb() {
+    ChannelDuplexHandler eager =
+        new ChannelDuplexHandler() {
+          @Override
+          public void channelRead(ChannelHandlerContext context, Object piece) {
+            context.fireChannelRead(piece).read();
+          }
+        };
+    server.pipeline().addLast("eager", eager).addLast("end", receiver);
+    new DeflateLayer(6).addTo(server.pipeline(), "eager");
+    server.config().setAutoRead(false);
+    int size = 20 * PIECE_BYTES_MAX;
+    server.writeInbound(Unpooled.wrappedBuffer(bomb(size)));
+    List<Integer> receivedBeforeTask = new ArrayList<>();
+    server.eventLoop().execute(server::read);
+    server.eventLoop().execute(() -> receivedBeforeTask.add(receiver.received.size()));
+    server.runPendingTasks();
+    assertThat(receivedBeforeTask.get(0)).isLessThanOrEqualTo(PIECE_BYTES_MAX);
+    assertThat(receiver.received.size()).isEqualTo(size);
+    server.finishAndReleaseAll();
+  }
+
+  @Test
   void aSnappyChunkThatCannotBeIsNotWaitedFor() {
     new SnappyLayer().addTo(server.pipeline().addLast("end", receiver), "end");
     server.config().setAutoRead(false);
