@@ -102,6 +102,7 @@ final class PartitionLog {
   private final EventWriter writer; // null: the store has none
 
   // Derived from the settings and the manifest when these change, because every batch needs them.
+  private long nodeSegmentBytes;
   private long segmentBytesMax;
   private long limitBytes; // at which the partition is full
   private long sealedBytes;
@@ -176,9 +177,8 @@ final class PartitionLog {
   void configure(TopicSettings topic) {
     Retention retention = Retention.of(shared.store(), topic);
     cleaner.configure(retention);
-    segmentBytesMax =
-        retention.segmentBytesMax(
-            Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax()));
+    nodeSegmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
+    segmentBytesMax = retention.segmentBytesMax(nodeSegmentBytes);
     limitBytes = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
   }
 
@@ -574,10 +574,18 @@ final class PartitionLog {
     }
     cache.add(batch);
     lastWrittenMillis = NodeClock.monotonicMillis();
-    if (!isEphemeral && state.bytes() >= segmentBytesMax) {
+    if (!isEphemeral && state.bytes() >= segmentBytesMax && !isSmallForBacklog(state)) {
       roll();
     }
     return batch;
+  }
+
+  /**
+   * Segments grow with a backlog that exceeds the retention size. Each takes heap and files, and a
+   * tiny {@code retention-bytes} would otherwise make one for every publish.
+   */
+  private boolean isSmallForBacklog(SegmentState open) {
+    return open.bytes() < Math.min(nodeSegmentBytes, Math.min(sealedBytes, limitBytes) / 8);
   }
 
   private boolean takesExtraSnapshot() {

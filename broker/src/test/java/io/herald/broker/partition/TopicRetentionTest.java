@@ -231,6 +231,21 @@ class TopicRetentionTest {
   }
 
   @Test
+  void aTinyRetentionSizeDoesNotMakeASegmentOfEveryPublish() {
+    world.open("c");
+    configure("retention-bytes", "1");
+    for (int n = 0; n < 100; n++) {
+      world.expectAppended(world.append(0, List.of("x")));
+    }
+    try (Stream<Path> logs = Files.list(directory.resolve("journal"))) {
+      assertThat(logs.filter(log -> log.getFileName().toString().contains("segment")))
+          .hasSizeBetween(2, 40);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
   void aFullTopicRefusesWithItsNameItsLimitAndItsBytes() {
     world.open("c");
     publish(0, 100);
