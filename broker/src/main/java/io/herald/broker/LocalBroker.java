@@ -30,6 +30,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.HistorySampler;
 import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.TopicStats;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
@@ -420,8 +421,10 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<List<Received>> receive(ReceiveRequest request) {
     CompletableFuture<List<Received>> answer = new CompletableFuture<>();
+    TopicStats topic = stats.topics().get(request.topic());
+    int partitions = topic == null ? 0 : topic.partitionCount();
     Behavior<Object> consumer =
-        PolledConsumer.create(settings.broker(), connections, topics, request, answer);
+        PolledConsumer.create(settings.broker(), connections, topics, request, partitions, answer);
     system.systemActorOf(consumer, "herald-polled-" + UUID.randomUUID(), ON_LOOP);
     return answer;
   }

@@ -90,7 +90,12 @@ record ChannelRoutes(Broker broker) {
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
             body ->
-                seek(exchange, SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8))))
+                exchange.holding(
+                    exchange.fanOutBytes(),
+                    () ->
+                        seek(
+                            exchange,
+                            SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8)))))
         .thenApplyAsync(Answer::json, exchange.runtime().executor());
   }
 

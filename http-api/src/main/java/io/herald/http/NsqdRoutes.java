@@ -20,6 +20,7 @@ import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.TopicStats;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
@@ -62,6 +63,15 @@ public final class NsqdRoutes implements HttpSite {
 
   /** Each takes about 4 MiB, and keeps deleted files on the disk. */
   private static final int BACKUPS_MAX = 4;
+
+  /**
+   * Heap for a request to one partition or to one channel in it, for the answer, and for the
+   * retries that a busy broker adds.
+   */
+  private static final long ASK_BYTES = 4096;
+
+  /** Up to this many partitions and channels, the limit of connections bounds the memory. */
+  private static final long ASKED_UNCHARGED_MAX = 32;
 
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
   private static final String TOPIC_IS_SHARED =
@@ -107,7 +117,7 @@ public final class NsqdRoutes implements HttpSite {
         new MetricsRoute(runtime, broker, new NodeMetrics(broker, status::cluster), isPerTopic);
     ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
-        new RouteTable(runtime, gate)
+        new RouteTable(runtime, gate, this::fanOutBytes)
             .addNow("GET", "/info", READ_ANY, exchange -> info())
             .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
             .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
@@ -154,6 +164,13 @@ public final class NsqdRoutes implements HttpSite {
   @Override
   public Optional<FastPath> fastPath() {
     return fastPath;
+  }
+
+  private long fanOutBytes(String name) {
+    TopicStats topic =
+        TopicName.isValid(name) ? broker.stats().topics().get(new TopicName(name)) : null;
+    long asked = topic == null ? 0 : topic.partitionCount() * (1L + topic.channels().size());
+    return asked > ASKED_UNCHARGED_MAX ? asked * ASK_BYTES : 0;
   }
 
   private record Audit(List<AuditLog.Entry> changes) {}

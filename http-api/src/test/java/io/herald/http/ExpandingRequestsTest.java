@@ -2,7 +2,9 @@ package io.herald.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.stats.TopicStats;
 import io.herald.config.ClientMemory;
+import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -41,6 +43,15 @@ class ExpandingRequestsTest {
   @ValueSource(booleans = {false, true})
   void aRedriveWaitsForMemory(boolean isDryRun) throws Exception {
     expectToWait("/channel/redrive?topic=t&channel=c&dry_run=" + isDryRun, "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"/topic/pause", "/channel/empty", "/channel/setoffset", "/channel/config"})
+  void aRequestToManyPartitionsWaitsForMemory(String path) throws Exception {
+    TopicStats wide = node.broker.stats().topic(new TopicName("wide"));
+    IntStream.range(0, 64).forEach(wide::partition);
+    expectToWait(path + "?topic=wide&channel=c", "");
   }
 
   private static void expectToWait(String target, String body) throws Exception {

@@ -171,6 +171,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final ReceiveRequest request;
   private CompletableFuture<List<Received>> answer;
   private final long id;
+  private final int partitions;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // while it receives
   private final List<Received> messages = new ArrayList<>();
@@ -185,8 +186,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       Connections connections,
       ActorRef<Topics.Command> topics,
       ReceiveRequest request,
+      int partitions,
+      long countedBytes,
       CompletableFuture<List<Received>> answer) {
     super(context);
+    this.partitions = partitions;
+    this.countedBytes = countedBytes;
     this.timers = timers;
     this.connections = connections;
     this.request = request;
@@ -223,6 +228,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /**
    * Creates the consumer for one request.
    *
+   * @param partitions of the topic, as far as known. They are charged at once, because many more
+   *     requests can arrive before the first has subscribed
    * @param answer receives the messages, or none if there are none in time; fails with a {@link
    *     BrokerException}. If it is cancelled, the channel gets its messages back
    * @throws BrokerException if it asks for too long a timeout, or the node is short of memory
@@ -232,6 +239,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       Connections connections,
       ActorRef<Topics.Command> topics,
       ReceiveRequest request,
+      int partitions,
       CompletableFuture<List<Received>> answer) {
     ReceiveRequest allowed = request.within(settings);
     if (connections.memory().isShort()) {
@@ -239,6 +247,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           Reason.TOO_MANY_CONSUMERS,
           "this node is short of memory for its clients; finish some messages first");
     }
+    long counted = connections.memory().recount(0, heldBytes(partitions));
     // Akka keeps this function as long as the actor lives, and must not keep the messages.
     var handOver = new AtomicReference<>(answer);
     return Behaviors.setup(
@@ -246,7 +255,14 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
             Behaviors.withTimers(
                 timers ->
                     new PolledConsumer(
-                        context, timers, connections, topics, allowed, handOver.getAndSet(null))));
+                        context,
+                        timers,
+                        connections,
+                        topics,
+                        allowed,
+                        partitions,
+                        counted,
+                        handOver.getAndSet(null))));
   }
 
   @Override
@@ -318,8 +334,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private void count() {
-    long linkBytes = (long) links.size() * ConnectionMemory.PARTITION_BYTES;
-    count(HELD_BYTES + linkBytes + COPIES * messageBytes);
+    int linked = Math.max(links.size(), phase == Phase.RECEIVING ? partitions : 0);
+    count(heldBytes(linked) + COPIES * messageBytes);
+  }
+
+  private static long heldBytes(int partitions) {
+    return HELD_BYTES + (long) partitions * ConnectionMemory.PARTITION_BYTES;
   }
 
   private void count(long heldBytes) {

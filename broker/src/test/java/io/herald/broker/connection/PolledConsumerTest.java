@@ -21,6 +21,7 @@ import io.herald.config.ClientMemory;
 import io.herald.config.Settings;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -55,7 +56,20 @@ class PolledConsumerTest {
             responded);
     return kit.spawn(
         PolledConsumer.create(
-            Settings.defaults().broker(), new Connections(memory), topics.ref(), request, answer));
+            Settings.defaults().broker(),
+            new Connections(memory),
+            topics.ref(),
+            request,
+            64,
+            answer));
+  }
+
+  @Test
+  void partitionsAreChargedBeforeTheyAreSubscribed() {
+    ActorRef<Object> consumer = spawn();
+    assertThat(memory.bytes()).isGreaterThan(64 * ConnectionMemory.PARTITION_BYTES);
+    kit.stop(consumer);
+    Await.until("the memory is released", () -> memory.bytes() == 0);
   }
 
   @Test

@@ -69,6 +69,11 @@ public enum Access {
     };
   }
 
+  /** Whether a route may fan out to all partitions. Consumers are charged by the broker instead. */
+  boolean mayAskAllPartitions() {
+    return this == READ_TOPIC || this == SEARCH_TOPIC || this == ADMIN_TOPIC;
+  }
+
   /** Whether granted requests are audited, too. */
   boolean isAudited() {
     return role == Role.ADMIN;

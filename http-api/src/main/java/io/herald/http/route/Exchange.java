@@ -61,6 +61,8 @@ public final class Exchange {
   private QueryParameters query;
   private boolean bodyTaken;
   private boolean hasReserved;
+  private boolean isHolding; // memory from the line of answers
+  private long fanOutBytes;
   private Caller caller;
   private String remark = "";
   private Function<HttpError, HttpResponse> form = Answer::error;
@@ -112,6 +114,15 @@ public final class Exchange {
 
   public String remark() {
     return remark;
+  }
+
+  void fanOutBytes(long bytes) {
+    fanOutBytes = bytes;
+  }
+
+  /** The heap for asking all partitions and channels of the request's topic; 0 if it asks none. */
+  public long fanOutBytes() {
+    return fanOutBytes;
   }
 
   public String parameter() {
@@ -268,6 +279,7 @@ public final class Exchange {
       throw HttpError.shortOfMemory();
     }
     hasReserved = true;
+    isHolding |= bytes > ClientMemory.SHORT_BYTES && line.equals(runtime.memory().answers());
     CompletableFuture<T> answer = new CompletableFuture<>();
     AtomicBoolean isWaiting = new AtomicBoolean(true);
     var unused =
@@ -302,7 +314,7 @@ public final class Exchange {
     if (bytes <= ClientMemory.SHORT_BYTES) {
       return work.get();
     }
-    if (request.getAttribute(BODY_MEMORY).isEmpty()) {
+    if (!isHolding && request.getAttribute(BODY_MEMORY).isEmpty()) {
       return spend(runtime.memory().answers(), bytes, place -> work.get());
     }
     HeapBudget budget = runtime.memory().budget();

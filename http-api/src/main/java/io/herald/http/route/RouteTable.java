@@ -26,6 +26,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -86,12 +87,12 @@ public class RouteTable implements HttpSite {
     /** Handles a query once memory for its answer is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
       if (!isQuestion(exchange)) {
-        return handler.handle(exchange);
+        return exchange.holding(exchange.fanOutBytes(), () -> handler.handle(exchange));
       }
       return exchange
           .spend(
               exchange.runtime().memory().answers(),
-              wanted.get(),
+              Math.max(wanted.get(), exchange.fanOutBytes()),
               place -> handler.handle(exchange))
           .thenApply(
               answer -> {
@@ -111,7 +112,21 @@ public class RouteTable implements HttpSite {
   private final HttpGate gate;
   private final Map<String, Map<String, Route>> byPath = new HashMap<>();
 
+  private final ToLongFunction<String> fanOutBytes;
+
+  /** Creates a table whose routes ask no partitions. */
   public RouteTable(HttpRuntime runtime, HttpGate gate) {
+    this(runtime, gate, topic -> 0);
+  }
+
+  /**
+   * Creates a table whose queries and changes of a topic wait for memory.
+   *
+   * @param fanOutBytes the heap for asking all partitions and channels of the topic with this name,
+   *     which may be invalid
+   */
+  public RouteTable(HttpRuntime runtime, HttpGate gate, ToLongFunction<String> fanOutBytes) {
+    this.fanOutBytes = fanOutBytes;
     this.runtime = runtime;
     this.gate = gate;
   }
@@ -174,7 +189,9 @@ public class RouteTable implements HttpSite {
                     .thenCompose(
                         body -> {
                           authorize(exchange, others, body);
-                          return action.apply(exchange, body);
+                          return exchange.holding(
+                              exchange.fanOutBytes(),
+                              () -> action.apply(exchange, body).thenApply(Object.class::cast));
                         }));
     return add(method, path, new Route(access, handler, true, true, others));
   }
@@ -295,6 +312,9 @@ public class RouteTable implements HttpSite {
     if (route == null) {
       HttpResponse answer = unrouted(exchange, patternOf(exchange.path()));
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
+    }
+    if (route.access.mayAskAllPartitions()) {
+      exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange.queryOrEmpty("topic")));
     }
     if (!route.readsBody) {
       return run(any -> exchange.drain().thenCompose(done -> route.answer(any)), exchange)
