@@ -57,6 +57,7 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
           exchange.chargeStream(bytes);
+          exchange.onDisconnect(page::discard); // the charge ends at once, the stream only later
           return CompletableFuture.completedFuture(response(page));
         });
   }

@@ -48,6 +48,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -72,6 +73,9 @@ public final class NsqdRoutes implements HttpSite {
 
   /** Up to this many partitions and channels, the limit of connections bounds the memory. */
   private static final long ASKED_UNCHARGED_MAX = 32;
+
+  /** Heap for one topic or channel in /stats, while the answer is built. */
+  private static final long STATS_LINE_BYTES = 2048;
 
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
   private static final String TOPIC_IS_SHARED =
@@ -166,10 +170,20 @@ public final class NsqdRoutes implements HttpSite {
     return fastPath;
   }
 
-  private long fanOutBytes(String name) {
-    TopicStats topic =
-        TopicName.isValid(name) ? broker.stats().topics().get(new TopicName(name)) : null;
-    long asked = topic == null ? 0 : topic.partitionCount() * (1L + topic.channels().size());
+  private long fanOutBytes(Exchange exchange) {
+    String name = exchange.queryOrEmpty("topic");
+    Map<TopicName, TopicStats> topics = broker.stats().topics();
+    if (name.isEmpty() && exchange.path().equals("/stats")) {
+      // Earlier answers are no estimate for the first burst of requests.
+      long lines = topics.values().stream().mapToLong(each -> 1L + each.channels().size()).sum();
+      return lines > ASKED_UNCHARGED_MAX ? lines * STATS_LINE_BYTES : 0;
+    }
+    TopicStats topic = TopicName.isValid(name) ? topics.get(new TopicName(name)) : null;
+    if (topic == null) {
+      return 0;
+    }
+    int partitions = exchange.path().equals("/stats") ? 1 : topic.partitionCount();
+    long asked = partitions * (1L + topic.channels().size());
     return asked > ASKED_UNCHARGED_MAX ? asked * ASK_BYTES : 0;
   }
 

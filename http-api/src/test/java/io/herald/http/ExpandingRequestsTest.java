@@ -8,8 +8,10 @@ import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -54,17 +56,27 @@ class ExpandingRequestsTest {
     expectToWait(path + "?topic=wide&channel=c", "");
   }
 
+  @Test
+  void theFirstStatsOfManyTopicsWaitForMemory() throws Exception {
+    IntStream.range(0, 40).forEach(i -> node.broker.stats().topic(new TopicName("t" + i)));
+    expectToWait(() -> node.probe().get("/stats").text());
+  }
+
   private static void expectToWait(String target, String body) throws Exception {
+    expectToWait(() -> node.probe().post(target, body).text());
+  }
+
+  private static void expectToWait(Supplier<String> request) throws Exception {
     ClientMemory memory = node.runtime.memory();
     long others = memory.bytesMax() / 4 * 3;
     memory.budget().add(others);
-    var reply = CompletableFuture.supplyAsync(() -> node.probe().post(target, body));
+    var reply = CompletableFuture.supplyAsync(request);
     try {
       Await.until("it waits", () -> memory.answers().waiting() == 1);
     } finally {
       memory.budget().add(-others);
     }
-    assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS).text())
+    assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
         .doesNotContain("short of memory");
     Await.until("its memory is released", () -> memory.bytes() == 0);
   }

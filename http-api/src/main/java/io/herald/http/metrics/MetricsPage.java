@@ -333,6 +333,11 @@ public final class MetricsPage implements Iterator<byte[]> {
         : FORMATS.getPrometheusTextFormatWriter();
   }
 
+  /** Frees the counters of a page that nobody will read. Can be called on any thread. */
+  public synchronized void discard() {
+    sections.clear();
+  }
+
   @Override
   public boolean hasNext() {
     return !isOver;
@@ -340,7 +345,7 @@ public final class MetricsPage implements Iterator<byte[]> {
 
   /** The next piece of the text, of about 100 KB unless it is the last one. */
   @Override
-  public byte[] next() {
+  public synchronized byte[] next() {
     if (sections.isEmpty()) { // the node comes last, because that ends with OpenMetrics' end mark
       isOver = true;
       return node.write(format(), detail != Detail.NSQ_EXPORTER);

@@ -71,7 +71,10 @@ public enum Access {
 
   /** Whether a route may fan out to all partitions. Consumers are charged by the broker instead. */
   boolean mayAskAllPartitions() {
-    return this == READ_TOPIC || this == SEARCH_TOPIC || this == ADMIN_TOPIC;
+    return this == READ_OWN_TOPICS
+        || this == READ_TOPIC
+        || this == SEARCH_TOPIC
+        || this == ADMIN_TOPIC;
   }
 
   /** Whether granted requests are audited, too. */

@@ -112,20 +112,19 @@ public class RouteTable implements HttpSite {
   private final HttpGate gate;
   private final Map<String, Map<String, Route>> byPath = new HashMap<>();
 
-  private final ToLongFunction<String> fanOutBytes;
+  private final ToLongFunction<Exchange> fanOutBytes;
 
   /** Creates a table whose routes ask no partitions. */
   public RouteTable(HttpRuntime runtime, HttpGate gate) {
-    this(runtime, gate, topic -> 0);
+    this(runtime, gate, exchange -> 0);
   }
 
   /**
    * Creates a table whose queries and changes of a topic wait for memory.
    *
-   * @param fanOutBytes the heap for asking all partitions and channels of the topic with this name,
-   *     which may be invalid
+   * @param fanOutBytes the heap for the partitions and channels that a request concerns
    */
-  public RouteTable(HttpRuntime runtime, HttpGate gate, ToLongFunction<String> fanOutBytes) {
+  public RouteTable(HttpRuntime runtime, HttpGate gate, ToLongFunction<Exchange> fanOutBytes) {
     this.fanOutBytes = fanOutBytes;
     this.runtime = runtime;
     this.gate = gate;
@@ -314,7 +313,7 @@ public class RouteTable implements HttpSite {
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
     }
     if (route.access.mayAskAllPartitions()) {
-      exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange.queryOrEmpty("topic")));
+      exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange));
     }
     if (!route.readsBody) {
       return run(any -> exchange.drain().thenCompose(done -> route.answer(any)), exchange)

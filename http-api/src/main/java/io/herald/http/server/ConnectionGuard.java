@@ -140,6 +140,16 @@ final class ConnectionGuard
       setHandlers(responseIn, responseOut, new Passing<>(responseIn, responseOut, this::end));
     }
 
+    /**
+     * A pipelined request waits until its response can be passed on. Otherwise, the response would
+     * wait behind an unread one without being charged.
+     */
+    private void pullRequest() {
+      if (isAvailable(requestOut) && isAvailable(responseOut) && !hasBeenPulled(requestIn)) {
+        tryPull(requestIn);
+      }
+    }
+
     @Override
     public void preStart() {
       var stop = this.<Object>createAsyncCallback(unused -> stop());
@@ -215,7 +225,10 @@ final class ConnectionGuard
 
       @Override
       public void onPull() {
-        pull(in);
+        if (in.equals(responseIn)) {
+          pull(in);
+        }
+        pullRequest();
       }
 
       @Override

@@ -56,6 +56,7 @@ public final class HttpConnection {
   private long headBytes;
   private long unreadBytes; // of answers that have not been written to the socket
   private long streamBytes;
+  private long nextStreamBytes;
   private long writes;
   private long countedBytes; // see ClientMemory.recount
   private long countedHeadBytes;
@@ -100,6 +101,7 @@ public final class HttpConnection {
   private synchronized void end() {
     count();
     gone.run();
+    gone = () -> {}; // it may refer to a response, which is no longer charged
   }
 
   /** Whether either side has closed the connection. */
@@ -164,13 +166,14 @@ public final class HttpConnection {
     if (isStreaming && memory.isOverdrawn()) {
       evict(Reason.MEMORY);
     }
-    streamBytes = isStreaming ? streamBytes + STREAM_BYTES : 0;
+    streamBytes = isStreaming ? nextStreamBytes + STREAM_BYTES : 0;
+    nextStreamBytes = isStreaming ? 0 : nextStreamBytes;
     count();
   }
 
   /** Counts the bytes of heap that the next stream retains besides its buffers, until it ends. */
   public synchronized void chargeStream(long bytes) {
-    streamBytes += bytes;
+    nextStreamBytes = bytes;
     count();
   }
 
@@ -182,7 +185,9 @@ public final class HttpConnection {
   private synchronized void count() {
     countedHeadBytes = memory.heads().recount(countedHeadBytes, ended.isDone() ? 0 : headBytes);
     countedBytes =
-        memory.recount(countedBytes, ended.isDone() ? 0 : headBytes + unreadBytes + streamBytes);
+        memory.recount(
+            countedBytes,
+            ended.isDone() ? 0 : headBytes + unreadBytes + streamBytes + nextStreamBytes);
   }
 
   Channel socket() {
