@@ -77,6 +77,10 @@ record NsqadminApi(
     Graphite graphite,
     String configFrom) {
   private static final Set<String> ACTIONS = Set.of("pause", "unpause", "empty");
+
+  /** Heap for one channel in {@code /api/counter}, as objects and as JSON. */
+  private static final long COUNTER_BYTES = 1024;
+
   private static final String UPSTREAM = "UPSTREAM_ERROR: ";
   private static final String LOOKUPDS = "nsqlookupd_http_addresses";
 
@@ -285,6 +289,7 @@ record NsqadminApi(
     for (Map.Entry<Node, Observation> seen : all.answers().entrySet()) {
       for (NodeFigures.TopicFigures topic : seen.getValue().now().topics()) {
         if (visitor.maySee(topic.topicName())) {
+          visitor.memory().take(COUNTER_BYTES * topic.channels().size());
           for (NodeFigures.ChannelFigures channel : topic.channels()) {
             long messages = channel.counts().value(Count.MESSAGES);
             var counter =
