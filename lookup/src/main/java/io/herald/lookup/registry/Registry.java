@@ -343,6 +343,12 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private void tidy(Instant now) {
     long upTo = now.minus(rules.settleAfter()).toEpochMilli();
     replica.tidy(upTo, now);
+    if (replica.hasTooManyMarkers()) {
+      LOG.warn(
+          "Lookup registry: too many topics and channels were deleted recently. New ephemeral ones,"
+              + " and new ones of registered nsqds, are not listed until the deletions expire; that"
+              + " requires all nodes to be reachable");
+    }
     if (membership.isSettled(rules.settleAfter(), now)) {
       if (writer.isEmpty()) {
         replica.settleApart(upTo);

@@ -48,6 +48,15 @@ record RegistryPart(
     return count;
   }
 
+  /** The number of removed topics and channels whose markers have not been dropped yet. */
+  int markerCount() {
+    int count = 0;
+    for (TopicRows topic : topics.values()) {
+      count += topic.rows().size();
+    }
+    return count - rowCount();
+  }
+
   /** The number of pairs of a producer and a topic or channel in which it is registered. */
   int registrationCount() {
     int count = 0;

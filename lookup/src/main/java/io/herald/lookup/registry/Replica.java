@@ -33,6 +33,7 @@ final class Replica {
   private final long[] changedAt = new long[RegistryParts.COUNT];
   private long revision;
   private int rowCount;
+  private int markerCount;
   private int registrationCount;
 
   Replica(NodeId self, int rowsMax) {
@@ -47,6 +48,7 @@ final class Replica {
     Arrays.fill(changedAt, revision);
     this.revision = revision;
     this.rowCount = parts.all().stream().mapToInt(RegistryPart::rowCount).sum();
+    this.markerCount = parts.all().stream().mapToInt(RegistryPart::markerCount).sum();
     this.registrationCount = parts.all().stream().mapToInt(RegistryPart::registrationCount).sum();
   }
 
@@ -210,6 +212,13 @@ final class Replica {
     if (!isOwn && (parts.producer(id(serial)) == null || isFullFor(serial, registration))) {
       return false;
     }
+    boolean isEphemeral =
+        TopicRows.isEphemeral(registration.topic(), TopicRows.TOPIC)
+            || TopicRows.isEphemeral(registration.topic(), registration.channel());
+    if (isEphemeral
+        && isBlockedByMarkers(registration)) { // clients create these faster than they settle
+      return false;
+    }
     TopicChange change = change(registration.topic(), now);
     change.register(id(serial), TopicRows.TOPIC);
     if (registration.isChannel()) {
@@ -251,8 +260,19 @@ final class Replica {
   }
 
   private boolean isFullFor(Registration registration) {
-    return rowCount >= rowsMax
-        && !parts.topic(registration.topic()).isListed(registration.channel());
+    return isBlockedByMarkers(registration)
+        || (rowCount >= rowsMax
+            && !parts.topic(registration.topic()).isListed(registration.channel()));
+  }
+
+  /** Whether the markers of removed rows have reached their limit, half of the row limit. */
+  boolean hasTooManyMarkers() {
+    return markerCount >= rowsMax / 2;
+  }
+
+  private boolean isBlockedByMarkers(Registration registration) {
+    return hasTooManyMarkers()
+        && !parts.topic(registration.topic()).rows().containsKey(registration.channel());
   }
 
   private boolean isFullFor(long serial, Registration registration) {
@@ -361,6 +381,7 @@ final class Replica {
       changedAt[index] = ++revision;
     }
     rowCount += part.rowCount() - parts.part(index).rowCount();
+    markerCount += part.markerCount() - parts.part(index).markerCount();
     registrationCount += part.registrationCount() - parts.part(index).registrationCount();
     parts = parts.with(index, part);
   }
