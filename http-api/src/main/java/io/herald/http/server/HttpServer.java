@@ -39,6 +39,7 @@ import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletionStage;
@@ -193,9 +194,10 @@ public final class HttpServer {
                     (framing, input) -> {
                       SessionBytes passed = framing.pass(input);
                       connection.headParsed(framing.headHeapBytes());
-                      return Pair.create(framing, passed);
+                      return Pair.create(framing, framing.split(passed));
                     },
-                    RequestFraming::end)));
+                    framing -> framing.end().map(last -> List.of(last)))
+                .mapConcat(pieces -> pieces)));
   }
 
   private final class Acceptor {

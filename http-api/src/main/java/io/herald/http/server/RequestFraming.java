@@ -7,6 +7,8 @@ import akka.stream.TLSProtocol.SessionBytes;
 import akka.util.ByteString;
 import io.herald.config.ClientMemory;
 import java.io.ByteArrayOutputStream;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLSession;
@@ -67,6 +69,12 @@ final class RequestFraming {
   private static final long UNKNOWN = -1;
   private static final int LONG_BYTES = 4096;
 
+  /** Akka's parser recurses for each request in its input, and a stack overflow ends the node. */
+  private static final int HEADS_AT_ONCE_MAX = 64;
+
+  /** Too short for more than {@link #HEADS_AT_ONCE_MAX} requests. */
+  private static final int PIECE_BYTES = 1024;
+
   private enum Part {
     HEAD,
     BODY,
@@ -84,6 +92,7 @@ final class RequestFraming {
   private boolean isChunked;
   private long left; // bytes of the body or chunk
   private int headLines;
+  private int passedHeads; // by the last call of pass
   private int headHeapBytes;
   private ByteArrayOutputStream passed;
   private ByteString passedBefore; // ends with a part of a long body
@@ -93,6 +102,7 @@ final class RequestFraming {
   SessionBytes pass(SessionBytes input) {
     session = input.session();
     int size = input.bytes().size();
+    passedHeads = 0;
     if (part == Part.BODY && size < left) {
       left -= size;
       return input; // long bodies need no copy
@@ -106,6 +116,18 @@ final class RequestFraming {
       at = isBody ? passBody(bytes, at) : readLine(bytes, at);
     }
     return takePassed();
+  }
+
+  /** Splits the last result of {@link #pass} if it contains too many pipelined requests. */
+  List<SessionBytes> split(SessionBytes all) {
+    if (passedHeads <= HEADS_AT_ONCE_MAX) {
+      return List.of(all);
+    }
+    List<SessionBytes> pieces = new ArrayList<>();
+    for (int at = 0; at < all.bytes().size(); at += PIECE_BYTES) {
+      pieces.add(new SessionBytes(session, all.bytes().slice(at, at + PIECE_BYTES)));
+    }
+    return pieces;
   }
 
   /** The end of the input: refuses a head that is not complete. */
@@ -283,6 +305,7 @@ final class RequestFraming {
       return false;
     }
     passed.writeBytes(head.toString().getBytes(UTF_8));
+    passedHeads++;
     left = Math.max(0, contentLength);
     begin(isChunked ? Part.SIZE : left > 0 ? Part.BODY : Part.HEAD);
     return true;

@@ -92,6 +92,15 @@ public class RequestFramingTest {
           "0\n\r\n");
 
   @Test
+  void manyPipelinedRequestsArePassedOnInPieces() {
+    RequestFraming pipelined = new RequestFraming();
+    ByteString all = ByteString.fromString("GET /ping HTTP/1.1\r\nHost: x\r\n\r\n".repeat(2000));
+    var pieces = pipelined.split(pipelined.pass(new SessionBytes(null, all)));
+    assertThat(pieces).allMatch(piece -> piece.bytes().size() <= 1024);
+    assertThat(pieces.stream().map(SessionBytes::bytes).reduce(ByteString::concat)).contains(all);
+  }
+
+  @Test
   void ambiguousHeadsAreReplaced() {
     for (String head : AMBIGUOUS_HEADS) {
       assertThat(passed(NEXT + head + LATE)).as(head).isEqualTo(NEXT + MALFORMED);
