@@ -1,7 +1,7 @@
-.PHONY: fast lint check run bench house path pictures site notice
+.PHONY: fast lint check run bench house path pictures site notice reference
 
-# The rules: every test without actors, sockets or waiting. Only in the modules with uncommitted
-# changes, if these have such tests; make fast IN= takes all modules nevertheless.
+# Fast tests: those without actors, sockets or waiting. Runs only in modules with uncommitted changes,
+# if they have such tests; make fast IN= runs all modules.
 IN = $(shell git status --porcelain | cut -c4- | sed -n 's|/src/.*||p' | sort -u)
 fast-in = $(shell git grep --untracked -l '@Tag("fast")' -- $(foreach module,$(1),'$(module)/src/test/*'))
 FAST = $(or $(if $(IN),$(call fast-in,$(IN))),$(call fast-in,*))
@@ -10,7 +10,7 @@ fast:
 	./mvnw -q -Plaunch -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -am -pl $(call list,s|/src/.*||) \
 	  -Dtest='$(call list,s|.*/herald/\([a-z]*\)/.*|io/herald/\1/**/*Test|)' test
 
-# Format and Error Prone, which looks at what is compiled; so everything is compiled again
+# The format check and Error Prone, which only sees code as it is compiled, hence the clean build
 lint:
 	./mvnw -q -Plint clean test-compile
 
@@ -31,7 +31,7 @@ house:
 	  echo "lines in $$(find $$module -name '*.java' | wc -l) files: $${module%%/*}"; \
 	done
 
-# The source files that one PUB, its delivery and its FIN run through, by coverage; after ./herald build
+# The source files executed by one PUB, its delivery and its FIN, from coverage; run ./herald build first
 JACOCO = 0.8.13
 path:
 	@rm -rf target/path
@@ -41,13 +41,18 @@ path:
 	@java -cp target/path/org.jacoco.core-$(JACOCO).jar benchmarks/src/path/FilesOnPath.java \
 	  target/path/org.jacoco.agent-$(JACOCO)-runtime.jar target/path/data
 
-# Pictures of the console for the documentation, from a node with some traffic; takes six minutes
+# Screenshots of the console for the documentation, from a node with some traffic; takes six minutes
 pictures:
 	./mvnw -q -pl multi-jvm-tests -am test-compile exec:java@take-pictures
 
 # Regenerates NOTICE after a dependency was added or removed
 notice:
 	./mvnw -q -Plaunch,notice -pl apps -am compile
+
+# Regenerates docs/reference after a setting, option, metric or stored event has changed
+reference:
+	./mvnw -q -Plaunch -pl apps -am -Dtest=ReferenceTest -Dsurefire.failIfNoSpecifiedTests=false \
+	  -Dherald.reference.write=true test
 
 # The documentation as a site with search, in target/site. Needs: apt-get install mkdocs
 site:

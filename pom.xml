@@ -56,11 +56,11 @@
   </modules>
 
   <properties>
-    <!-- Herald's version, here and in client/spring/example, which is a project of its own. -->
+    <!-- Herald's version; also set in client/spring/example, which is a separate project. -->
     <revision>1.0.0</revision>
     <!-- The repository's address, for the POMs in Maven Central. -->
     <home>https://herald.io/herald</home>
-    <!-- Modules that others depend on have ossrh here: a POM that needs no parent. -->
+    <!-- Published modules set this to ossrh, which produces a POM without a parent. -->
     <flatten.mode>resolveCiFriendliesOnly</flatten.mode>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.compiler.release>17</maven.compiler.release>
@@ -70,7 +70,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- Akka 2.8.5 is the last 2.8 that is Apache-2.0 today and asks for no licence key: see NOTICE. -->
+    <!-- Akka 2.8.5 is the last 2.8 that is Apache-2.0 today and requires no license key: see NOTICE. -->
     <akka.version>2.8.5</akka.version>
     <akka-http.version>10.5.3</akka-http.version>
     <akka-persistence-cassandra.version>1.1.1</akka-persistence-cassandra.version>
@@ -95,7 +95,7 @@
     <kafka.version>4.4.0</kafka.version>
     <lz4.version>1.14.1</lz4.version>
     <opentelemetry.version>1.66.0</opentelemetry.version>
-    <!-- Of the newest Spring Boot 3. Micrometer's is the one that belongs to it. -->
+    <!-- The latest Spring Boot 3, and the Micrometer version that it uses. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring.version>6.2.19</spring.version>
     <flume.version>1.11.0</flume.version>
@@ -167,7 +167,7 @@
         <artifactId>micrometer-core</artifactId>
         <version>${micrometer.version}</version>
       </dependency>
-      <!-- An agent has what these need. -->
+      <!-- The agent provides the dependencies of these. -->
       <dependency>
         <groupId>org.apache.flume</groupId>
         <artifactId>flume-ng-core</artifactId>
@@ -201,7 +201,7 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- Herald keeps none of its data on disk, for which it has a database in native code. -->
+      <!-- Distributed Data uses this native database for durable keys, which Herald does not use. -->
       <dependency>
         <groupId>com.typesafe.akka</groupId>
         <artifactId>akka-distributed-data_${scala.binary.version}</artifactId>
@@ -233,7 +233,7 @@
         <artifactId>akka-persistence-cassandra_${scala.binary.version}</artifactId>
         <version>${akka-persistence-cassandra.version}</version>
         <exclusions>
-          <!-- The driver's new home is org.apache.cassandra; the packages are the same. -->
+          <!-- The driver has moved to org.apache.cassandra; the packages are the same. -->
           <exclusion>
             <groupId>com.datastax.oss</groupId>
             <artifactId>*</artifactId>
@@ -256,7 +256,7 @@
         <artifactId>java-driver-core</artifactId>
         <version>${cassandra-driver.version}</version>
         <exclusions>
-          <!-- Native calls for what Java can do itself: the time and the process's number. -->
+          <!-- Native calls for what the JDK already provides: the time and the process ID. -->
           <exclusion>
             <groupId>com.github.jnr</groupId>
             <artifactId>*</artifactId>
@@ -338,7 +338,8 @@
         <artifactId>nimbus-jose-jwt</artifactId>
         <version>${nimbus-jose-jwt.version}</version>
       </dependency>
-      <!-- Served by the console; as packed, their own dependencies are for development only. -->
+      <!-- Served by the console. They are prebundled, so their dependencies are for development only.
+           -->
       <dependency>
         <groupId>org.webjars.npm</groupId>
         <artifactId>lit-html</artifactId>
@@ -380,7 +381,7 @@
         <artifactId>nsq-j</artifactId>
         <version>${nsq-j.version}</version>
       </dependency>
-      <!-- Drives the machine's own browser; its test framework and log are not needed. -->
+      <!-- Drives the locally installed browser; its test framework and logging are not needed. -->
       <dependency>
         <groupId>com.microsoft.playwright</groupId>
         <artifactId>playwright</artifactId>
@@ -504,7 +505,7 @@
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
       </plugin>
-      <!-- What is installed for other projects names the version and not the property. -->
+      <!-- Installed POMs contain the literal version instead of the property. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
@@ -558,14 +559,14 @@
           <configuration>
             <trimStackTrace>false</trimStackTrace>
             <excludedGroups>${tests.left.out}</excludedGroups>
-            <!-- Most code runs too briefly for the optimising compiler, which took half the CPU time.
-                 Without it Java reserves only 48 MB for compiled code, which is too little here. -->
-            <!-- Akka's test kits would wait 3 s for an answer, which a busy machine can exceed. -->
+            <!-- Most test code runs too briefly to benefit from C2, which took half the CPU time.
+                 Without C2, Java reserves only 48 MB for compiled code, which is too little here. -->
+            <!-- Akka's test kits would wait 3 s for a reply, which a busy machine can exceed. -->
             <argLine>-Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dherald.warm-up=false -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
-            <!-- Classes run side by side, the tests of a class one after the other, because most
-                 wait for something. Each further JVM would need half a minute of CPU time to get
-                 warm. Those that take long begin first (@Order), and those that need the whole JVM
-                 run alone (@Isolated), for example because they read its log. -->
+            <!-- Test classes run in parallel, because most of them wait for something; the tests within
+                 a class run sequentially. Each additional JVM would need half a minute of CPU time to
+                 warm up. Slow classes start first (@Order), and those that need the whole JVM run alone
+                 (@Isolated), for example because they read its log. -->
             <properties>
               <configurationParameters>
                 junit.jupiter.execution.parallel.enabled = true
@@ -627,14 +628,15 @@
   </build>
 
   <profiles>
-    <!-- With the tests that take long: other servers, disks that lose power, random faults. -->
+    <!-- Adds the long tests: other servers, simulated power loss, random faults. -->
     <profile>
       <id>all</id>
       <properties>
         <tests.left.out/>
       </properties>
     </profile>
-    <!-- With the formatter and Error Prone, which take longer than the compiler: make lint, and CI. -->
+    <!-- Adds the formatter and Error Prone, which are slower than the compiler; used by make lint and
+         CI. -->
     <profile>
       <id>lint</id>
       <build>
@@ -675,7 +677,7 @@
         </pluginManagement>
       </build>
     </profile>
-    <!-- Makes what Maven Central asks for beside the jars. -->
+    <!-- Builds the additional artifacts that Maven Central requires. -->
     <profile>
       <id>central</id>
       <build>
@@ -723,7 +725,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- For ./herald, and for JDKs that Error Prone and the formatter do not know: compiles only. -->
+    <!-- For ./herald, and for JDKs that Error Prone and the formatter do not support: compiles only. -->
     <profile>
       <id>launch</id>
       <activation>

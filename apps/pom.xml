@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-apps</artifactId>
-  <description>The herald command: mains only.</description>
+  <description>The herald command and its entry points.</description>
 
   <dependencies>
     <dependency>
@@ -127,7 +127,7 @@
               <addClasspath>true</addClasspath>
               <mainClass>io.herald.apps.Main</mainClass>
             </manifest>
-            <!-- As options of the command line, they would make each start of a JVM slower. -->
+            <!-- Passing these on the command line would slow down every JVM start. -->
             <manifestEntries>
               <Add-Opens>java.base/java.nio</Add-Opens>
               <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
@@ -181,7 +181,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- For ./herald release: a list of what is in it, and the library with which it shrinks jars. -->
+    <!-- For ./herald release: the SBOM, and the library that shrinks the jars. -->
     <profile>
       <id>release</id>
       <build>
@@ -199,7 +199,7 @@
                 <configuration>
                   <projectType>application</projectType>
                   <outputFormat>json</outputFormat>
-                  <!-- A random one would be another each time. -->
+                  <!-- A random serial number would make the build irreproducible. -->
                   <includeBomSerialNumber>false</includeBomSerialNumber>
                   <includeTestScope>false</includeTestScope>
                   <skipNotDeployed>false</skipNotDeployed>

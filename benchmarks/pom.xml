@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-benchmarks</artifactId>
-  <description>Load generators and speed comparisons; run by hand, never as a test.</description>
+  <description>Load generators and benchmarks; run manually, never as part of the tests.</description>
 
   <dependencies>
     <dependency>
@@ -39,7 +39,7 @@
   <build>
     <finalName>herald-benchmarks</finalName>
     <plugins>
-      <!-- ./herald bench runs the jars in target/herald/lib; Herald's own comes last. -->
+      <!-- ./herald bench runs the jars in target/herald/lib. The jar of this module is added last. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-broker</artifactId>
-  <description>nsqd's job: connections, topics, channels, delivery.</description>
+  <description>The equivalent of nsqd: connections, topics, channels, delivery.</description>
 
   <dependencies>
     <dependency>

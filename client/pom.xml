@@ -32,19 +32,19 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
-    <!-- For those who set "snappy". -->
+    <!-- Needed only for the "snappy" setting. -->
     <dependency>
       <groupId>org.xerial.snappy</groupId>
       <artifactId>snappy-java</artifactId>
       <optional>true</optional>
     </dependency>
-    <!-- For those who use io.herald.client.akka. -->
+    <!-- Needed only for io.herald.client.akka. -->
     <dependency>
       <groupId>com.typesafe.akka</groupId>
       <artifactId>akka-stream_${scala.binary.version}</artifactId>
       <optional>true</optional>
     </dependency>
-    <!-- For those who have spans made: see Spans. -->
+    <!-- Needed only for creating spans; see Spans. -->
     <dependency>
       <groupId>io.opentelemetry</groupId>
       <artifactId>opentelemetry-api</artifactId>

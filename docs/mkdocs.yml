@@ -10,9 +10,12 @@ theme:
   navigation_depth: 2
 nav:
   - Home: README.md
+  - Concepts: docs/concepts.md
+  - Guarantees: docs/guarantees.md
   - Guides:
-      - I want to …: docs/guide/README.md
+      - Overview: docs/guide/README.md
       - docs/guide/installing.md
+      - docs/guide/containers.md
       - docs/guide/versions.md
       - docs/guide/switching-from-nsqd.md
       - docs/guide/java-client.md
@@ -20,12 +23,17 @@ nav:
       - docs/guide/http.md
       - docs/guide/tools.md
       - docs/guide/configuration.md
-      - docs/guide/three-copies.md
+      - docs/guide/replication.md
       - docs/guide/clusters.md
       - docs/guide/security.md
-      - docs/guide/publish-once.md
+      - docs/guide/idempotent-publishing.md
       - docs/guide/verify.md
       - docs/guide/operating.md
+      - docs/guide/backup.md
+      - docs/guide/removing-a-node.md
+      - docs/guide/logging.md
+      - docs/guide/proxy.md
+      - docs/guide/clocks.md
       - docs/guide/trace.md
       - docs/guide/timeline.md
       - docs/guide/replay.md
@@ -38,12 +46,21 @@ nav:
       - docs/guide/testing.md
       - docs/guide/settings.md
       - docs/guide/moving-logs.md
+      - docs/guide/pipe-inputs.md
+      - docs/guide/pipe-steps.md
+      - docs/guide/pipe-outputs.md
       - docs/guide/flume.md
       - docs/guide/spark.md
       - docs/guide/console.md
       - docs/guide/monitoring.md
       - docs/guide/errors.md
   - Reference:
+      - docs/reference/settings.md
+      - docs/reference/commands.md
+      - docs/reference/metrics.md
+      - docs/reference/protocol.md
+      - docs/reference/storage-format.md
+      - docs/reference/limits.md
       - docs/differences-from-nsqd.md
       - docs/performance.md
       - docs/reliability.md

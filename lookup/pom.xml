@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-lookup</artifactId>
-  <description>nsqlookupd's job: the registry over Akka Distributed Data, and its TCP protocol V1.</description>
+  <description>The equivalent of nsqlookupd: the registry over Akka Distributed Data, and its TCP protocol V1.</description>
 
   <dependencies>
     <dependency>

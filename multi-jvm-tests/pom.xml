@@ -29,7 +29,7 @@
       <artifactId>herald-testkit</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Has the jars laid out before the tests; none of them comes to the tests' class path. -->
+    <!-- Installs the jars before the tests run, without adding them to the test class path. -->
     <dependency>
       <groupId>io.herald</groupId>
       <artifactId>herald-cassandra-server</artifactId>

@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-persistence</artifactId>
-  <description>What is on disk and what it means; the embedded Akka Persistence journal.</description>
+  <description>Storage formats and stores, including the embedded Akka Persistence journal.</description>
 
   <dependencies>
     <dependency>
@@ -34,7 +34,7 @@
       <groupId>com.typesafe.akka</groupId>
       <artifactId>akka-persistence-cassandra_${scala.binary.version}</artifactId>
     </dependency>
-    <!-- Needed by it at run time; here so that its version is Akka's. -->
+    <!-- A runtime dependency of the Cassandra plugin, listed here to align its version with Akka. -->
     <dependency>
       <groupId>com.typesafe.akka</groupId>
       <artifactId>akka-cluster-tools_${scala.binary.version}</artifactId>

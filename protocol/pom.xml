@@ -12,7 +12,7 @@
 
   <artifactId>herald-protocol</artifactId>
   <name>Herald Protocol</name>
-  <description>The NSQ wire: names, messages, commands, frames, errors. Plain Java, no Akka.</description>
+  <description>The NSQ wire protocol: names, messages, commands, frames, errors. Plain Java, no Akka.</description>
 
   <properties>
     <flatten.mode>ossrh</flatten.mode>

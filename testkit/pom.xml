@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>herald-testkit</artifactId>
-  <description>What tests and load generators share: a bare NSQ connection, certificates, waiting.</description>
+  <description>Utilities for tests and load generators: a low-level NSQ connection, certificates and polling.</description>
 
   <dependencies>
     <dependency>

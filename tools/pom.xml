@@ -47,7 +47,7 @@
       <groupId>io.prometheus</groupId>
       <artifactId>prometheus-metrics-exporter-httpserver</artifactId>
       <exclusions>
-        <!-- Protocol Buffers; whoever asks for them gets text. -->
+        <!-- Protocol Buffers; clients that request it get the text format. -->
         <exclusion>
           <groupId>io.prometheus</groupId>
           <artifactId>prometheus-metrics-exposition-formats</artifactId>
@@ -70,7 +70,7 @@
       <groupId>com.google.re2j</groupId>
       <artifactId>re2j</artifactId>
     </dependency>
-    <!-- For "decode" and "encode"; each loads only when a pipe asks for it. -->
+    <!-- For "decode" and "encode"; each is loaded only when a pipe uses it. -->
     <dependency>
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>

@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
 
   <!-- Collects the jars of a Cassandra server, for herald cassandra and for tests. It has no parent,
-       because Cassandra needs other versions of Netty, Jackson and logback than Herald. The jars are
+       because Cassandra needs different versions of Netty, Jackson and logback than Herald. The jars are
        only on the class path of Cassandra's own JVM. -->
   <groupId>io.herald</groupId>
   <artifactId>herald-cassandra-server</artifactId>

@@ -16,7 +16,7 @@
   <description>A source and a sink for Apache Flume that consume from and publish to Herald and nsqd.</description>
 
   <properties>
-    <!-- What users copy to plugins.d of their Flume. -->
+    <!-- The plugin that users copy to Flume's plugins.d. -->
     <plugin.directory>${project.build.directory}/nsq</plugin.directory>
   </properties>
 
@@ -25,7 +25,7 @@
       <groupId>io.herald</groupId>
       <artifactId>herald-client</artifactId>
       <exclusions>
-        <!-- An agent has its own, and what it logs with fits only that. -->
+        <!-- Provided by the agent, whose logging backend requires its version. -->
         <exclusion>
           <groupId>org.slf4j</groupId>
           <artifactId>slf4j-api</artifactId>

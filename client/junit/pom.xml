@@ -13,7 +13,7 @@
 
   <artifactId>herald-junit</artifactId>
   <name>Herald for JUnit</name>
-  <description>Runs a broker for the tests of an application.</description>
+  <description>Runs a broker for application tests.</description>
 
   <properties>
     <flatten.mode>ossrh</flatten.mode>
@@ -26,8 +26,8 @@
       <artifactId>junit-jupiter-api</artifactId>
       <scope>compile</scope>
     </dependency>
-    <!-- Goes into this jar with all its libraries, and runs in a process of its own: an application
-         may have other versions of them. -->
+    <!-- Bundled in this jar with its dependencies. It runs in a separate process, because the
+         application may use other versions of them. -->
     <dependency>
       <groupId>io.herald</groupId>
       <artifactId>herald-apps</artifactId>

@@ -13,11 +13,11 @@
 
   <artifactId>herald-spark</artifactId>
   <name>Herald for Spark</name>
-  <description>Reads Herald's topics in Apache Spark 3.5 and 4, and publishes to them.</description>
+  <description>Reads and writes Herald topics in Apache Spark 3.5 and 4.</description>
 
   <properties>
     <spark.version>4.0.1</spark.version>
-    <!-- What users give to spark-submit. -->
+    <!-- The jar that users pass to spark-submit. -->
     <jars.directory>${project.build.directory}/jars</jars.directory>
   </properties>
 
@@ -32,7 +32,7 @@
       <version>2.13.16</version>
       <scope>provided</scope>
     </dependency>
-    <!-- What the compiler needs of Spark: a tenth of it. -->
+    <!-- Only the parts of Spark needed for compilation, about a tenth of it. -->
     <dependency>
       <groupId>org.apache.spark</groupId>
       <artifactId>spark-sql_2.13</artifactId>
@@ -127,7 +127,7 @@
               <goal>copy-dependencies</goal>
             </goals>
             <configuration>
-              <!-- Spark has Jackson and SLF4J. -->
+              <!-- Spark provides Jackson and SLF4J. -->
               <includeGroupIds>io.herald</includeGroupIds>
               <includeScope>runtime</includeScope>
               <outputDirectory>${jars.directory}</outputDirectory>

@@ -35,7 +35,7 @@
       <artifactId>spring-messaging</artifactId>
       <version>${spring.version}</version>
     </dependency>
-    <!-- Spring Boot 4 has its health entries and its Jackson there. -->
+    <!-- Health indicators and Jackson for Spring Boot 4. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
@@ -89,7 +89,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <!-- Describes the properties for editors. -->
+          <!-- Generates property metadata for IDEs. -->
           <proc>full</proc>
           <annotationProcessorPaths combine.children="append">
             <path>

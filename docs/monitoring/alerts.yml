@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. They expect Herald's nodes under the job name "herald".
-# docs/guide/monitoring.md says what to do about each of them.
+# Prometheus alerting rules. They expect the Herald nodes under the job name "herald".
+# docs/guide/monitoring.md explains how to respond to each alert.
 groups:
   - name: herald
     rules:
@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
 
       - alert: HeraldCannotWrite
         expr: herald_healthy == 0
@@ -24,19 +24,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read or write some of its files"
 
-      - alert: HeraldChannelLags
-        # Dead letters wait in channels of the name redrive until somebody sends them back.
+      - alert: HeraldChannelLag
+        # Dead letters wait in channels named redrive until an operator redrives them.
         expr: herald_channel_lag_seconds{channel!="redrive"} > 300 unless herald_channel_paused == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.topic }}/{{ $labels.channel }} is {{ $value | humanizeDuration }} behind"
 
-      - alert: HeraldRefusesMessages
-        expr: increase(herald_topic_refused_messages_total[5m]) > 0
+      - alert: HeraldMessagesRejected
+        expr: increase(herald_topic_rejected_messages_total[5m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} refuses publishes to {{ $labels.topic }}"
+          summary: "{{ $labels.instance }} is rejecting publishes to {{ $labels.topic }}"
 
       - alert: HeraldDiskNearlyFull
         expr: herald_disk_free_bytes < 0.75 * herald_disk_min_free_bytes
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left"
 
-      - alert: HeraldPublishesSlowly
+      - alert: HeraldSlowPublishes
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(herald_publish_duration_seconds_bucket[5m]))) > 1
         for: 10m
@@ -57,48 +57,48 @@ groups:
         expr: increase(herald_channel_dead_lettered_messages_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.topic }}/{{ $labels.channel }} gives up on messages"
+          summary: "{{ $labels.topic }}/{{ $labels.channel }} is dead-lettering messages"
 
       - alert: HeraldMemberUnreachable
         expr: herald_cluster_unreachable_members > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} misses {{ $value }} nodes of its cluster (herald cluster forget removes those that are gone for good)"
+          summary: "{{ $labels.instance }} cannot reach {{ $value }} cluster nodes (use herald cluster forget to remove permanently lost nodes)"
 
-      - alert: HeraldCopyIncomplete
+      - alert: HeraldUnderReplicated
         # Only nodes with --store=replicated have this metric.
-        expr: herald_complete_copies < 3
+        expr: herald_in_sync_replicas < 3
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "some messages may have only {{ $value }} of 3 copies"
+          summary: "some messages may have only {{ $value }} of 3 replicas"
 
       - alert: HeraldReplicaStalled
-        # Likewise. A replica that catches up, however slowly, does not raise it.
+        # Replicated store only. Does not fire for a replica that is catching up, however slowly.
         expr: herald_raft_replica_stalled_seconds > 60
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "the replica of Raft group {{ $labels.group }} on {{ $labels.instance }} is out of sync and makes no progress"
+          summary: "the replica of Raft group {{ $labels.group }} on {{ $labels.instance }} is out of sync and not making progress"
 
       - alert: HeraldFrequentElections
-        # Likewise. A rolling restart causes about two elections per group.
+        # Replicated store only. A rolling restart causes about two elections per group.
         expr: increase(herald_raft_elections_total[15m]) > 10
         labels: { severity: warning }
         annotations:
           summary: "Raft group {{ $labels.group }} keeps changing its leader, as seen by {{ $labels.instance }}"
 
       - alert: HeraldDiskSlow
-        # Likewise. After a single pause of the disk, it is 1 for a minute.
+        # Replicated store only. A single disk stall sets the metric to 1 for a minute.
         expr: herald_disk_slow == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has a slow disk; other nodes run its topics"
+          summary: "{{ $labels.instance }} has a slow disk; other nodes are running its topics"
 
-      - alert: HeraldLeaseFails
-        # Nodes that share a store have leases, and renew theirs every two seconds.
+      - alert: HeraldLeaseRenewalFailing
+        # Nodes that share a store renew their leases every two seconds.
         expr: increase(herald_lease_renewal_failures_total[5m]) > 5 or increase(herald_leases_lost_total[15m]) > 0
         labels: { severity: warning }
         annotations:

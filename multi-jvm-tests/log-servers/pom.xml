@@ -4,14 +4,14 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
-  <!-- Lays out a Kafka, an Elasticsearch and a Flume for the tests of what moves messages there. It
-       has no parent, because they need other versions of some libraries than Herald. The jars are only on the
-       class paths of the servers' own JVMs, and never part of what is shipped. -->
+  <!-- Installs Kafka, Elasticsearch and Flume for the integration tests. This POM has no parent,
+       because they need different library versions than Herald. The jars are only used by the
+       servers' JVMs and are never shipped. -->
   <groupId>io.herald</groupId>
   <artifactId>herald-log-servers</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
-  <description>An Apache Kafka, an Elasticsearch and an Apache Flume for tests.</description>
+  <description>Apache Kafka, Elasticsearch and Apache Flume for tests.</description>
 
   <dependencies>
     <dependency>
@@ -75,8 +75,7 @@
               <goal>copy</goal>
             </goals>
             <configuration>
-              <!-- What an agent with a file channel needs; all that Flume depends on is ten times as
-                   much. -->
+              <!-- Only what an agent with a file channel needs, a tenth of Flume's dependencies. -->
               <artifactItems>
                 <artifactItem>
                   <groupId>org.apache.flume</groupId>

@@ -4,16 +4,16 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
-  <!-- Lays out an Apache Spark for SparkTest. Not part of the build, because it is 270 MB:
+  <!-- Installs Apache Spark for SparkTest. Not part of the build, because it is 270 MB:
        ./mvnw -f multi-jvm-tests/spark package -->
   <groupId>io.herald</groupId>
   <artifactId>herald-spark-for-tests</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
-  <description>An Apache Spark for tests.</description>
+  <description>Apache Spark for tests.</description>
 
   <properties>
-    <!-- 3.5.7 and 2.12 for the one before. -->
+    <!-- Use 3.5.7 and 2.12 for the previous major version. -->
     <spark.version>4.0.1</spark.version>
     <scala.version>2.13</scala.version>
   </properties>

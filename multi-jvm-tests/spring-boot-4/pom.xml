@@ -4,13 +4,13 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
-  <!-- Lays out the newest Spring Boot 4 for SpringTest, whose own class path has Spring Boot 3. It has
-       no parent, because that would choose the versions. -->
+  <!-- Installs the latest Spring Boot 4 for SpringTest, whose own class path has Spring Boot 3. It has
+       no parent, because a parent would dictate the versions. -->
   <groupId>io.herald</groupId>
   <artifactId>herald-spring-boot-4</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
-  <description>A Spring Boot 4 for tests.</description>
+  <description>Spring Boot 4 for tests.</description>
 
   <dependencies>
     <dependency>

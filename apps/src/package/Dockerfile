@@ -1,9 +1,9 @@
-# In the unpacked archive with its own Java (linux-x64): docker build -t herald .
+# Run in the unpacked archive that bundles Java (linux-x64): docker build -t herald .
 #   docker run -p 4150:4150 -p 4151:4151 -p 4161:4161 -p 4171:4171 -v herald:/data herald
-# NSQ's tools are there, too: docker run herald nsq_tail --topic=orders --lookupd-http-address=node1:4161
+# The NSQ utilities are included: docker run herald nsq_tail --topic=orders --lookupd-http-address=node1:4161
 FROM debian:12.11-slim@sha256:b1a741487078b369e78119849663d7f1a5341ef2768798f7b7406c4240f86aef
 COPY . /opt/herald
-# Compose files for NSQ's image call its programs as /nsqd and so on.
+# Compose files for the NSQ image invoke its programs as /nsqd and so on.
 RUN useradd --system --uid 999 --user-group --home-dir /data --shell /usr/sbin/nologin herald \
   && install -d -o herald -g herald /data && ln -s /opt/herald/*nsq* /
 ENV PATH=/opt/herald:$PATH

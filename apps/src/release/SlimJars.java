@@ -21,17 +21,17 @@ import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
 
 /**
- * Copies the jars of one directory to another, without what a node on Linux x64 never reads: native
- * libraries of other systems, names of local variables, and what only Scala's compiler reads. The
- * entries are not compressed, because the archive around them is, and then compresses better. The
- * same input gives the same bytes.
+ * Copies jars from one directory to another, stripping what a node on Linux x64 never reads: native
+ * libraries for other platforms, local variable names, and Scala compiler metadata. Entries are
+ * stored uncompressed, which lets the enclosing archive compress better. The output is
+ * reproducible.
  */
 public final class SlimJars {
   private static final Pattern NATIVE = Pattern.compile(".*\\.(so|dll|dylib|jnilib|a)");
   private static final Pattern HERE =
       Pattern.compile("(?i).*(linux/(amd64|x86_64)/|linux_x86_64|(epoll|io_uring\\d*)_x86_64).*");
 
-  /** Changed classes do not match these; Java needs none for a class path. */
+  /** Signatures would not match the modified classes, and the class path does not require them. */
   private static final Pattern SIGNATURE = Pattern.compile("META-INF/[^/]*\\.(SF|RSA|DSA|EC)");
 
   private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
@@ -88,7 +88,7 @@ public final class SlimJars {
     return writer.toByteArray();
   }
 
-  /** Line numbers stay, for stack traces. */
+  /** Keeps line numbers, for stack traces. */
   private static final class WithoutDebugging extends ClassVisitor {
     private static final List<String> OF_SCALA =
         List.of("Lscala/reflect/ScalaSignature;", "Lscala/reflect/ScalaLongSignature;");

@@ -1,13 +1,13 @@
-# Shows that nodes live in little memory: on their own in 256 MiB, with three copies in 384 MiB, and both in
-# 512 MiB and 1 GiB; under load, and while they copy a store of 300 MB. test.sh runs it with the archive; after
-# ./herald build it also runs on its own, as root:
+# Checks that nodes run in little memory: standalone in 256 MiB, replicated in 384 MiB, and both in 512
+# MiB and 1 GiB, under load and while copying a 300 MB store. test.sh runs it against the archive; after
+# ./herald build, you can also run it directly as root:
 #
 #   sh apps/src/release/memory.sh ./herald
 #
 # It needs curl, iproute2 and 3 GB of disk space. A node is named after its memory in MiB.
 set -eu
 herald=$1
-if [ $# = 1 ]; then # Its own network, and no process outlives it.
+if [ $# = 1 ]; then # Use a private network, and leave no processes behind.
   exec unshare --mount --net --pid --fork --kill-child --mount-proc sh "$0" "$herald" inside
 fi
 ip link set lo up
@@ -43,7 +43,7 @@ host() {
   echo "127.0.0.$(($1 / 256 + 1))"
 }
 
-# Starts a node with further flags. As in a container, the script and Java see no cgroup but the node's.
+# Starts a node with additional flags. As in a container, the script and Java see no cgroup but the node's.
 start() {
   name=$1 at=$(host "$1")
   shift
@@ -71,7 +71,7 @@ start_copy() {
     --cluster-seed="$(host 384)" --cluster-seed="$(host 512)" --cluster-seed="$(host 1024)"
 }
 
-# Ends a node with a signal, and says what it has in memory beside files, and the most that it has had with them.
+# Stops a node with a signal, and prints its anonymous memory and its peak RSS including mapped files.
 end() {
   pid=$(cat "$work/$1.pid")
   awk -v of="$1" '{ is[$1] = $2 / 1024 }
@@ -81,7 +81,7 @@ end() {
   wait "$pid" 2>/dev/null || [ "$2" = KILL ] || fail "the node with $1 MiB does not stop cleanly"
 }
 
-# Repeats a command until it succeeds, as long as all nodes live.
+# Repeats a command until it succeeds, as long as all nodes are alive.
 await() {
   deadline=$(($(date +%s) + 600))
   while :; do
@@ -90,7 +90,7 @@ await() {
       grep -qs '^VmRSS' "/proc/$(cat "$file")/status" || fail "the node with $(basename "$file" .pid) MiB has died"
     done
     [ $is_done = no ] || return 0
-    [ "$(date +%s)" -lt $deadline ] || fail "not within ten minutes: $*"
+    [ "$(date +%s)" -lt $deadline ] || fail "timed out after ten minutes: $*"
     sleep 1
   done
 }
@@ -104,7 +104,7 @@ is_ready() {
 }
 
 has_copies() {
-  ask "http://$(host "$1"):4151/metrics" | grep '^herald_complete_copies 3'
+  ask "http://$(host "$1"):4151/metrics" | grep '^herald_in_sync_replicas 3'
 }
 
 create() {
@@ -114,7 +114,7 @@ create() {
   done
 }
 
-# Sends a node 6 MB, $2 times, as fast as it takes them: small and large messages for three topics, on six
+# Sends a node 6 MB, $2 times, as fast as it accepts them: small and large messages for three topics, on six
 # connections. A consumer reads meanwhile.
 load() {
   "$herald" tail t1 --channel=c -n 20000 --nsqd-tcp-address="$(host "$1"):4150" >/dev/null 2>>"$work/tail.log" &
@@ -135,9 +135,9 @@ load() {
 
 mkdir "$work/cgroup"
 seq -f %099g 10000 >"$work/lines"
-"$herald" version >/dev/null # makes the archive of classes, as a package has it
-# A file in memory counts for the cgroup that reads it first. So the smallest nodes get files that nobody
-# else reads: with shared ones, three copies seemed to fit into 256 MiB.
+"$herald" version >/dev/null # creates the class archive, as a package would
+# A cached file is charged to the cgroup that reads it first, so the smallest nodes get private copies.
+# With shared files, a replicated node appeared to fit in 256 MiB.
 home=$(dirname "$(readlink -f "$herald")")
 lib=$home/lib java=$home/java
 [ -d "$lib" ] || lib=$home/apps/target/herald/lib
@@ -154,7 +154,7 @@ for size in 256 $COPIES; do
   [ ! -e "$groups-$size/memory.swap.max" ] || echo 0 >"$groups-$size/memory.swap.max"
 done
 
-echo "Memory: nodes of their own take 300 MB each" >&2
+echo "Memory: standalone nodes store 300 MB each" >&2
 for size in $ALONE; do
   start "$size"
   await is_ready "$size"
@@ -163,13 +163,13 @@ for size in $ALONE; do
   end "$size" TERM
 done
 
-echo "A node of three copies says at once that 256 MiB are too little" >&2
+echo "A replicated node warns immediately that 256 MiB is not enough" >&2
 mv "$work/256" "$work/384"
 start_copy 256
 await grep 'WARN: .*needs at least 384 MiB' "$work/256.log"
 end 256 KILL
 
-echo "The first one gets 384 MiB and two others, which copy its store" >&2
+echo "The first node gets 384 MiB and two peers, which copy its store" >&2
 rm -r "$work/512" "$work/1024"
 for size in $COPIES; do
   start_copy "$size"
@@ -180,7 +180,7 @@ for size in $COPIES; do
 done
 await has_copies 384
 
-echo "The smallest node loses its disk, and copies while the others are under load; then it takes load" >&2
+echo "The smallest node loses its disk and catches up while the others are under load; then it takes load" >&2
 end 384 KILL
 rm -r "$work/384"
 start_copy 384

@@ -1,31 +1,31 @@
-# ./herald release, which reads this file: makes all that can be installed, in apps/target/release.
+# Builds all release packages in apps/target/release. Sourced by ./herald release.
 #
-#   ./herald release                  of the version in pom.xml
-#   ./herald release --version 1.0.1  of another one
-#   ./herald release --test           of it, installed and used in a Debian of its own (as root)
+#   ./herald release                  build the version in pom.xml
+#   ./herald release --version 1.0.1  build another version
+#   ./herald release --test           also install and test them in a clean Debian system (as root)
 #
-# The times of all files are that of the last commit, or SOURCE_DATE_EPOCH. The same commit, version and
-# JDKs then give the same bytes, but for the archive of classes: the JVM never makes the same one twice.
-# It needs git, GNU tar, dpkg-deb, and JDK 25 or newer in JAVA_HOME or /usr/lib/jvm, whose Java goes into
-# the packages. That of Eclipse Temurin runs on any Linux with glibc 2.17 or newer.
+# All files get the timestamp of the last commit, or SOURCE_DATE_EPOCH. The same commit, version and
+# JDKs then produce identical bytes, except for the class archive, which is not reproducible. Requires
+# git, GNU tar, dpkg-deb, and JDK 25 or newer in JAVA_HOME or /usr/lib/jvm, whose runtime is bundled in
+# the packages. The Eclipse Temurin runtime works on any Linux with glibc 2.17 or newer.
 set -eu
 
 sources=$home/apps/src/release
 work=$home/apps/target/release-work
 packages=$home/apps/target/release
 
-# From this version on, an archive of classes may be moved to another directory.
+# From this version on, a class archive can be moved to another directory.
 JAVA_INCLUDED=25
 
-# jdeps -recursive names those of java.*, httpserver and unsupported. Without the others, /debug/pprof has
-# no profiles and the node cannot say how much memory there is.
+# jdeps -recursive reports the java.* modules, httpserver and unsupported. Without the others,
+# /debug/pprof has no profiles and the node cannot determine the available memory.
 MODULES=java.base,java.logging,java.management,java.naming,java.net.http,java.security.jgss
 MODULES=$MODULES,java.security.sasl,java.sql,java.xml,jdk.httpserver,jdk.jfr,jdk.management,jdk.unsupported
 
 release() {
   number=
   test=no
-  level=3 # of xz: a higher one makes smaller packages and takes longer
+  level=3 # xz level: higher gives smaller packages and takes longer
   while [ $# -gt 0 ]; do
     case $1 in
       --version=?*) number=${1#*=} ;;
@@ -71,7 +71,7 @@ release() {
   echo "$packages"
 }
 
-# The newest JDK here, in $jdk.
+# Sets $jdk to the newest installed JDK.
 find_jdk() {
   jdk=
   newest=$((JAVA_INCLUDED - 1))
@@ -86,7 +86,7 @@ find_jdk() {
   [ -n "$jdk" ] || fail "a release needs JDK $JAVA_INCLUDED or newer in JAVA_HOME or /usr/lib/jvm"
 }
 
-# What all packages have.
+# The files common to all packages.
 gather() {
   mkdir -p "$1"
   cp -R "$home/herald" "$home/README.md" "$home/SECURITY.md" "$home/CONTRIBUTING.md" "$home/ARCHITECTURE.md" \
@@ -100,7 +100,7 @@ gather() {
 
 TOOLS="nsqd nsqlookupd nsqadmin nsq_tail nsq_stat nsq_pubsub nsq_to_file nsq_to_http nsq_to_nsq to_nsq"
 
-# Its archive of classes is made where it is installed.
+# Its class archive is created after installation.
 make_debian_package() {
   root=$work/debian
   share=$root/usr/share
@@ -120,7 +120,7 @@ make_debian_package() {
   cp "$1/herald.conf" "$root/etc/herald"
   cp "$sources/debian/default" "$root/etc/default/herald"
   # Without the comment on how to install it.
-  sed "1,/^# To change/d; s|/opt/herald/herald|/usr/bin/herald|" "$1/herald.service" \
+  sed "1,/^# To customize/d; s|/opt/herald/herald|/usr/bin/herald|" "$1/herald.service" \
     >"$root/usr/lib/systemd/system/herald.service"
   cp "$sources"/debian/conffiles "$sources"/debian/p* "$root/DEBIAN"
   size=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
@@ -131,12 +131,12 @@ make_debian_package() {
   dpkg-deb --root-owner-group -Zxz -z"$level" --build "$root" "$packages/herald_${number}_amd64.deb" >&2
 }
 
-# The manual page: the program's own help between a few words.
+# The manual page: the program's help with a short header and footer.
 manual() {
   cat <<END
 .TH HERALD 1 "" "Herald $number"
 .SH NAME
-herald \\- message broker that speaks NSQ's protocol
+herald \\- NSQ-compatible message broker
 .SH DESCRIPTION
 .nf
 $("$1" --help | sed 's/\\/\\\\/g; s/-/\\-/g; s/^\([.'"'"']\)/\\\&\1/')
@@ -156,15 +156,15 @@ messages
 END
 }
 
-# The JVM compares the times of the jars with those that it noted when it made the archive.
+# The JVM compares the timestamps of the jars with those recorded in the archive.
 make_class_archive() {
   find "$1" -exec touch -h -d "@$epoch" {} +
   "$1/java/bin/java" -Xshare:dump >"$log" 2>&1 || fail "java -Xshare:dump failed; see $log"
   "$1/herald" version >"$log" 2>&1 || fail "herald version failed; see $log"
-  [ -s "$(echo "$1"/classes-*.jsa)" ] || fail "there is no archive of classes; see $log"
+  [ -s "$(echo "$1"/classes-*.jsa)" ] || fail "the class archive was not created; see $log"
 }
 
-# A directory, an archive, and the command that compresses it.
+# Arguments: a directory, an archive, and the command that compresses it.
 pack() {
   directory=$1
   file=$2

@@ -1,4 +1,4 @@
-# Runs as root in a bare Debian that systemd has booted; see test.sh.
+# Runs as root in a minimal Debian system booted with systemd; see test.sh.
 export LC_ALL=C.UTF-8
 touch /booted
 
@@ -13,13 +13,13 @@ fail() {
 await() {
   deadline=$((SECONDS + 300))
   until "$@" >/tmp/await.log 2>&1; do
-    [ $SECONDS -lt $deadline ] || fail "not within five minutes: $*"
+    [ $SECONDS -lt $deadline ] || fail "timed out after five minutes: $*"
     sleep 0.3
   done
 }
 
 publish() {
-  herald message publish orders "$1" >/dev/null || fail "the node does not take '$1'"
+  herald message publish orders "$1" >/dev/null || fail "the node did not accept '$1'"
 }
 
 is_next() {
@@ -34,17 +34,17 @@ process() {
   systemctl show --property=MainPID --value herald
 }
 
-# Whether systemd has started another process than $1, and the service is in the state $2.
+# Whether systemd has started a process other than $1, and the service is in state $2.
 is_other() {
   [[ $(process) != @(0|"$1") && $(systemctl is-active herald) = "$2" ]]
 }
 
-# Whether the node that runs now has logged this, with further options of journalctl.
+# Whether the current node process has logged this; accepts additional journalctl options.
 has_logged() {
   journalctl --quiet _PID="$(process)" --grep="$@"
 }
 
-# Kills the preparation of an archive of classes when it has begun to write.
+# Kills the creation of the class archive once it has started writing.
 interrupt_preparation() {
   rm /usr/lib/herald/classes-*
   setsid herald version >/dev/null 2>&1 &
@@ -53,7 +53,7 @@ interrupt_preparation() {
   wait $! 2>/dev/null || true
 }
 
-# Installs the package again under a node that is not ready, which must give way to another one.
+# Reinstalls the package while the node is not ready; a new process must replace it.
 upgrade_unready() {
   old=$(process)
   dpkg --force-confold -i /old.deb >/tmp/dpkg.log 2>&1 || fail "dpkg"
@@ -69,8 +69,8 @@ has_copied_some() {
   [ "$(du -sm /var/lib/herald/journal | cut -f 1)" -gt 2 ]
 }
 
-has_three_copies() {
-  printf 'GET /metrics HTTP/1.0\r\n\r\n' >&0 && grep '^herald_complete_copies 3'
+has_three_replicas() {
+  printf 'GET /metrics HTTP/1.0\r\n\r\n' >&0 && grep '^herald_in_sync_replicas 3'
 } <>/dev/tcp/127.0.0.1/4151
 
 echo "The service: install, start"
@@ -80,7 +80,7 @@ herald topic create orders
 herald channel create orders billing
 publish 'order 1'
 
-echo "Stop: a consumer that keeps its message has more than half of the 8 s of --drain-timeout"
+echo "Stop: a consumer that holds its message gets more than half of the 8 s of --drain-timeout"
 exec 3<>/dev/tcp/127.0.0.1/4150
 printf '  V2SUB orders billing\nRDY 1\n' >&3
 head -c 51 <&3 | grep -aq 'order 1' || fail "the consumer gets nothing"
@@ -97,7 +97,7 @@ await journalctl --quiet --priority=warning --grep=never
 sed -i '$d' /etc/default/herald
 systemctl start herald
 await has_logged '^READY'
-! journalctl --quiet --priority=warning --unit=herald --grep='^READY| INFO: ' || fail "news are warnings"
+! journalctl --quiet --priority=warning --unit=herald --grep='^READY| INFO: ' || fail "informational lines are logged as warnings"
 
 echo "Kill the node"
 killed=$(process)
@@ -105,7 +105,7 @@ kill -9 "$killed"
 await is_other "$killed" active
 consume 'order 1'
 
-echo "Upgrade, with another herald.conf on both sides: the node runs while dpkg asks"
+echo "Upgrade, with herald.conf changed on both sides: the node keeps running while dpkg prompts"
 echo 'herald.msg-timeout = 7s' >>/etc/herald/herald.conf
 old=$(process)
 mkfifo /answers
@@ -122,7 +122,7 @@ consume 'order 3'
 [ "$(herald version | cut -d ' ' -f 2)" = "v$1" ] || fail "this is not the new version"
 herald config show --config=/etc/herald/herald.conf | grep -q 'msg-timeout  *7s' || fail "the setting is gone"
 
-echo "Three copies: upgrade after an interrupted preparation, while the node starts and waits for the others"
+echo "Replication: upgrade after an interrupted preparation, while the node starts and waits for the others"
 publish 'order 4'
 seq -f %099999g 300 | herald publish ballast >/dev/null 2>&1
 ip netns add others
@@ -145,7 +145,7 @@ systemctl restart --no-block herald
 await test -d /var/lib/herald/raft
 interrupt_preparation
 upgrade_unready
-[ -s "$(echo /usr/lib/herald/classes-*)" ] || fail "there is not just one archive of classes"
+[ -s "$(echo /usr/lib/herald/classes-*)" ] || fail "expected exactly one class archive"
 cp -a /usr/lib/herald /tmp/others
 for at in 10.0.0.2 10.0.0.3; do
   HERALD_HEAP=256m HERALD_JAVA_OPTS=-XX:TieredStopAtLevel=1 others /tmp/others/herald start \
@@ -155,10 +155,10 @@ for at in 10.0.0.2 10.0.0.3; do
 done
 await grep '^READY' /tmp/10.0.0.2.log
 await grep '^READY' /tmp/10.0.0.3.log
-await has_three_copies
+await has_three_replicas
 await is_next 'order 4'
 
-echo "Cut the network: the others go on, the node warns, and comes back without systemd's help"
+echo "Cut the network: the others stay available; the node warns and rejoins without systemd's help"
 old=$(process)
 cut=$(date +%s)
 others ip link set there down
@@ -166,8 +166,8 @@ await others herald message publish orders 'order 5' --http=10.0.0.2:4151
 await has_logged ' WARN: ' --priority=warning --since="@$cut"
 others ip link set there up
 await is_next 'order 5'
-[ "$(process)" = "$old" ] || fail "the node has ended"
-await has_three_copies
+[ "$(process)" = "$old" ] || fail "the node exited"
+await has_three_replicas
 
 echo "Lose the disk, and upgrade while the node copies, through a network that is too slow to finish"
 await herald message publish orders 'order 6'
@@ -179,13 +179,13 @@ await has_copied_some
 others tc qdisc change dev there root tbf rate 1mbit burst 64kb latency 50ms
 upgrade_unready
 others tc qdisc delete dev there root
-await has_three_copies
-await herald verify --copies
+await has_three_replicas
+await herald verify --replicas
 await is_next 'order 6'
 
 echo "Remove after an interrupted preparation while the node starts, purge"
 for file in /etc/herald/herald.conf /etc/default/herald /var/lib/herald/journal; do
-  ! setpriv --reuid=games --regid=games --clear-groups test -r $file || fail "everybody can read $file"
+  ! setpriv --reuid=games --regid=games --clear-groups test -r $file || fail "$file is world-readable"
 done
 interrupt_preparation
 old=$(process)

@@ -1,8 +1,8 @@
-# ./herald release --test reads this file: installs the packages in a Debian that has nothing but its base,
-# and uses them there. It needs root, debootstrap, iproute2, curl and, for the first time, a Debian mirror.
+# Sourced by ./herald release --test: installs and tests the packages in a minimal Debian system.
+# Requires root, debootstrap, iproute2, curl and, on the first run, a Debian mirror.
 
 test_release() {
-  [ "$(id -u)" = 0 ] || fail "--test needs root, because it makes a root directory of its own"
+  [ "$(id -u)" = 0 ] || fail "--test needs root, because it creates a chroot"
   command -v debootstrap >/dev/null || fail "--test needs debootstrap: apt-get install debootstrap"
   debian=$home/apps/target/debian
   if [ ! -e "$debian/usr/sbin/tc" ]; then
@@ -17,7 +17,7 @@ test_release() {
   cp -a "$debian" "$root"
   tar -xf "$packages/herald-$number-linux-x64.tar.xz" -C "$root/opt"
   cp "$sources/use.sh" "$sources/service.sh" "$root"
-  # Its own network, so that no other node has the ports.
+  # Use a private network, so that no other node holds the ports.
   unshare --mount --net --pid --fork --kill-child sh -eu -c '
     ip link set lo up
     mount -t proc proc "$1/proc"
@@ -47,7 +47,7 @@ ExecStart=/bin/bash -eu /service.sh $number
 StandardOutput=tty
 END
   alone=
-  [ -d /run/systemd/system ] || alone="--register=no --keep-unit" # nspawn does without systemd, too
+  [ -d /run/systemd/system ] || alone="--register=no --keep-unit" # nspawn also works without systemd
   # shellcheck disable=SC2086
   if SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --quiet --directory="$root" --private-network $alone \
     --console=read-only --boot systemd.unit=test.service systemd.show_status=no >&2; then
@@ -55,7 +55,7 @@ END
   elif [ -e "$root/booted" ]; then
     fail "the Debian package does not work"
   else
-    echo "SKIPPED: systemd-nspawn (of systemd-container) boots no system here; the Debian package is untested" >&2
+    echo "SKIPPED: systemd-nspawn (from systemd-container) cannot boot a system here; the Debian package is untested" >&2
   fi
 }
 
@@ -67,7 +67,7 @@ test_image() {
   fi
   image=localhost/herald-test:$number
   files=$(ulimit -Hn)
-  # Without CAP_SYS_RESOURCE, nobody may raise the limits.
+  # Without CAP_SYS_RESOURCE, the limits cannot be raised.
   limits="--ulimit=nofile=$files:$files --ulimit=nproc=1000:1000"
   tar -C "$debian" -c . | podman import - "$image-base" >"$log" 2>&1 || fail "podman import failed; see $log"
   # shellcheck disable=SC2086
@@ -96,7 +96,7 @@ run_image() {
     >"$log" 2>&1 || fail "podman run failed; see $log"
   until podman healthcheck run herald-test >/dev/null 2>&1; do
     [ "$(podman inspect --format='{{.State.Running}}' herald-test)" = true ] ||
-      fail "the container has ended: $(podman logs herald-test 2>&1)"
+      fail "the container exited: $(podman logs herald-test 2>&1)"
     sleep 0.5
   done
 }

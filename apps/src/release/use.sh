@@ -1,4 +1,4 @@
-# Runs as root in a bare Debian; see test.sh.
+# Runs as root in a minimal Debian system; see test.sh.
 export LC_ALL=C.UTF-8 HERALD_HEAP=256m
 log=/tmp/node.log
 herald=/opt/herald-$1/herald
@@ -10,7 +10,7 @@ fail() {
 }
 
 echo "The archive: unpack, start"
-! command -v java || fail "this Debian has a Java"
+! command -v java || fail "Java is already installed"
 install -d -o games -g games /tmp/data
 setpriv --reuid=games --regid=games --clear-groups "$herald" start --data-path=/tmp/data >$log 2>&1 &
 until grep -q '^READY' $log; do
@@ -22,5 +22,5 @@ done
 "$herald" message publish greetings hello
 [ "$("$herald" tail greetings --channel=first -n 1 2>/dev/null)" = hello ] || fail "there is no greeting"
 kill $!
-wait $! || fail "the node ends with $?"
+wait $! || fail "the node exited with $?"
 rm -r /opt/herald-*

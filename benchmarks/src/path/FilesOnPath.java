@@ -15,19 +15,23 @@ import org.jacoco.core.data.ExecutionData;
 import org.jacoco.core.tools.ExecDumpClient;
 
 /**
- * Lists the source files that one message runs through ({@code make path}). It starts a node with
- * JaCoCo's agent, and takes the code that each of several repetitions runs and an idle node does
- * not. Arguments: the agent's jar, and an empty directory for the node.
+ * Lists the source files on the path of one message ({@code make path}). Starts a node with the
+ * JaCoCo agent, and collects the code that runs in every repetition but not on an idle node.
+ * Arguments: the agent jar, and an empty data directory.
  */
 public final class FilesOnPath {
   private static final int AGENT_PORT = 14149;
   private static final int TCP_PORT = 14150;
   private static final int ROUNDS = 4;
 
-  /** Long enough for a cursor's flush and its fsync. */
+  /**
+   * Long enough for a cursor to be flushed and fsynced.
+   */
   private static final long SETTLE_MILLIS = 1500;
 
-  /** Longer than the period of everything that an idle node repeats. */
+  /**
+   * Longer than the interval of every periodic task on an idle node.
+   */
   private static final long IDLE_MILLIS = 12_000;
 
   private record Probe(String type, int index) {}
@@ -61,7 +65,7 @@ public final class FilesOnPath {
         send(consumer, "FIN " + id + "\n");
         paths.merge("FIN until it is stored", executed(SETTLE_MILLIS), FilesOnPath::common);
         if (round == 0) {
-          paths.clear(); // it has created the topics and loaded classes
+          paths.clear(); // the first round created the topics and loaded classes
         }
       }
     }
@@ -99,14 +103,18 @@ public final class FilesOnPath {
     socket.getOutputStream().write(bytes.getBytes(US_ASCII));
   }
 
-  /** The next frame, from its type on. The run is over before the first heartbeat is missed. */
+  /**
+   * Returns the next frame without its size field. The run ends before any heartbeat times out.
+   */
   private static byte[] receive(Socket socket) throws IOException {
     var input = new DataInputStream(socket.getInputStream());
     byte[] frame = input.readNBytes(input.readInt());
     return new String(frame, US_ASCII).endsWith("_heartbeat_") ? receive(socket) : frame;
   }
 
-  /** What the node has run since the last call, and runs within the given time. */
+  /**
+   * Waits for the given time, then returns the probes that the node has hit since the last call.
+   */
   private static Set<Probe> executed(long millis) throws IOException, InterruptedException {
     TimeUnit.MILLISECONDS.sleep(millis);
     var client = new ExecDumpClient();
@@ -128,7 +136,10 @@ public final class FilesOnPath {
     return earlier;
   }
 
-  /** Files that an idle node runs through as well are counted apart, if more of them has run. */
+  /**
+   * Files that also run on an idle node are counted separately, if the message ran more of their
+   * code.
+   */
   private static void print(String name, Set<Probe> probes, Set<Probe> idle) {
     probes.removeAll(idle);
     Set<String> own = files(probes);
@@ -136,7 +147,7 @@ public final class FilesOnPath {
     shared.retainAll(own);
     own.removeAll(shared);
     System.out.printf(
-        "%s: %d files, and %d that an idle node uses, too%n", name, own.size(), shared.size());
+        "%s: %d files, plus %d that an idle node also uses%n", name, own.size(), shared.size());
     own.forEach(file -> System.out.println("  " + file));
     shared.forEach(file -> System.out.println("  (" + file + ")"));
   }

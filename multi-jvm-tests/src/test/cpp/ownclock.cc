@@ -1,6 +1,6 @@
-// A clock of its own for one process: to be preloaded, with the name of a file in OWN_CLOCK. The
-// file has 8 bytes: by how many seconds the clock is ahead. A change counts at once. Clocks that
-// only measure how much time has passed stay as they are, as when an administrator sets the time.
+// An adjustable clock for one process. Preload this library and set OWN_CLOCK to a file whose
+// 8 bytes hold the clock's offset in seconds. Changes take effect immediately. Monotonic clocks are
+// not affected, just as when an administrator sets the time.
 //
 //   g++ -std=c++17 -O2 -shared -fPIC ownclock.cc -o ownclock
 

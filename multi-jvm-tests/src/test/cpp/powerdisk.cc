@@ -1,4 +1,4 @@
-// A disk whose power can be cut: a file system in memory that knows what was fsynced.
+// A disk whose power can be cut: an in-memory file system that tracks what was fsynced.
 //
 // PowerTest runs a node on it, breaks the disk, and checks that everything the node has
 // acknowledged is still there.
@@ -6,7 +6,7 @@
 // Each file exists twice: `cached` is what programs read, as from the page cache, and `stored` is
 // what the disk has. Between the two are the edits since the last fsync. Directories have `names`
 // and `storedNames` in the same way. A power cut leaves what is stored, and as many of the edits as
-// its mode says. Handles from before the cut fail for ever, as the programs that had them would.
+// its mode allows. Handles opened before the cut fail permanently, as their programs would be dead.
 //
 // Fsyncs fail as they do on Linux: the error is reported once to each open handle, the pages count
 // as clean although they are not on the disk, and the next fsync succeeds. The names in a directory
@@ -14,26 +14,26 @@
 // there is a command; here they wait for the next fsync.
 //
 //   g++ -std=c++17 -O2 powerdisk.cc -o powerdisk $(pkg-config --cflags --libs fuse3)
-//   ./powerdisk DIR                                  needs /dev/fuse; ends with: fusermount3 -u DIR
-//   echo 'cut random 7' > DIR/.ctl; cat DIR/.ctl     commands; what has happened until now
+//   ./powerdisk DIR                                  needs /dev/fuse; stop with: fusermount3 -u DIR
+//   echo 'cut random 7' > DIR/.ctl; cat DIR/.ctl     send a command; show the report
 //
-//   cut MODE SEED            Cuts the power: every access fails with EIO until `on`. MODE says what
-//                            of the edits without fsync is on the disk:
+//   cut MODE SEED            Cuts the power: every access fails with EIO until `on`. MODE selects
+//                            the unsynced edits that survive:
 //                              drop    nothing
-//                              prefix  those up to a random moment, the last one in part
-//                              random  of each sector any version that it has had since the fsync
+//                              prefix  those up to a random point, the last one partially
+//                              random  for each sector, any version since the last fsync
 //   cutat N MODE SEED [WHAT] The same at the N-th change whose "OPERATION PATH" contains WHAT, such
 //                            as "rename" or "fsync /data/journal/cursor". Operations: create,
 //                            write, truncate, fsync, mkdir, fsyncdir, rename, unlink, rmdir.
-//   on                       Power is back.
+//   on                       Restores power.
 //   eiofsync N [PART]        The next N fsyncs of files or directories whose path contains PART
 //   eiowrite N [PART]        fail, or the next N writes.
-//   failed lost|evicted|torn What a failed fsync leaves. lost: nothing is on the disk, reads return
+//   failed lost|evicted|torn Effect of a failed fsync. lost: nothing is on the disk, reads return
 //                            what was written. evicted: reads return what is on the disk, as with
 //                            btrfs, or once Linux needs the memory. torn: some sectors are there.
 //   fsyncms N, writems N     Each fsync or write takes N ms longer.
 //   size N                   The disk has N bytes.
-//   room N                   Only N bytes are left, because something else takes the others.
+//   room N                   Only N bytes are left, because something else uses the rest.
 //   readonly 1|0             Every change fails with EROFS.
 //   perdir 1|0               1: the fsync of a directory makes its own names durable, and those
 //                            that were renamed from or to it. POSIX promises no more. 0: all
@@ -60,7 +60,7 @@
 
 using std::string;
 
-// ---- What there is
+// ---- State
 
 struct Node;
 using NodeRef = std::shared_ptr<Node>;
@@ -68,7 +68,7 @@ using Names = std::map<string, NodeRef>;
 
 // A write to a file, or a change of its length, that is not on the disk yet.
 struct Edit {
-  long number;  // counts edits and renamings together
+  long number;  // shared sequence of edits and renames
   bool isLength;
   off_t at;  // where the bytes are, or the new length
   string bytes;
@@ -95,19 +95,19 @@ struct Node {
   bool isDirectory;
   mode_t mode;
   timespec modified;
-  uint64_t lookups = 0;  // how often the kernel has been told of it
+  uint64_t lookups = 0;  // the kernel's lookup count
 
-  std::weak_ptr<Node> directory;  // that it is in, or was in
-  string name;                    // there
+  std::weak_ptr<Node> directory;  // its current or last parent
+  string name;                    // its name in that directory
 
-  // Of a file
+  // Files only
   string cached;
   string stored;
   std::vector<Edit> edits;  // since the last fsync
   int failures = 0;         // fsyncs that failed since the last cut
   int users = 0;            // its name and its open handles; with none it takes no space
 
-  // Of a directory
+  // Directories only
   Names names;
   Names storedNames;
 
@@ -142,7 +142,7 @@ struct Handle {
   std::vector<std::pair<string, struct stat>> listing;  // of the directory
 };
 
-// Hits the next operations whose description contains a text.
+// Triggers on the next operations whose description contains a string.
 struct Trap {
   long left = 0;
   string part;
@@ -170,7 +170,7 @@ static std::mutex guard;
 
 static NodeRef root, control;
 static std::map<fuse_ino_t, NodeRef> known;  // to the kernel
-static std::vector<Renaming> renamings;      // those that are not on the disk yet
+static std::vector<Renaming> renamings;      // not yet on the disk
 static long lastNumber = 0;                  // of an edit or a renaming
 static fuse_ino_t lastNode = 0;
 static off_t used = 0;
@@ -261,7 +261,7 @@ static void store(const Renaming& renaming) {
   }
 }
 
-// The fsync of a directory that began behind an edit or renaming of this number.
+// The fsync of a directory that started after the edit or rename with this number.
 static void storeNames(Node& directory, long upTo) {
   std::set<Node*> reached{&directory};
   for (size_t before = 0; before < reached.size();) {
@@ -293,9 +293,8 @@ static void storePrefix(Node& file, Random& random) {
   }
 }
 
-// Of each sector any version that it has had since the last fsync, as if the disk had written
-// sectors as it liked. The file system keeps changes of length in order: behind one that is not on
-// the disk, nothing is.
+// Picks any version of each sector since the last fsync, as if the disk had reordered writes. The
+// file system keeps length changes in order: if one is lost, so is everything after it.
 static void storeSectors(Node& file, Random& random) {
   struct Part {
     const Edit& edit;
@@ -327,7 +326,7 @@ static void storeSectors(Node& file, Random& random) {
   }
 }
 
-// The fsync of a file that began behind an edit of this number.
+// The fsync of a file that started after the edit with this number.
 static void storeFile(Node& file, long upTo) {
   auto end = std::find_if(file.edits.begin(), file.edits.end(),
                           [&](const Edit& edit) { return edit.number > upTo; });
@@ -336,7 +335,7 @@ static void storeFile(Node& file, long upTo) {
   if (file.edits.empty()) file.stored.resize(file.cached.size());  // lost pages are zeros
 }
 
-// A failed fsync. The file system still stores its own data, such as that a file is shorter.
+// A failed fsync. The file system still stores its metadata, such as a truncation.
 static void loseEdits(Node& file) {
   if (failedFsyncLeaves == "torn") {
     storeSectors(file, tearing);
@@ -350,14 +349,14 @@ static void loseEdits(Node& file) {
     size_t length = file.cached.size();
     file.cached = file.stored;
     file.cached.resize(length);
-    file.modified = now();  // so that the kernel forgets its pages
+    file.modified = now();  // so that the kernel drops its cached pages
   }
   file.failures++;
 }
 
 // ---- Power
 
-// What a node that the disk knows is like when the power is back.
+// The state of a persisted node after power is restored.
 static void restart(const NodeRef& node, const string& mode, Random& random) {
   node->users = 1;
   node->failures = 0;
@@ -421,7 +420,7 @@ static bool obeyCut(const string& command, std::istringstream& words) {
   return true;
 }
 
-// False if that is no command.
+// Returns false for an unknown command.
 static bool obey(const string& line) {
   std::istringstream words(line);
   string command;
@@ -464,13 +463,13 @@ static string report() {
   return text.str();
 }
 
-// ---- Operations, as the kernel asks for them
+// ---- FUSE operations
 
 static const NodeRef& nodeOf(fuse_ino_t number) { return known.at(number); }
 
 static Handle& handleOf(fuse_file_info* info) { return *reinterpret_cast<Handle*>(info->fh); }
 
-// Holds the file system during one operation, which has to be answered if it `isPossible`.
+// Locks the file system for one operation. The caller must reply if it `isPossible`.
 class Operation {
  public:
   bool isPossible = true;
@@ -497,7 +496,7 @@ class Operation {
     return isPossible;
   }
 
-  // The same for what needs a handle that was opened since the last cut.
+  // For operations that need a handle opened since the last cut.
   bool needs(const Handle& handle) {
     if (isPossible && (!isOn || handle.life != life)) refuse(EIO);
     return isPossible;
@@ -528,7 +527,7 @@ static struct stat attributesOf(const Node& node) {
   return result;
 }
 
-// Tells the kernel of a node. It asks for names and attributes again each time.
+// Returns a node to the kernel, which must not cache names or attributes.
 static fuse_entry_param introduce(const NodeRef& node) {
   known[node->number] = node;
   node->lookups++;
@@ -733,7 +732,7 @@ static void onWrite(fuse_req_t request, fuse_ino_t number, const char* bytes, si
   fuse_reply_write(request, size);
 }
 
-// The number of the last edit or renaming: an fsync that begins now is not for later ones.
+// The number of the last edit or renaming: an fsync that starts now does not cover later ones.
 static long latest() {
   std::lock_guard<std::mutex> lock(guard);
   return lastNumber;
@@ -823,7 +822,7 @@ int main(int count, char** arguments) {
   }
   if (!options.foreground) fuse_daemonize(false);
 #if FUSE_VERSION >= FUSE_MAKE_VERSION(3, 12)
-  // With the usual ten, slow fsyncs would take all threads, and even statfs would wait for them.
+  // With the default of ten threads, slow fsyncs would occupy all of them and block even statfs.
   fuse_loop_config* threads = fuse_loop_cfg_create();
   fuse_loop_cfg_set_max_threads(threads, 1000);
 #else

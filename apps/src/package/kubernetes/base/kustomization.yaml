@@ -1,4 +1,4 @@
-# What one-node and three-copies have in common. Apply one of these.
+# The base shared by one-node and replicated. Apply one of those instead.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

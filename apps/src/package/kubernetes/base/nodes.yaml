@@ -7,7 +7,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: herald-nodes
-  podManagementPolicy: Parallel # of three, none is ready before it has met another one
+  podManagementPolicy: Parallel # with replication, no node is ready until it reaches another
   selector:
     matchLabels:
       app.kubernetes.io/name: herald
@@ -16,7 +16,7 @@ spec:
       labels:
         app.kubernetes.io/name: herald
     spec:
-      # Consumers finish what they have, for up to --drain-timeout; then the node needs some seconds.
+      # Allows --drain-timeout for consumers to finish in-flight messages, plus a few seconds.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -51,8 +51,8 @@ spec:
             - {name: lookup-tcp, containerPort: 4160}
             - {name: lookup-http, containerPort: 4161}
             - {name: console, containerPort: 4171}
-          # The ports open when the node can be used. That takes as long as reading what it has stored, or
-          # copying it from other nodes: up to a day here.
+          # The ports open when the node is ready, after it has recovered its store or copied it from
+          # other nodes. This allows up to a day.
           startupProbe:
             httpGet: {path: /alive, port: http}
             periodSeconds: 5

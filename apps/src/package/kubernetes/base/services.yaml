@@ -1,4 +1,4 @@
-# For clients. Any node will do for publishers; consumers ask port 4161 and are sent to the right ones.
+# For clients. Publishers can use any node; consumers discover the right nodes on port 4161.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,8 +15,8 @@ spec:
     - {name: lookup-http, port: 4161}
     - {name: console, port: 4171}
 ---
-# Gives each node a name, such as herald-0.herald-nodes. Nodes find each other by it before they are
-# ready, and consumers stay with a node that takes no messages because its disk is full.
+# Gives each node a DNS name, such as herald-0.herald-nodes. Nodes use it to find each other before they
+# are ready, and consumers can still reach a node that rejects publishes because its disk is full.
 apiVersion: v1
 kind: Service
 metadata:

@@ -13,14 +13,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits until consumers have finished all messages of a node that is to stop. The node refuses
- * publishes meanwhile, and a signal still stops it at any time.
+ * Delays a shutdown until consumers have finished all of the node's messages. Meanwhile the node
+ * rejects publishes, and a signal can still stop it.
  */
 final class Backlog {
   private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  /** Twice, because what has just been published is counted a moment later. */
+  /**
+   * The number of consecutive polls that must find no messages. One is not enough, because new
+   * messages are counted with a short delay.
+   */
   private static final int EMPTY_POLLS = 2;
 
   private static final int POLLS_PER_LOG = 60;
@@ -34,23 +37,28 @@ final class Backlog {
   private int emptyPolls;
   private Cancellable timer;
 
-  /** {@code whenFinished} runs once. */
+  /**
+   * Creates a backlog that runs {@code whenFinished} once, when no messages are left.
+   */
   Backlog(ActorSystem<?> system, LocalBroker broker, Runnable whenFinished) {
     this.system = system;
     this.broker = broker;
     this.whenFinished = whenFinished;
   }
 
-  /** Refuses publishes from now on, and waits for consumers. */
+  /** Starts rejecting publishes and waits for consumers. */
   void await() {
     if (isAwaited.compareAndSet(false, true)) {
-      broker.refusePublishes("this node is draining and accepts no more messages");
-      // Only then are all topics counted.
+      broker.rejectPublishes("this node is draining and accepts no more messages");
+      // Topics are fully counted only after recovery.
       CompletionStage<Void> unused = broker.recovered().thenRun(this::startTimer);
     }
   }
 
-  /** Why publishers should not be sent here; empty unless the node waits for its consumers. */
+  /**
+   * The reason not to route publishers to this node; empty unless the node is waiting for consumers
+   * to drain its backlog.
+   */
   Optional<String> awaitedBecause() {
     return isAwaited.get()
         ? Optional.of("accepts no more messages, and stops when consumers have finished " + left())
@@ -74,7 +82,8 @@ final class Backlog {
       whenFinished.run();
     } else if (!isEmpty && polls++ % POLLS_PER_LOG == 0) {
       LOG.info(
-          "This node accepts no more messages and stops when consumers have finished {}", left());
+          "This node accepts no more messages and stops when consumers have finished" + " {}",
+          left());
     }
   }
 

@@ -27,7 +27,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code herald cassandra}: runs a server in the foreground until a signal or its own exit. */
+/**
+ * {@code herald cassandra}: runs a server in the foreground until it exits or receives a signal.
+ */
 @Command(
     name = "cassandra",
     description =
@@ -64,8 +66,8 @@ final class CassandraCommand implements Callable<Integer> {
       defaultValue = "7000",
       paramLabel = "PORT",
       description =
-          "Port for other Cassandra servers; must stay the same for a data directory"
-              + " [${DEFAULT-VALUE}].")
+          "Port for other Cassandra servers; cannot change once the data directory"
+              + " exists [${DEFAULT-VALUE}].")
   private int storagePort;
 
   @Option(
@@ -73,9 +75,9 @@ final class CassandraCommand implements Callable<Integer> {
       defaultValue = "batch",
       paramLabel = "MODE",
       description =
-          "When writes are acknowledged: batch = after an fsync, group = after an fsync shared by"
-              + " several writes, periodic = before it, so that a power cut loses messages"
-              + " [${DEFAULT-VALUE}].")
+          "When writes are acknowledged: batch = after an fsync, group = after an"
+              + " fsync shared by several writes, periodic = before the fsync, so a power"
+              + " failure can lose messages [${DEFAULT-VALUE}].")
   private CassandraOptions.CommitLogSync commitLogSync;
 
   @Option(
@@ -132,10 +134,10 @@ final class CassandraCommand implements Callable<Integer> {
     signals.started();
     Process server =
         new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(console).start();
-    CompletableFuture<Void> ended = server.onExit().thenRun(signals::ask);
+    CompletableFuture<Void> ended = server.onExit().thenRun(signals::requestStop);
     boolean isReady = false;
     while (!isReady && !signals.await(POLL)) {
-      isReady = CqlProbe.answers(CassandraOptions.HOST, options.port());
+      isReady = CqlProbe.responds(CassandraOptions.HOST, options.port());
     }
     if (isReady) {
       out.println(
@@ -158,7 +160,10 @@ final class CassandraCommand implements Callable<Integer> {
     return FAILED;
   }
 
-  /** The last error in its log, or in its console output if it failed before logging. */
+  /**
+   * The last error in Cassandra's log, or in its console output if it failed before logging
+   * started.
+   */
   private static String lastError(Path... logs) {
     String last = "no error was logged";
     for (Path log : logs) {

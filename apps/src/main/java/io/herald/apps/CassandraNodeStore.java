@@ -62,7 +62,9 @@ final class CassandraNodeStore implements NodeStore {
     this.leases = new NodeLeases(new CassandraLeaseTable(connection), settings, directory.path());
   }
 
-  /** Connects, and checks schema and settings; a CassandraException if Herald cannot use them. */
+  /**
+   * Connects and validates the schema and settings; throws CassandraException if they are unusable.
+   */
   static NodeStore connect(Settings settings, DataDirectory directory) throws CassandraException {
     CassandraContact contact = contact(settings.cassandra());
     CassandraConnection connection =
@@ -72,13 +74,13 @@ final class CassandraNodeStore implements NodeStore {
       CassandraChecks checks = new CassandraChecks(connection, requireDurable);
       List<String> warnings = checks.run();
       int writeBytesMax = checks.writeBytesMax();
-      if (settings.broker().publishKeysBytesMax() > writeBytesMax) {
+      if (settings.broker().dedupKeysBytesMax() > writeBytesMax) {
         throw new CassandraException(
-            ("--publish-keys-max=%d needs writes of %d bytes, but Cassandra accepts %d; lower it,"
+            ("--dedup-keys-max=%d needs writes of %d bytes, but Cassandra accepts %d; lower it,"
                     + " or raise Cassandra's max_mutation_size")
                 .formatted(
-                    settings.broker().publishKeysMax(),
-                    settings.broker().publishKeysBytesMax(),
+                    settings.broker().dedupKeysMax(),
+                    settings.broker().dedupKeysBytesMax(),
                     writeBytesMax));
       }
       String schemaId = new CassandraSchema(connection).id();
@@ -113,8 +115,8 @@ final class CassandraNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     Leases begun = leases.begin(system);
-    // The plugins prepare their statements when they start, and do not retry. So they start now:
-    // Cassandra is known to answer.
+    // The plugins prepare their statements at startup and do not retry, so start them now, while
+    // Cassandra is known to be up.
     Persistence unused = Persistence.get(system);
     return new BrokerStore(
         CassandraConfig.PLUGINS.limitedTo(writeBytesMax),
@@ -137,11 +139,13 @@ final class CassandraNodeStore implements NodeStore {
   @Override
   public InputStream backup(Set<String> topics) {
     throw new IllegalStateException(
-        "Cassandra has its own backups: stop all nodes, and run nodetool snapshot on each of"
-            + " Cassandra's");
+        "Cassandra has its own backups: stop all Herald nodes and run nodetool"
+            + " snapshot on each Cassandra node");
   }
 
-  /** Nothing to do: Cassandra repairs itself. */
+  /**
+   * Does nothing, because Cassandra handles its own recovery.
+   */
   @Override
   public CompletionStage<Done> recover() {
     return CompletableFuture.completedFuture(Done.getInstance());

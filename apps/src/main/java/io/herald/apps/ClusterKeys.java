@@ -31,25 +31,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How the nodes of a cluster recognize each other, on both of their ports. They always speak mutual
- * TLS, so that nothing of a stranger reaches Akka or Raft, and so that nodes with different
- * settings can tell why they do not fit:
+ * Authenticates the nodes of a cluster on both cluster ports. Nodes always use mutual TLS, which
+ * keeps unauthenticated traffic away from Akka and Raft and lets misconfigured nodes report the
+ * mismatch:
  *
  * <ul>
  *   <li>With {@code --cluster-secret}, all nodes have the same key, {@link SharedSecret}, and
  *       accept no other.
- *   <li>With {@code --cluster-tls-path}, they accept each certificate of the cluster's CA, which
- *       must therefore serve this cluster only. Names in certificates are not checked.
- *   <li>Without either, they have a key that everybody knows.
+ *   <li>With {@code --cluster-tls-path}, they accept any certificate signed by the cluster's CA, so
+ *       that CA must be dedicated to this cluster. Names in certificates are not checked.
+ *   <li>With neither, they use a well-known key.
  * </ul>
  *
- * <p>Each handshake takes the newest keys.
+ * <p>Each handshake uses the latest keys.
  */
 final class ClusterKeys {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterKeys.class);
   private static final Duration QUIET = Duration.ofSeconds(30);
 
-  /** The subject names of certificates that are derived from a secret, and from none. */
+  /** The certificate subject names used with and without a cluster secret. */
   private static final String SECRET = "Herald --cluster-secret";
 
   private static final String OPEN = "Herald --cluster-open";
@@ -67,7 +67,10 @@ final class ClusterKeys {
     this.newest = newest;
   }
 
-  /** The keys of the settings; an IllegalStateException with one line if files cannot be used. */
+  /**
+   * Loads the configured keys; throws IllegalStateException with a one-line message if a file is
+   * unusable.
+   */
   static ClusterKeys of(ClusterSettings settings) {
     return of(settings, CertificateFiles.CHECK_INTERVAL);
   }
@@ -82,7 +85,7 @@ final class ClusterKeys {
     }
     String word = settings.clusterSecret().strip(); // a file often ends with a line feed
     String kind = word.isEmpty() ? OPEN : SECRET;
-    CompletableFuture<Keys> made = // while the node starts
+    CompletableFuture<Keys> made = // in parallel with startup
         CompletableFuture.supplyAsync(
             () ->
                 new Keys(
@@ -92,9 +95,9 @@ final class ClusterKeys {
 
   /**
    * The files in {@code --cluster-tls-path}: {@code ca.pem} with one or more CAs, so that a new CA
-   * can be introduced beside the old one; {@code cert.pem} with the node's certificate and any
+   * can be introduced alongside the old one; {@code cert.pem} with the node's certificate and any
    * intermediate ones; and {@code key.pem}. Reading three small files in a handshake is harmless:
-   * it happens at most once an interval, on a thread of Artery or Raft.
+   * it happens at most once per interval, on an Artery or Raft thread.
    */
   private static Supplier<Keys> files(Path directory, Duration checkInterval)
       throws TlsFileException {
@@ -106,25 +109,25 @@ final class ClusterKeys {
             "Cluster TLS",
             List.of(certificate, key, authorities),
             () -> {
-              var trusted = (X509TrustManager) KeyMaterial.authorities(authorities)[0];
+              var trusted = (X509TrustManager) KeyMaterial.trustedCas(authorities)[0];
               return new Keys(KeyMaterial.identity(certificate, key), Optional.of(trusted));
             });
-    files.check(); // warns of an expiry
+    files.check(); // warns if a certificate is about to expire
     return () -> files.newest(checkInterval);
   }
 
-  /** Shows this node's certificate, whatever authorities the other side names. */
-  X509ExtendedKeyManager shown() {
-    return new Shown();
+  /** Presents this node's certificate, regardless of which CAs the peer requests. */
+  X509ExtendedKeyManager keyManager() {
+    return new CurrentKeyManager();
   }
 
-  X509ExtendedTrustManager accepted() {
-    return new Accepted();
+  X509ExtendedTrustManager trustManager() {
+    return new CurrentTrustManager();
   }
 
-  /** Logs why an incoming connection was refused, at a limited rate. */
+  /** Logs why an incoming connection was refused. Rate-limited. */
   void refused(Throwable failure) {
-    String ending = incoming.ending(System.nanoTime());
+    String ending = incoming.suffix(System.nanoTime());
     if (ending != null) {
       String reason = reason(failure);
       String advice =
@@ -170,8 +173,8 @@ final class ClusterKeys {
   }
 
   /**
-   * Why the other node does not belong to this cluster. Anybody can choose the name in a
-   * certificate.
+   * Explains why the peer does not belong to this cluster. The name in its certificate is
+   * untrusted.
    */
   private String difference(X509Certificate theirs) {
     String name = theirs.getSubjectX500Principal().getName().replaceFirst("^CN=", "");
@@ -185,14 +188,14 @@ final class ClusterKeys {
     }
     if (name.equals(SECRET)) {
       return kind.equals(SECRET)
-          ? "it has another --cluster-secret or --cluster-name than this node"
+          ? "it has a different --cluster-secret or --cluster-name than this node"
           : "it has a --cluster-secret, and this node has none";
     }
-    return "it shows a certificate, as with --cluster-tls-path, which this node does not have";
+    return "it uses --cluster-tls-path, and this node does not";
   }
 
-  private final class Shown extends X509ExtendedKeyManager {
-    /** By alias, because a handshake asks for key and certificate one after the other. */
+  private final class CurrentKeyManager extends X509ExtendedKeyManager {
+    /** Indexed by alias, because a handshake requests the key and the certificate separately. */
     private final CopyOnWriteArrayList<Identity> all = new CopyOnWriteArrayList<>();
 
     private String alias(String... keyTypes) {
@@ -236,17 +239,20 @@ final class ClusterKeys {
 
     @Override
     public String[] getClientAliases(String type, Principal[] issuers) {
-      return null; // handshakes have one chosen
+      return null; // handshakes use the chosen alias
     }
 
     @Override
     public String[] getServerAliases(String type, Principal[] issuers) {
-      return null; // handshakes have one chosen
+      return null; // handshakes use the chosen alias
     }
   }
 
-  /** Names no authorities, because those of the node's start may soon be others. */
-  private final class Accepted extends X509ExtendedTrustManager {
+  /**
+   * Verifies peers against the current keys. It advertises no CAs, because they can change after
+   * startup.
+   */
+  private final class CurrentTrustManager extends X509ExtendedTrustManager {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String type)
         throws CertificateException {
@@ -271,13 +277,16 @@ final class ClusterKeys {
       checkServer(chain, type, engine.getHandshakeSession());
     }
 
-    /** Neither Akka nor Raft logs why an outgoing connection failed. */
+    /**
+     * Verifies the server's certificate and logs a rejection, because neither Akka nor Raft logs
+     * why an outgoing connection failed.
+     */
     private void checkServer(X509Certificate[] chain, String type, SSLSession handshake)
         throws CertificateException {
       try {
         check(chain, type, false);
       } catch (CertificateException refused) {
-        String ending = outgoing.ending(System.nanoTime());
+        String ending = outgoing.suffix(System.nanoTime());
         if (ending != null) {
           LOG.warn(
               "Cannot use the node at {}:{}, because {}; retrying{}",

@@ -47,34 +47,42 @@ import org.slf4j.LoggerFactory;
 import scala.Option;
 
 /**
- * TLS for Artery, with {@link ClusterKeys}.
+ * TLS for Artery, using {@link ClusterKeys}.
  *
- * <p>A caller names the host that it wants (SNI), and any other node refuses the handshake. With
- * outdated DNS, Artery would otherwise keep a connection to the wrong node, which drops its
- * messages. After a refusal, it resolves the name again.
+ * <p>The connecting node sends the target host name (SNI), and any other node rejects the
+ * handshake. With stale DNS, Artery would otherwise stay connected to the wrong node, which drops
+ * its messages. After a rejection, Artery resolves the name again.
  */
 final class ClusterTls implements SSLEngineProvider {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);
   private static final String OWN_HOST = "akka.remote.artery.canonical.hostname";
 
   /**
-   * TLS 1.2 only. With TLS 1.3, about one shutdown in twenty leaves an Akka connection half closed,
-   * and the ActorSystem never terminates (akka-core 29162).
+   * The enabled protocols: TLS 1.2 only. With TLS 1.3, about one shutdown in twenty leaves an
+   * Akka connection half closed, and the ActorSystem never terminates (akka-core 29162).
    */
   private static final String[] PROTOCOLS = {"TLSv1.2"};
 
-  /** Nodes need milliseconds, but much longer if they have just started on a busy machine. */
+  /**
+   * The handshake timeout. A handshake normally takes milliseconds, but can take much longer
+   * right after startup on a busy machine.
+   */
   private static final Duration HANDSHAKE_LIMIT = Duration.ofMinutes(1);
 
-  /** The same while many connections wait for theirs. */
+  /** The handshake timeout while many handshakes are pending. */
   private static final Duration CROWDED_LIMIT = Duration.ofSeconds(2);
 
   private static final Duration ABORT_INTERVAL = Duration.ofMillis(100);
 
-  /** What Akka allocates for a connection as soon as it is open. */
+  /**
+   * The memory that Akka allocates for a connection as soon as it is open.
+   */
   private static final int CONNECTION_BYTES = 256 << 10;
 
-  /** The share of the heap that connections may have before their handshake, 1/16. */
+  /**
+   * The fraction of the heap (1/16) available to connections that have not completed their
+   * handshake.
+   */
   private static final int HEAP_SHARE = 16;
 
   private final ClusterKeys keys;
@@ -123,7 +131,7 @@ final class ClusterTls implements SSLEngineProvider {
     return observed;
   }
 
-  /** Accepts callers that want this node's host, or name none. */
+  /** Accepts peers that request this node's host name or send none. */
   private final class OwnName extends SNIMatcher {
     private final String host;
     volatile boolean hasRefused;
@@ -136,7 +144,7 @@ final class ClusterTls implements SSLEngineProvider {
     @Override
     public boolean matches(SNIServerName wanted) {
       hasRefused = !serverNames(host).contains(wanted);
-      String ending = hasRefused ? misdirected.ending(System.nanoTime()) : null;
+      String ending = hasRefused ? misdirected.suffix(System.nanoTime()) : null;
       if (ending != null) {
         LOG.warn(
             "Refused a connection to the cluster port that was meant for {}, because this node is"
@@ -150,7 +158,9 @@ final class ClusterTls implements SSLEngineProvider {
     }
   }
 
-  /** Empty for IP addresses and for names that SNI does not allow. */
+  /**
+   * The SNI names for a host; empty for IP addresses and for names that SNI does not allow.
+   */
   private static List<SNIServerName> serverNames(String host) {
     try {
       return NetUtil.isValidIpV4Address(host) ? List.of() : List.of(new SNIHostName(host));
@@ -159,18 +169,21 @@ final class ClusterTls implements SSLEngineProvider {
     }
   }
 
-  /** Akka would wait for a silent stranger for ever. The actor closes the socket when it stops. */
+  /**
+   * Stops the connection's actor, which closes the socket, if the handshake times out. Akka
+   * would otherwise wait forever for an unresponsive peer.
+   */
   private void endUnlessFinished(ReportingSslEngine engine) {
     ActorContext connection = connection();
-    Duration patience = unfinished.get() > unfinishedMax ? CROWDED_LIMIT : handshakeLimit;
+    Duration timeout = unfinished.get() > unfinishedMax ? CROWDED_LIMIT : handshakeLimit;
     var unused =
         connection
             .system()
             .scheduler()
             .scheduleOnce(
-                patience,
+                timeout,
                 () -> {
-                  if (engine.giveUp()) {
+                  if (engine.abortHandshake()) {
                     connection.self().tell(PoisonPill.getInstance(), connection.self());
                   }
                 },
@@ -189,9 +202,9 @@ final class ClusterTls implements SSLEngineProvider {
   }
 
   /**
-   * When Artery shuts down, it aborts its streams one after the other. An outgoing one may have
-   * ended normally by then, because the incoming one has; its connection would stay open, and the
-   * ActorSystem would never terminate. So connections that are left get the abort directly.
+   * Aborts this connection when Artery shuts down. Artery aborts its streams one by one, and an
+   * outgoing stream may already have completed normally because the incoming one did. Its
+   * connection would then stay open, and the ActorSystem would never terminate.
    */
   private synchronized void endWithTransport(ActorContext connection) {
     outgoing.add(connection.self());
@@ -220,14 +233,16 @@ final class ClusterTls implements SSLEngineProvider {
   }
 
   /**
-   * The actor of the connection for which an engine is being made. Akka does that in the actor's
-   * constructor, where null is in front of its context.
+   * The actor of the connection whose engine is being created. Akka creates the engine in the
+   * actor's constructor, where the context stack has null on top of the actor's context.
    */
   private static ActorContext connection() {
     return ActorCell.contextStack().get().apply(1);
   }
 
-  /** No further checks: the handshake has verified the peer's certificate. */
+  /**
+   * Accepts the session, because the handshake has already verified the peer's certificate.
+   */
   @Override
   public Option<Throwable> verifyClientSession(String hostname, SSLSession session) {
     return Option.empty();
@@ -238,12 +253,15 @@ final class ClusterTls implements SSLEngineProvider {
     return Option.empty();
   }
 
-  /** Each has a context of its own, so that no session is resumed with keys from before. */
+  /**
+   * Creates an engine with its own context, so that no session is resumed with outdated keys.
+   */
   private SSLEngine newEngine(String hostname, int port) {
     SSLEngine engine;
     try {
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(new KeyManager[] {keys.shown()}, new TrustManager[] {keys.accepted()}, null);
+      context.init(
+          new KeyManager[] {keys.keyManager()}, new TrustManager[] {keys.trustManager()}, null);
       engine = context.createSSLEngine(hostname, port);
     } catch (GeneralSecurityException impossible) {
       throw new IllegalStateException(impossible);
@@ -256,7 +274,10 @@ final class ClusterTls implements SSLEngineProvider {
     return engine;
   }
 
-  /** Forward secrecy and authenticated encryption, which every Java 17 supports. */
+  /**
+   * Whether a cipher suite provides forward secrecy and authenticated encryption. Every Java 17
+   * runtime has such suites.
+   */
   private static boolean isStrong(String cipherSuite) {
     return (cipherSuite.contains("_GCM_") || cipherSuite.contains("_CHACHA20_"))
         && (cipherSuite.startsWith("TLS_AES_")
@@ -265,16 +286,18 @@ final class ClusterTls implements SSLEngineProvider {
   }
 
   /**
-   * An engine that reports how its handshake has ended. Akka closes an incoming connection that
-   * failed without logging the reason. Neither Akka nor Java has a hook for that, and SSLEngine is
-   * a class, so each of its abstract methods has to be passed on.
+   * An engine that reports the outcome of its handshake. Akka closes a failed incoming connection
+   * without logging the reason. Neither Akka nor the JDK has a hook for this, and SSLEngine is a
+   * class, so every abstract method must be delegated.
    */
   private static final class ReportingSslEngine extends SSLEngine {
     private final SSLEngine engine;
     private final Consumer<Optional<SSLException>> ended;
     private final AtomicBoolean isOver = new AtomicBoolean();
 
-    /** {@code ended} runs once, with the failure of the handshake if there was one. */
+    /**
+     * Wraps an engine. {@code ended} is called once, with the exception if the handshake failed.
+     */
     ReportingSslEngine(SSLEngine engine, Consumer<Optional<SSLException>> ended) {
       this.engine = engine;
       this.ended = ended;
@@ -305,8 +328,8 @@ final class ClusterTls implements SSLEngineProvider {
       return isFirst;
     }
 
-    /** Ends a handshake that takes too long; returns false if it had ended before. */
-    boolean giveUp() {
+    /** Aborts a handshake that has timed out; returns false if it had already ended. */
+    boolean abortHandshake() {
       return end(Optional.empty());
     }
 

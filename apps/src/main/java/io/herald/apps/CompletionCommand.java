@@ -18,13 +18,13 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald completion}: prints a script with which a shell completes herald's commands. */
+/** {@code herald completion}: prints a shell completion script. */
 @Command(
     name = "completion",
-    description = "Print a script that completes commands and options in your shell.",
+    description = "Print a shell completion script.",
     footer = {
       "",
-      "For this shell only, or in its startup file for all:",
+      "Run one of these, or add it to your shell's startup file:",
       "  source <(herald completion bash)",
       "  source <(herald completion zsh)",
       "  herald completion fish | source",
@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
 final class CompletionCommand implements Runnable {
   private static final String HERALD = "herald";
 
-  /** The words that were typed, without options, are compared with those of a command. */
+  /** Compares the typed words, ignoring options, with a command's name. */
   private static final String FISH_FUNCTIONS =
       """
       function __herald_next
@@ -77,12 +77,15 @@ final class CompletionCommand implements Runnable {
       addFish(lines, "", all.getCommandSpec());
       out.print(FISH_FUNCTIONS);
       lines.forEach(out::println);
-    } else { // which zsh understands, too
+    } else { // also works in zsh
       out.println(AutoComplete.bash(HERALD, all));
     }
   }
 
-  /** Names the flags that picocli passes through, which are settings, in every such command. */
+  /**
+   * Adds the settings, which picocli otherwise passes through, as options of every command that
+   * accepts them.
+   */
   private static void addSettings(CommandLine command) {
     if (command.isUnmatchedOptionsArePositionalParams() && !command.isStopAtPositional()) {
       SettingTable.all().forEach(each -> command.getCommandSpec().addOption(option(each)));
@@ -94,7 +97,10 @@ final class CompletionCommand implements Runnable {
     String label = setting.label();
     return OptionSpec.builder("--" + setting.name())
         .paramLabel(label)
-        .type(label.matches("path|text") ? Path.class : String.class) // many texts name files
+        .type(
+            label.matches("path|text")
+                ? Path.class
+                : String.class) // many string settings are file names
         .completionCandidates(
             label.matches("[^:|]+(\\|[^:|]+)+") ? List.of(label.split("\\|")) : null)
         .description(setting.description().replace("%", "%%"))
@@ -141,7 +147,7 @@ final class CompletionCommand implements Runnable {
     return words.isEmpty() ? " -x" : " -x -a '" + String.join(" ", words) + "'";
   }
 
-  /** The first sentence of a description, without the default behind it. */
+  /** The first sentence of a description, without the trailing default. */
   private static String explained(String... description) {
     String first = description.length == 0 ? "" : description[0];
     String sentence = first.replaceFirst("(?s)(\\.( [A-Z].*)?$| *[(\\[][^)\\]]*$|; .*)", "");

@@ -6,7 +6,7 @@ import akka.actor.typed.ActorSystem;
 import akka.persistence.query.PersistenceQuery;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.request.BrokerException;
-import io.herald.persistence.LocalPart;
+import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
@@ -54,7 +54,9 @@ final class EmbeddedNodeStore implements NodeStore {
     return forBroker(system, store, SoleOwner.INSTANCE, Optional.empty());
   }
 
-  /** {@code replicas} are the copies of the store, if there are others. */
+  /**
+   * Adapts the store for the broker; {@code replicas} is present if the store is replicated.
+   */
   static BrokerStore forBroker(
       ActorSystem<?> system, EmbeddedStore store, Leases leases, Optional<Replicas> replicas) {
     return new BrokerStore(
@@ -72,7 +74,7 @@ final class EmbeddedNodeStore implements NodeStore {
         () -> {
           StoreHealth health = store.health();
           return health.isHealthy()
-              ? replicas.flatMap(Replicas::trouble)
+              ? replicas.flatMap(Replicas::unavailableReason)
               : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
         });
   }
@@ -85,10 +87,14 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public InputStream backup(Set<String> topics) {
     checkExist(topics, store);
-    return new Backup(List.of(new LocalPart(store, LocalPart.ofTopics(topics), () -> {})));
+    return new Backup(
+        List.of(new LocalBackupPart(store, LocalBackupPart.ofTopics(topics), () -> {})));
   }
 
-  /** A backup without a topic whose name is misspelt would look complete. */
+  /**
+   * Checks that the topics exist. Otherwise, a misspelled topic name would produce a backup that
+   * only looks complete.
+   */
   static void checkExist(Set<String> topics, EmbeddedStore store) {
     List<String> ids = topics.stream().map("topic|"::concat).toList();
     if (!ids.isEmpty() && !Set.copyOf(store.persistenceIds().join()).containsAll(ids)) {

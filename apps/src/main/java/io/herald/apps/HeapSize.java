@@ -5,51 +5,53 @@ import java.lang.management.ManagementFactory;
 import java.util.Optional;
 
 /**
- * Warns of a heap that does not fit into the memory of the container or machine. Such a node
- * starts, and is killed when it has filled its heap, without a line in its log.
+ * Warns if the heap does not fit in the memory of the container or machine. Such a node starts
+ * normally, but is killed without a log entry once its heap fills up.
  */
 final class HeapSize {
   private static final long MEBIBYTE = 1 << 20;
 
   /**
-   * What a node needs beside its heap: measured 150 MiB under load, and some for connections. With
-   * little memory, the start script reduces that, and takes half or less for the heap.
+   * Non-heap memory: 150 MiB measured under load, plus headroom for connections. On small machines,
+   * the launcher reduces this overhead and uses at most half of the memory for the heap.
    */
-  private static final long BESIDE_HEAP = 200 * MEBIBYTE;
+  private static final long NON_HEAP = 200 * MEBIBYTE;
 
-  /** The same for a node of three copies, which also runs Raft and Akka's cluster. */
-  private static final long BESIDE_HEAP_WITH_COPIES = 300 * MEBIBYTE;
+  /** Non-heap memory with the replicated store, which also runs Raft and Akka Cluster. */
+  private static final long NON_HEAP_REPLICATED = 300 * MEBIBYTE;
 
-  private static final long MEMORY_WITH_COPIES_MIN = 384 * MEBIBYTE;
+  private static final long MEMORY_REPLICATED_MIN = 384 * MEBIBYTE;
 
   private HeapSize() {}
 
   /** The warning for this process; empty if all is well. */
-  static Optional<String> warning(boolean hasCopies) {
+  static Optional<String> warning(boolean isReplicated) {
     return ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
-        ? warning(Runtime.getRuntime().maxMemory(), system.getTotalMemorySize(), hasCopies)
+        ? warning(Runtime.getRuntime().maxMemory(), system.getTotalMemorySize(), isReplicated)
         : Optional.empty();
   }
 
-  /** The warning for a heap, if there is so much memory for the whole process. */
-  static Optional<String> warning(long heapBytes, long memoryBytes, boolean hasCopies) {
-    if (hasCopies && memoryBytes > 0 && memoryBytes < MEMORY_WITH_COPIES_MIN) {
+  /** The warning for the given heap size and process memory limit. */
+  static Optional<String> warning(long heapBytes, long memoryBytes, boolean isReplicated) {
+    if (isReplicated && memoryBytes > 0 && memoryBytes < MEMORY_REPLICATED_MIN) {
       return Optional.of(
-          "this node has %d MiB of memory, but a node of three copies needs at least %d MiB"
-                  .formatted(memoryBytes / MEBIBYTE, MEMORY_WITH_COPIES_MIN / MEBIBYTE)
-              + "; give it more, or the kernel will kill it under load or while it copies");
+          ("this node has %d MiB of memory, but the replicated store needs at least %d" + " MiB")
+                  .formatted(memoryBytes / MEBIBYTE, MEMORY_REPLICATED_MIN / MEBIBYTE)
+              + "; give it more, or the kernel will kill it under load or while it catches"
+              + " up");
     }
     long fittingBytes =
-        hasCopies
-            ? Math.max(memoryBytes / 3, memoryBytes - BESIDE_HEAP_WITH_COPIES)
-            : Math.max(memoryBytes / 2, memoryBytes - BESIDE_HEAP);
+        isReplicated
+            ? Math.max(memoryBytes / 3, memoryBytes - NON_HEAP_REPLICATED)
+            : Math.max(memoryBytes / 2, memoryBytes - NON_HEAP);
     if (memoryBytes <= 0 || heapBytes <= fittingBytes) {
       return Optional.empty();
     }
     return Optional.of(
-        "the heap of %d MiB does not fit into the memory of %d MiB, and the kernel will kill the node"
+        ("the heap of %d MiB does not fit in %d MiB of memory, so the kernel will"
+                    + " kill the node")
                 .formatted(heapBytes / MEBIBYTE, memoryBytes / MEBIBYTE)
-            + " when it is full; set HERALD_HEAP="
+            + " when the heap fills up; set HERALD_HEAP="
             + fittingBytes / MEBIBYTE
             + "m, or give the node more memory");
   }

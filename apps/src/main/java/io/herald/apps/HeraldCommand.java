@@ -14,7 +14,7 @@ import io.herald.apps.admin.TopicCommand;
 import io.herald.apps.admin.TraceCommand;
 import io.herald.apps.admin.VerifyCommand;
 import io.herald.config.HeraldVersion;
-import io.herald.config.NearMiss;
+import io.herald.config.NameSuggestion;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
@@ -48,7 +48,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
  * {@code herald} and its subcommands. Picocli only selects the subcommand; flags that are settings
- * are parsed and explained by {@code io.herald.config}.
+ * are parsed and documented by {@code io.herald.config}.
  */
 @Command(
     name = "herald",
@@ -61,20 +61,21 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "  curl -d hello 'http://127.0.0.1:4151/pub?topic=greetings'     in another",
       "  curl 'http://127.0.0.1:4151/stats?topic=greetings'",
       "",
-      "NSQ clients and tools work unchanged: use port 4150 in place of nsqd's and port 4161 in",
-      "place of nsqlookupd's. herald start --help lists all settings; in a source checkout,",
+      "NSQ clients and tools work unchanged: use port 4150 as nsqd and port 4161"
+          + " as nsqlookupd.",
+      "herald start --help lists all settings. In a source checkout,",
       "./herald bench --help explains how to compare brokers under load.",
     })
 final class HeraldCommand implements Runnable {
   /** Exit code for an invalid command line or setting. */
-  static final int MISUSE = 2;
+  static final int USAGE_ERROR = 2;
 
-  /** Exit code for a request that a node refused or did not answer. */
+  /** Exit code when a node rejects a request or does not respond. */
   private static final int FAILED = 1;
 
   private static final int USAGE_WIDTH = 100;
 
-  /** Flags of {@code herald start} that picocli handles, so that they are no settings. */
+  /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
       List.of("--help", "-help", "-h", "--version", "-version", "--");
 
@@ -92,8 +93,8 @@ final class HeraldCommand implements Runnable {
   }
 
   /**
-   * Runs a command line; returns the exit code. Commands print names and errors that clients and
-   * other servers have chosen, so all their text is escaped here.
+   * Runs a command line and returns the exit code. Commands print names and errors that come from
+   * clients and other servers, so all output is escaped here.
    */
   static int run(
       RunningNode.Starter starter, PrintStream out, PrintStream err, String... arguments) {
@@ -116,7 +117,7 @@ final class HeraldCommand implements Runnable {
           : explain(program.get(), flags, out);
     }
     Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
-    if (Tools.isCalledBy(arguments)) { // alone, because a user waits for its first line
+    if (Tools.isCalledBy(arguments)) { // load only this tool, to start quickly
       CommandLine tool = withHelp(tools.named(arguments[0]));
       CommandLine herald = new CommandLine(new HeraldCommand(out)).addSubcommand(tool);
       return run(herald, out, err, Tools.spelledOut(tool, arguments));
@@ -125,7 +126,7 @@ final class HeraldCommand implements Runnable {
     return run(herald(out, commands, asked(commands, arguments)), out, err, arguments);
   }
 
-  /** The command line with all commands, to look at and not to run. */
+  /** The command line with all commands, for inspection only. */
   static CommandLine complete(PrintStream out) {
     Map<String, Supplier<CommandLine>> commands = commands(Main.NODE, out, out);
     return configured(herald(out, commands, commands.keySet()));
@@ -138,7 +139,7 @@ final class HeraldCommand implements Runnable {
     return herald;
   }
 
-  /** The server that a line starts by its own name, or by {@code start} with nothing but flags. */
+  /** The server to run, if the arguments name one or consist of {@code start} and flags. */
   private static Optional<Program> program(List<String> words) {
     if (words.isEmpty()) {
       return Optional.empty();
@@ -148,7 +149,7 @@ final class HeraldCommand implements Runnable {
         : Program.named(words.get(0));
   }
 
-  /** The version or the help of one of NSQ's servers. */
+  /** Prints the version or help of an NSQ server. */
   private static int explain(Program program, List<String> flags, PrintStream out) {
     if (flags.contains("--version") || flags.contains("-version")) {
       out.println(versionLine(program));
@@ -158,12 +159,13 @@ final class HeraldCommand implements Runnable {
     out.println(
         switch (program) {
           case NSQLOOKUPD ->
-              "Run only the lookup service, where nsqds register. It stores no messages.";
-          case NSQADMIN -> "Run only the console, for nsqds and Herald nodes elsewhere.";
+              "Run only the lookup service, which nsqd instances register with. It stores"
+                  + " no messages.";
+          case NSQADMIN -> "Run only the web console, for remote nsqd instances and Herald nodes.";
           default ->
-              "Start a node, as herald start does; its help lists all settings. With"
-                  + " --lookupd-tcp-address,\n"
-                  + "it runs without a lookup service and a console of its own.";
+              "Start a node; herald start --help lists all settings. With"
+                  + " --lookupd-tcp-address,\nthe node runs without its built-in lookup service"
+                  + " and console.";
         });
     out.println();
     program.help().forEach(out::println);
@@ -201,8 +203,8 @@ final class HeraldCommand implements Runnable {
   }
 
   /**
-   * {@code herald start} without picocli: all its flags are settings, and the JVM cannot archive
-   * picocli's classes, because they are compiled for Java 5.
+   * Runs {@code herald start} without picocli. All its flags are settings, and the JVM cannot
+   * archive picocli's classes, because they are compiled for Java 5.
    */
   private static int start(
       StartCommand start, Program program, List<String> flags, PrintStream err) {
@@ -216,7 +218,7 @@ final class HeraldCommand implements Runnable {
     }
   }
 
-  /** All subcommands by name, in the order of the help. */
+  /** All subcommands by name, in help order. */
   private static Map<String, Supplier<CommandLine>> commands(
       RunningNode.Starter starter, PrintStream out, PrintStream err) {
     Confirmation confirmation = Confirmation.atConsole();
@@ -231,15 +233,17 @@ final class HeraldCommand implements Runnable {
                 .addSubcommand(settings("config show", new ConfigCommand.Show(out, err))));
     commands.put(
         "cluster",
-        () -> asking(new ClusterCommand(out)).addSubcommand(asking(new ClusterDetachCommand(out))));
-    commands.put("topic", () -> asking(new TopicCommand(out, confirmation)));
-    commands.put("channel", () -> asking(new ChannelCommand(out, confirmation)));
-    commands.put("message", () -> asking(new MessageCommand(System.in, out)));
-    commands.put("trace", () -> asking(new TraceCommand(out)));
-    commands.put("redrive", () -> asking(new RedriveCommand(out)));
-    commands.put("search", () -> asking(new SearchCommand(out)));
+        () ->
+            remoteCommand(new ClusterCommand(out))
+                .addSubcommand(remoteCommand(new ClusterDetachCommand(out))));
+    commands.put("topic", () -> remoteCommand(new TopicCommand(out, confirmation)));
+    commands.put("channel", () -> remoteCommand(new ChannelCommand(out, confirmation)));
+    commands.put("message", () -> remoteCommand(new MessageCommand(System.in, out)));
+    commands.put("trace", () -> remoteCommand(new TraceCommand(out)));
+    commands.put("redrive", () -> remoteCommand(new RedriveCommand(out)));
+    commands.put("search", () -> remoteCommand(new SearchCommand(out)));
     commands.put("verify", () -> helpful(new VerifyCommand(out, err)));
-    commands.put("backup", () -> asking(new BackupCommand(out, err)));
+    commands.put("backup", () -> remoteCommand(new BackupCommand(out, err)));
     commands.put("restore", () -> helpful(new RestoreCommand(System.in, err)));
     commands.put(
         "pipe",
@@ -263,8 +267,8 @@ final class HeraldCommand implements Runnable {
   }
 
   /**
-   * The command that the line begins with, because picocli takes long to read the annotations of
-   * all. The help and the guess at a misspelt command need all.
+   * The commands to load: usually just the one being run, because picocli is slow to read
+   * annotations. Help and spelling suggestions need all commands.
    */
   private static Set<String> asked(
       Map<String, Supplier<CommandLine>> commands, String... arguments) {
@@ -274,8 +278,8 @@ final class HeraldCommand implements Runnable {
   }
 
   /**
-   * Picocli must not know {@code -h}: it would take {@code -http-address} for {@code -h} with a
-   * value, and refuse it among the settings.
+   * Hides {@code -h} from picocli, which would parse {@code -http-address} as {@code -h} with a
+   * value and reject it.
    */
   private static String spelledOut(String argument) {
     return argument.equals("-h") ? "--help" : argument;
@@ -306,14 +310,13 @@ final class HeraldCommand implements Runnable {
   }
 
   /** A command that sends a request to a running node; its help lists the exit codes. */
-  private static CommandLine asking(Object command) {
+  private static CommandLine remoteCommand(Object command) {
     CommandLine line = helpful(command);
     Map<String, String> endings = new LinkedHashMap<>();
     endings.put("0", "Success.");
-    endings.put(
-        "1", "The node refused the request or could not be reached; standard error says why.");
+    endings.put("1", "The node rejected the request or could not be reached; see standard error.");
     endings.put("2", "Invalid command line; no request was sent.");
-    endings.put("3", "Incomplete: some nodes did not answer; standard error names them.");
+    endings.put("3", "Incomplete: some nodes did not respond; they are listed on standard error.");
     Stream.concat(Stream.of(line), line.getSubcommands().values().stream())
         .forEach(
             each ->
@@ -346,14 +349,16 @@ final class HeraldCommand implements Runnable {
     return line;
   }
 
-  /** Built only when the help is shown. */
+  /**
+   * The help text that explains how to pass settings. It is built only when the help is shown.
+   */
   private static String[] settingsExplained() {
     return new String[] {
       "",
       "Each setting can be given as a flag (--tcp-address=:4150), as an environment variable",
       "(HERALD_TCP_ADDRESS=:4150), in the --config file (herald.tcp-address = \":4150\") or, if",
-      "nsqd has it, in the --nsqd-config file. If several give a value, the first in this order",
-      "wins. herald config show prints the result.",
+      "it is an nsqd setting, in the --nsqd-config file, in that order of" + " precedence.",
+      "herald config show prints the effective settings.",
       "",
       SettingsHelp.lines().stream()
           .map(text -> text.replace("%", "%%"))
@@ -361,7 +366,9 @@ final class HeraldCommand implements Runnable {
     };
   }
 
-  /** Begins as the original's does, because scripts read it. */
+  /**
+   * The version line. It starts with the same prefix as in NSQ, because scripts parse it.
+   */
   static String versionLine(Program program) {
     return "%s v%s (Herald %s, Java %s)"
         .formatted(
@@ -390,11 +397,14 @@ final class HeraldCommand implements Runnable {
         hasCommands
             ? "unknown command or option"
             : first.startsWith("-") ? "unknown option" : "unexpected argument";
-    String option = first.replaceFirst("^-*", "--").replaceFirst("=.*", ""); // as Go spells it, too
+    String option =
+        first.replaceFirst("^-*", "--").replaceFirst("=.*", ""); // accept Go-style single dashes
     Set<String> options = command.getCommandSpec().optionsMap().keySet();
     String hint =
-        NearMiss.of(first, unmatched.getSuggestions())
-            .or(() -> first.startsWith("-") ? NearMiss.near(option, options) : Optional.empty())
+        NameSuggestion.of(first, unmatched.getSuggestions())
+            .or(
+                () ->
+                    first.startsWith("-") ? NameSuggestion.near(option, options) : Optional.empty())
             .map(near -> "did you mean " + near + "?")
             .orElse(
                 command.getCommandSpec().qualifiedName()
@@ -405,7 +415,7 @@ final class HeraldCommand implements Runnable {
 
   private static int refuse(PrintStream err, String problem) {
     err.println("herald: " + Printable.of(problem));
-    return MISUSE;
+    return USAGE_ERROR;
   }
 
   @Command(name = "version", description = "Print the version.")

@@ -38,8 +38,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The HTTP servers of a node: nsqd's API, the same over TLS, nsqlookupd's API, and the console.
- * {@link HttpPort} says how each is served.
+ * The HTTP servers of a node: the nsqd API over HTTP and HTTPS, the nsqlookupd API, and the
+ * console. See {@link HttpPort} for how each is served.
  */
 final class HttpEndpoints {
   private static final Logger LOG = LoggerFactory.getLogger(HttpEndpoints.class);
@@ -75,26 +75,27 @@ final class HttpEndpoints {
     List<String> warnings = new ArrayList<>();
     if (auth == HttpSettings.Auth.CERTIFICATE && settings.tls().tlsRootCaFile().isEmpty()) {
       warnings.add(
-          "--http-auth=certificate accepts certificates from every public authority; set"
-              + " --tls-root-ca-file to your own");
+          "--http-auth=certificate accepts certificates from any public CA; set"
+              + " --tls-root-ca-file to your own CA");
     }
     boolean isReached =
-        HttpPort.NSQD.demands(settings).scheme() == Scheme.HTTP
+        HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTP
             && !settings.http().httpAddress().isPath()
             && !settings.http().httpAddress().socketAddress().getAddress().isLoopbackAddress();
     if (isReached && auth == HttpSettings.Auth.TOKEN) {
       warnings.add(
-          "HTTP tokens cross the network unencrypted; set --tls-required to refuse plain HTTP");
+          "HTTP tokens cross the network unencrypted; set --tls-required to reject"
+              + " plain HTTP");
     }
     if (isReached && auth == HttpSettings.Auth.NONE && settings.auth().isEnabled()) {
       warnings.add(
-          "NSQ clients must AUTH, but HTTP callers may do everything, as with nsqd; add"
-              + " --http-auth=token, or let only this machine reach --http-address");
+          "NSQ clients must AUTH, but HTTP access is unrestricted, as with nsqd; add"
+              + " --http-auth=token, or restrict --http-address to this machine");
     }
     return warnings;
   }
 
-  /** Binds all addresses. If one fails, the end of the ActorSystem closes the others. */
+  /** Binds all addresses. If one fails, terminating the ActorSystem closes the others. */
   void bind(
       Broker broker,
       LookupRegistry registry,
@@ -108,7 +109,8 @@ final class HttpEndpoints {
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
-    boolean isReadPlainly = HttpPort.LOOKUP.demands(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
+    boolean isReadPlainly =
+        HttpPort.LOOKUP.requirements(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
     HttpGate lookupGate = isReadPlainly ? gate.needingTlsToChange(this::lookup) : gate;
     Lazy<RouteTable> nsqlookupd =
         new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
@@ -128,10 +130,10 @@ final class HttpEndpoints {
                     () -> tls.map(ServerTls::client).orElseGet(withoutCertificate)));
     nsqd = AllNodes.besides(own, site, topic -> runsElsewhere(broker, topic));
     Optional<Endpoint> httpsAddress = settings.http().httpsAddress();
-    if (HttpPort.NSQD_TLS.demands(settings).isOpen() && httpsAddress.isPresent()) {
+    if (HttpPort.NSQD_TLS.requirements(settings).isOpen() && httpsAddress.isPresent()) {
       https = open(server, HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
     }
-    boolean isRefused = HttpPort.NSQD.demands(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
+    boolean isRefused = HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
     HttpSite plain = isRefused ? HttpGate.requiringTls(runtime, this::httpsPort) : nsqd;
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
     HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
@@ -148,18 +150,21 @@ final class HttpEndpoints {
 
   private HttpListener open(HttpServer server, HttpPort port, Endpoint address, HttpSite site)
       throws Exception {
-    Scheme scheme = port.demands(settings).scheme();
+    Scheme scheme = port.requirements(settings).scheme();
     return Node.bound(
         port.flag(),
         address,
         free -> server.bind(free, scheme, () -> tls.orElseThrow().newEngine(), site));
   }
 
-  /** A node is useful without its console, and nsqadmin may have the port. */
+  /**
+   * Opens the console port. A failure is not fatal, because the console is optional and nsqadmin
+   * may be using the port.
+   */
   private void openConsole(HttpServer server, HttpSite pages) throws Exception {
     Optional<Endpoint> address = settings.console().consoleAddress();
-    HttpPort.Demands demands = HttpPort.CONSOLE.demands(settings);
-    if (address.isPresent() && demands.isOpen()) {
+    HttpPort.Requirements required = HttpPort.CONSOLE.requirements(settings);
+    if (address.isPresent() && required.isOpen()) {
       try {
         console = open(server, HttpPort.CONSOLE, address.get(), pages);
       } catch (IllegalStateException taken) {
@@ -168,11 +173,14 @@ final class HttpEndpoints {
                 .formatted(address.get(), taken.getCause().getMessage());
       }
     } else if (address.isPresent()) {
-      LOG.warn("no console at {}: {}", address.get(), demands.closedBecause());
+      LOG.warn("no console at {}: {}", address.get(), required.closedBecause());
     }
   }
 
-  /** The same file has been read at the start. */
+  /**
+   * Loads the TLS configuration for outgoing requests. The same file was already read at
+   * startup.
+   */
   private ClientTls clientTls() {
     try {
       return ClientTls.of(settings.tls());
@@ -199,7 +207,7 @@ final class HttpEndpoints {
     return Optional.ofNullable(console).map(HttpListener::port);
   }
 
-  /** Why there is no console although it is wanted; at most one line. */
+  /** Why the console is unavailable despite being enabled; at most one line. */
   List<String> consoleWarnings() {
     return withoutConsole.isEmpty() ? List.of() : List.of(withoutConsole);
   }

@@ -26,32 +26,32 @@ import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 
 /**
- * The format of the log, and what of it is never wanted: one line per event on standard error, as
- * nsqd writes it. Standard output has the start screen. This is code because a node would spend a
- * tenth of its start on reading it from XML; {@code -Dlogback.configurationFile} replaces it.
+ * Configures the log format and silences noisy loggers. Like nsqd, Herald writes one line per event
+ * to standard error; the startup banner goes to standard output. This is done in code because
+ * parsing XML would take a tenth of the startup time. {@code -Dlogback.configurationFile} overrides
+ * it.
  */
 public final class LogFormat extends ContextAwareBase implements Configurator {
-  /** The system property with what each line begins with; may change at any time. */
+  /** The system property that holds the log line prefix; it may change at any time. */
   static final String PREFIX = "HERALD_LOG_PREFIX";
 
-  /** Names the file with another configuration. */
+  /** The system property that names a custom Logback configuration file. */
   static final String OTHER = "logback.configurationFile";
 
   private static final Map<String, Level> LEVELS =
       Map.ofEntries(
           Map.entry("akka", Level.WARN),
           Map.entry("io.netty", Level.WARN),
-          // A container may have no network card, whose number would only name Netty's channels.
+          // A container may have no MAC address, which Netty only uses for channel IDs.
           Map.entry("io.netty.util.internal.MacAddressUtil", Level.ERROR),
-          // Nodes with their own disks use Akka's remoting without its cluster, and Akka advises
-          // against it.
+          // Independent nodes use Akka remoting without Akka Cluster, which Akka warns about.
           Map.entry("akka.remote.RemoteActorRefProvider", Level.ERROR),
-          // It advises against RefusedOrders, for each kind of message.
+          // Warns about RefusedOrders once per message type.
           Map.entry("akka.serialization", Level.ERROR),
-          // It warns of connections that ClusterTls ends.
+          // Warns about connections that ClusterTls closes.
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),
-          // While nodes start, it complains every 2 s that others have not got as far as this one.
-          // If clients have to wait, TopicGateway says so.
+          // Warns every 2 s during startup that other nodes are not ready. TopicGateway logs when
+          // clients actually have to wait.
           Map.entry("akka.cluster.sharding.DDataShardCoordinator", Level.OFF),
           // Ratis logs each of its steps at INFO. RatisLog limits its warnings.
           Map.entry(RatisLog.LOGGER, Level.WARN),
@@ -60,13 +60,13 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("com.datastax", Level.WARN),
           Map.entry("com.datastax.oss.driver.internal.core.control", Level.ERROR),
           Map.entry("com.datastax.oss.driver.internal.core.pool", Level.ERROR),
-          // A wrong data centre stops the node, which then gives the reason.
+          // A wrong data center stops the node, which logs the reason itself.
           Map.entry("com.datastax.oss.driver.internal.core.loadbalancing.helper", Level.ERROR),
           // Requests that fail because the node has closed its session are harmless.
           Map.entry(
               "com.datastax.oss.driver.internal.core.util.concurrent.UncaughtExceptions",
               Level.ERROR),
-          // Its client warns at every attempt; a pipe says by itself what Kafka has not taken.
+          // The Kafka client warns on every attempt; the pipe reports failed writes itself.
           Map.entry("org.apache.kafka", Level.ERROR),
           // The audit log does not depend on log-level.
           Map.entry("audit", Level.INFO));
@@ -106,13 +106,14 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
   }
 
   /**
-   * Not one of Logback's patterns: to parse it, the first line would load a hundred classes. What
-   * clients and other servers have sent cannot forge lines here, wherever it is quoted.
+   * Replaces a Logback pattern, whose parser would load a hundred classes. Also prevents log
+   * injection through text received from clients and other servers.
    */
   static final class Line extends LayoutBase<ILoggingEvent> {
     private static final String OURS = "io.herald.";
-    private static final String LOOPS = "io.herald.broker.loop."; // whoever runs on them
-    private static final String WATCHDOG = LOOPS + "LoopWatchdog"; // needs the stack of any code
+    private static final String LOOPS = "io.herald.broker.loop."; // in every event loop stack trace
+    private static final String WATCHDOG =
+        LOOPS + "LoopWatchdog"; // logs the stack of arbitrary code
 
     @Override
     public String doLayout(ILoggingEvent event) {
@@ -157,8 +158,8 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Whether a stack trace leads through Herald's code. Others tell operators and us nothing: for
-     * example, Akka logs them when a node is removed from the cluster while it starts.
+     * Whether a stack trace passes through Herald code. Other traces are noise; for example, Akka
+     * logs them when a node is removed from the cluster during startup.
      */
     private static boolean isOurs(IThrowableProxy thrown) {
       for (IThrowableProxy each = thrown; each != null; each = each.getCause()) {
@@ -173,9 +174,9 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     }
   }
 
-  /** systemd's journal, which takes a line's priority from a number in front of it. */
+  /** The systemd journal, which reads a line's priority from a numeric prefix. */
   static final class Journal {
-    /** Whether standard error goes there (systemd.exec, JOURNAL_STREAM), and not to a file. */
+    /** Whether standard error is connected to the journal (see JOURNAL_STREAM in systemd.exec). */
     static final boolean IS_READING = isReading(System.getenv("JOURNAL_STREAM"));
 
     private static final Pattern LINE = Pattern.compile("(?m)^(?=.)");
@@ -195,13 +196,16 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
       }
     }
 
-    /** A line of the start screen. Herald's unit makes a warning of each line without a number. */
+    /**
+     * A line of the startup banner. Herald's systemd unit treats lines without a prefix as
+     * warnings.
+     */
     static String onScreen(String line) {
       boolean isMarked = IS_READING && !line.matches(" *(warning|repaired) .*");
       return isMarked ? prioritized(line, Level.INFO) : line;
     }
 
-    /** sd-daemon(3): 3 is an error, 4 a warning, 6 information, 7 for debugging. */
+    /** sd-daemon(3): 3 is error, 4 warning, 6 info, 7 debug. */
     static String prioritized(String lines, Level level) {
       int priority = 7;
       if (level.isGreaterOrEqual(Level.INFO)) {
@@ -211,7 +215,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     }
   }
 
-  /** Made for the first line, because Java takes long to find the time zone. */
+  /** Initialized lazily, because looking up the time zone is slow. */
   private static final class Time {
     static final DateTimeFormatter FORMAT =
         DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss.SSSSSS").withZone(ZoneId.systemDefault());

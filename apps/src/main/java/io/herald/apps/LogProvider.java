@@ -9,8 +9,8 @@ import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
 
 /**
- * Gives SLF4J a Logback with {@link LogFormat}. Otherwise both would search all jars for what to
- * use and how to configure it.
+ * Provides SLF4J with Logback configured by {@link LogFormat}. Otherwise both libraries would scan
+ * all jars for a provider and a configuration.
  */
 public final class LogProvider implements SLF4JServiceProvider {
   private final LoggerContext context = new LoggerContext();
@@ -21,7 +21,7 @@ public final class LogProvider implements SLF4JServiceProvider {
   static void install() {
     if (System.getProperty(LogFormat.OTHER) == null) {
       System.setProperty("slf4j.provider", LogProvider.class.getName());
-      System.setProperty("slf4j.internal.verbosity", "WARN"); // or it would log the choice
+      System.setProperty("slf4j.internal.verbosity", "WARN"); // otherwise SLF4J logs the choice
     }
   }
 
@@ -50,6 +50,6 @@ public final class LogProvider implements SLF4JServiceProvider {
 
   @Override
   public String getRequestedApiVersion() {
-    return "2.0.99"; // any of SLF4J 2
+    return "2.0.99"; // any SLF4J 2.x
   }
 }

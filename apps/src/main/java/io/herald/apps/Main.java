@@ -16,25 +16,23 @@ public final class Main {
 
   /** Sets properties before the classes that read them are loaded. */
   static void prepare() {
-    // In other languages, numbers that other programs read would have other digits.
+    // Some locales use different digits, which would break programs that parse the output.
     Locale.setDefault(Locale.ROOT);
-    // With two processors Java's common pool would have one thread, and then each asynchronous step
-    // of a CompletableFuture starts a thread of its own: an HTTP publish took ten times the CPU
-    // time.
+    // With two CPUs, the common pool would have one thread, and CompletableFuture would then start
+    // a new thread for every async step. An HTTP publish took ten times the CPU time.
     int threads = Math.max(2, Runtime.getRuntime().availableProcessors());
     preset("java.util.concurrent.ForkJoinPool.common.parallelism", Integer.toString(threads));
     LogProvider.install();
-    // Netty would load the flight recorder to announce its events, which nobody records by default.
+    // Otherwise Netty loads Flight Recorder to register events that are not recorded by default.
     preset("io.netty.jfr.enabled", "false");
     if (System.getProperty("os.name").equals("Linux")) {
-      // Java would look into all jars for another kind of selector than its own.
+      // Otherwise the JDK scans all jars for a selector provider.
       preset("java.nio.channels.spi.SelectorProvider", "sun.nio.ch.EPollSelectorProvider");
     }
-    // So that requests can say which host they mean if Java refuses its name (see HttpUrl).
+    // Lets requests set the Host header when the JDK rejects the host name (see HttpUrl).
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
-    // Clients say in their TLS handshake which host they mean. Java ends the handshake if that name
-    // has an underscore, as Docker's names do; without the extension it does not look at it, and a
-    // node has only one certificate to show anyway.
+    // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
+    // Disabling the extension skips that check, and a node has only one certificate anyway.
     preset("jdk.tls.server.disableExtensions", "server_name");
   }
 

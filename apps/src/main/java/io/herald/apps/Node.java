@@ -15,9 +15,9 @@ import io.herald.apps.cluster.ClusterAgreement;
 import io.herald.apps.cluster.ClusterConfig;
 import io.herald.apps.cluster.ClusterView;
 import io.herald.apps.cluster.LocalNodeStatus;
-import io.herald.apps.cluster.SettingsElsewhere;
+import io.herald.apps.cluster.TopicSettingsSync;
 import io.herald.broker.LocalBroker;
-import io.herald.broker.cluster.HistoryTeller;
+import io.herald.broker.cluster.MetricsBroadcaster;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.statsd.StatsdPush;
@@ -67,37 +67,39 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All parts of a node, in the order in which they start; they stop in reverse order. The lock on
- * the data directory and the event loops are taken before the ActorSystem and released after it.
+ * All components of a node, in startup order; they stop in reverse order. The data directory lock
+ * and the event loops are acquired before the ActorSystem and released after it.
  */
 final class Node {
   static final Duration START_DEADLINE = Duration.ofMinutes(10);
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-  /** How long a start waits for the topics of a cluster that begins to run. */
+  /** How long startup waits for topics to be listed during a cold start of the cluster. */
   private static final Duration LISTED_WITHIN = Duration.ofSeconds(20);
 
   /**
-   * The same when some run already. In a cluster that has been running, only topics are missing
-   * that were deleted at a lookup port, but not on the nodes.
+   * The shorter wait once some topics are running. In an established cluster, the only missing
+   * topics are those deleted through a lookup port but not on the nodes.
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-  /** The part of the drain timeout, 1/3, in which other nodes can take partitions over. */
+  /** The fraction of the drain timeout (1/3) allowed for handing off partitions. */
   private static final int HAND_OVER_DIVISOR = 3;
 
-  /** The part of the rest, 1/4, that is left when clients are disconnected. */
+  /**
+   * The fraction of the remaining time (1/4) reserved for the store after clients are disconnected.
+   */
   private static final int STORE_DIVISOR = 4;
 
-  /** Time for a stop beyond the drain timeout; nsqd's users expect 10 s in total. */
+  /** Shutdown time allowed beyond the drain timeout; nsqd users expect 10 s in total. */
   private static final Duration AFTER_DRAIN = Duration.ofSeconds(1);
 
-  /** The same in a cluster, where the other nodes must agree that this one leaves. */
+  /** The extra shutdown time in a cluster, where the other nodes must agree to the departure. */
   private static final Duration LEAVING = Duration.ofSeconds(12);
 
-  /** Fewer possible clients are worth a warning. */
+  /** Warn if the limits allow fewer clients than this. */
   private static final int CONNECTIONS_EXPECTED = 1000;
 
   private final Settings settings;
@@ -107,7 +109,7 @@ final class Node {
   private final ActorSystem<Void> system;
   private final NodeStore store;
   private final LocalBroker broker;
-  private final SettingsElsewhere settingsElsewhere;
+  private final TopicSettingsSync settingsSync;
   private final TcpListener tcp;
   private final HttpEndpoints http;
   private final LookupListener.Bound lookupTcp;
@@ -120,8 +122,9 @@ final class Node {
 
   private Node(LoadedSettings loaded) throws Exception {
     settings = loaded.settings();
+    PortCheck.requireFree(settings);
     Optional<CallerFile> callers = CallerFile.read(settings.http());
-    Optional<ClusterKeys> keys = clusterKeys(); // may fail, so they come before any lock or port
+    Optional<ClusterKeys> keys = clusterKeys(); // may fail, so load before taking locks or ports
     tls =
         settings.tls().isEnabled()
             ? Optional.of(ServerTls.start(settings.tls()))
@@ -133,7 +136,7 @@ final class Node {
     ActorSystemSetup tlsBetweenNodes = keys.map(ClusterTls::setup).orElse(ActorSystemSetup.empty());
     try {
       system = actorSystem(settings, loops, store.addTo(tlsBetweenNodes), store.config());
-    } catch (RuntimeException taken) { // a node that was cut off tries again in this process
+    } catch (RuntimeException taken) { // a removed node retries within this process
       release();
       throw taken;
     }
@@ -146,15 +149,15 @@ final class Node {
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
       broker = newBroker(lookup);
-      settingsElsewhere =
-          SettingsElsewhere.start(system, broker, () -> cluster.others(system.address()));
+      settingsSync =
+          TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
       WarmUp warmUp = WarmUp.begin(broker, tls);
       backlog = new Backlog(system, broker, shutdown::request);
-      cluster.announce(this::profile); // the others see how much of the store has been copied
+      cluster.announce(this::profile); // lets other nodes see the catch-up progress
       recover(lookup);
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
-      warmUp.goOn(settings.http(), http.http());
+      warmUp.startHttp(settings.http(), http.http());
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
       ProducerInfo self = self();
@@ -163,9 +166,9 @@ final class Node {
       shutdown.drainWith(this::drain);
       warmUp.finish();
     } catch (Exception failure) {
-      Optional<Throwable> cause = shutdown.cause(); // what fails after that only follows from it
+      Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
       stop();
-      boolean isMisfit = failure.getCause() instanceof ClusterAgreement.MisfitException;
+      boolean isMisfit = failure.getCause() instanceof ClusterAgreement.SettingsMismatchException;
       throw cause.isPresent() && !isMisfit ? new CutOffException(cause.get()) : failure;
     }
   }
@@ -193,22 +196,22 @@ final class Node {
   private void recover(LookupRegistry lookup) throws Exception {
     await("recovering the store", shutdown.unlessEnded(store.recover()), store.recoveryLimit());
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
-    learn();
+    syncLookupRegistry();
     if (settings.store().store().isShared()) {
       awaitListed(lookup);
     }
   }
 
-  /** Makes this node known to consumers and other nodes, once its ports are open. */
+  /** Announces this node to consumers and other nodes once its ports are open. */
   private void announce(ProducerInfo self) {
-    if (self.tcpPort() > 0) { // consumers elsewhere cannot reach a unix socket
+    if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
       cluster.lookup().announce(self);
       lookupds.announce(self);
     }
     isListening = true;
-    HistoryTeller.start(
+    MetricsBroadcaster.start(
         system,
-        broker.stats().storedHistory().orElseThrow(),
+        broker.stats().metricsHistory().orElseThrow(),
         () -> cluster.others(system.address()));
   }
 
@@ -258,13 +261,14 @@ final class Node {
     int possible = OpenFileLimit.ofThisProcess().connectionsMax();
     if (possible < Math.min(CONNECTIONS_EXPECTED, settings.broker().maxConnections())) {
       warnings.add(
-          "the limit of open files (ulimit -n) allows only about " + possible + " NSQ clients");
+          "the open file limit (ulimit -n) allows only about " + possible + " NSQ clients");
     }
     return warnings;
   }
 
   /**
-   * Starts the ActorSystem of a node or a part of one; {@code store} is what the store configures.
+   * Starts the ActorSystem of a node or standalone component; {@code store} is the store's
+   * configuration.
    */
   static ActorSystem<Void> actorSystem(
       Settings settings, EventLoops loops, ActorSystemSetup setup, Config store) {
@@ -277,7 +281,7 @@ final class Node {
               setup.and(
                   BootstrapSetup.create(NodeConfig.of(settings, loops, store))
                       .withClassloader(new ResourceHidingLoader())));
-      for (int loop = 0; loop < loops.count(); loop++) { // each tells whether its loop runs
+      for (int loop = 0; loop < loops.count(); loop++) { // each reports whether its loop is alive
         Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
         NodeActors.start(system, Behaviors.empty(), "herald-loop-" + loop, onLoop);
       }
@@ -292,11 +296,13 @@ final class Node {
     }
   }
 
-  /** The channels that lookup knows for a new topic: this cluster's, and separate nsqlookupds. */
+  /**
+   * The channels already registered for a new topic, in this cluster and in external nsqlookupds.
+   */
   private CompletionStage<Set<ChannelName>> channelsElsewhere(TopicName topic) {
     LookupRegistry lookup = cluster.lookup();
     if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
-      settingsElsewhere.copy(topic);
+      settingsSync.copy(topic);
     }
     return lookup
         .refresh(topic.value())
@@ -327,7 +333,7 @@ final class Node {
                 LookupListener.Limits.DEFAULT));
   }
 
-  /** The address under which clients find this node; broadcast ports may differ from bound ones. */
+  /** The address advertised to clients; broadcast ports may differ from bound ones. */
   private ProducerInfo self() {
     int tcpPort = orBound(settings.broker().broadcastTcpPort(), tcp.port());
     return new ProducerInfo(
@@ -341,7 +347,10 @@ final class Node {
         settings.broker().topologyRegion());
   }
 
-  /** Metric names contain the address under which the node announces itself. */
+  /**
+   * Starts pushing metrics to statsd, if configured. Metric names contain the node's advertised
+   * address.
+   */
   private Optional<StatsdPush> statsd(ProducerInfo self) {
     return settings.statsd().isEnabled()
         ? Optional.of(
@@ -354,7 +363,7 @@ final class Node {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "cluster", cluster::notJoinedBecause,
-            "store", broker::cannotStoreBecause,
+            "store", broker::writeFailureReason,
             "replication", store::laggingBecause,
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
     return new LocalNodeStatus(
@@ -409,33 +418,37 @@ final class Node {
     }
   }
 
-  /** Reads the lookup registry of the other nodes. If they refuse this one, they say why. */
-  private void learn() throws Exception {
+  /**
+   * Fetches the lookup registry from the other nodes. If they reject this node, the failure has the
+   * reason.
+   */
+  private void syncLookupRegistry() throws Exception {
     try {
       await(
-          "reading the lookup registry of the other nodes", shutdown.unlessEnded(cluster.learn()));
+          "reading the lookup registry of the other nodes",
+          shutdown.unlessEnded(cluster.syncRegistry()));
     } catch (IllegalStateException failure) {
       throw failure.getCause() instanceof IllegalStateException refusal ? refusal : failure;
     }
   }
 
   /**
-   * Waits until the cluster runs all stored topics, which takes a while after a stop of all nodes.
-   * A consumer whose topic is not found would ask again only after a minute.
+   * Waits until all stored topics are running, which takes a while after a full cluster restart. A
+   * consumer that does not find its topic would not retry for a minute.
    */
   private void awaitListed(LookupRegistry lookup) throws Exception {
     Set<String> missing = new HashSet<>();
     await("reading the stored topics", shutdown.unlessEnded(broker.storedTopics()))
         .forEach(topic -> missing.add(topic.value()));
     long begun = System.nanoTime();
-    long patience = LISTED_WITHIN.toNanos();
-    while (!missing.isEmpty() && System.nanoTime() - begun < patience) {
+    long timeout = LISTED_WITHIN.toNanos();
+    while (!missing.isEmpty() && System.nanoTime() - begun < timeout) {
       if (shutdown.cause().isPresent()) {
         throw new IllegalStateException("stopped while waiting for the stored topics");
       }
       if (missing.removeAll(Set.copyOf(lookup.topics()))) {
         long sofar = System.nanoTime() - begun;
-        patience = Math.min(LISTED_WITHIN.toNanos(), sofar + NEXT_LISTED_WITHIN.toNanos());
+        timeout = Math.min(LISTED_WITHIN.toNanos(), sofar + NEXT_LISTED_WITHIN.toNanos());
       } else {
         LockSupport.parkNanos(POLL_INTERVAL.toNanos());
       }
@@ -444,14 +457,17 @@ final class Node {
       system
           .log()
           .warn(
-              "{} stored topics are not listed yet, such as {}; starting anyway. /lookup lists"
-                  + " each as soon as it runs",
+              "{} stored topics are not listed yet, such as {}; starting anyway. /lookup"
+                  + " lists each topic as soon as it is running",
               missing.size(),
               missing.iterator().next());
     }
   }
 
-  /** Where other nodes take over the messages, none needs to be finished here. */
+  /**
+   * Stops the node once consumers have finished its messages, or immediately if another node can
+   * take them over.
+   */
   private void stopWhenEmpty() {
     if (cluster.hasSuccessor()) {
       shutdown.request();
@@ -460,7 +476,10 @@ final class Node {
     }
   }
 
-  /** Stops accepting, hands partitions over, lets clients finish, and stores channel progress. */
+  /**
+   * Stops accepting connections, hands off partitions, lets clients finish, and persists channel
+   * progress.
+   */
   private void drain() {
     Duration limit = settings.broker().drainTimeout();
     long begun = System.nanoTime();
@@ -473,8 +492,8 @@ final class Node {
       handOver(limit.dividedBy(HAND_OVER_DIVISOR));
       http.stopNsqd();
       Duration left = limit.minusNanos(System.nanoTime() - begun);
-      Duration patience = left.minus(left.dividedBy(STORE_DIVISOR));
-      await("draining clients and channels", broker.drain(patience));
+      Duration timeout = left.minus(left.dividedBy(STORE_DIVISOR));
+      await("draining clients and channels", broker.drain(timeout));
       await("closing the lookup TCP port", lookupTcp.close());
       http.stopLookup();
     } catch (Exception failure) {
@@ -482,24 +501,21 @@ final class Node {
     }
   }
 
-  private void handOver(Duration patience) throws Exception {
+  private void handOver(Duration timeout) throws Exception {
     if (!cluster.hasSuccessor()) {
       return;
     }
     try {
-      broker
-          .handOver(patience)
-          .toCompletableFuture()
-          .get(patience.toMillis(), TimeUnit.MILLISECONDS);
+      broker.handOff(timeout).toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException slow) {
       system
           .log()
           .warn(
-              "Handing partitions over to other nodes took longer than {}; stopping anyway. The"
-                  + " other nodes take over the rest when this node's lease expires",
-              GoDuration.format(patience));
+              "Handing off partitions to other nodes took longer than {}; stopping"
+                  + " anyway. Other nodes will take over the rest when this node's lease expires",
+              GoDuration.format(timeout));
     } catch (ExecutionException failure) { // clients and channels are still drained
-      system.log().warn("Cannot hand partitions over to other nodes; stopping anyway", failure);
+      system.log().warn("Cannot hand off partitions to other nodes; stopping anyway", failure);
     }
   }
 
@@ -519,9 +535,9 @@ final class Node {
   }
 
   /**
-   * Hides the resources that Akka would needlessly read from all libraries at the start: their
-   * manifests, to see whether the versions of its parts differ, which the build rules out; and
-   * their defaults, which {@link NodeConfig} has put into the configuration.
+   * Hides resources that Akka would needlessly read from every library at startup: manifests, for a
+   * version check that the build already makes, and defaults, which {@link NodeConfig} has already
+   * merged into the configuration.
    */
   private static final class ResourceHidingLoader extends ClassLoader {
     private static final Set<String> HIDDEN = Set.of(JarFile.MANIFEST_NAME, "reference.conf");
@@ -585,7 +601,7 @@ final class Node {
     }
   }
 
-  /** The cluster has removed a node, or its actors have ended, while it was starting. */
+  /** The node was removed from the cluster, or its actors terminated, during startup. */
   static final class CutOffException extends IllegalStateException {
     private static final long serialVersionUID = 1L;
 

@@ -18,13 +18,16 @@ final class NodeConfig {
   private static final String SERIALIZERS = "akka.actor.serializers";
   private static final String BINDINGS = "akka.actor.serialization-bindings";
 
-  /** The serializers of what a node keeps on its disk, and Akka's of plain values. */
+  /** The serializers for persisted data, and Akka's serializers for primitive values. */
   private static final List<String> STORED =
       List.of("io.herald.persistence.", "akka.serialization.");
 
   private NodeConfig() {}
 
-  /** {@code store} is configuration that the node's store adds. */
+  /**
+   * Builds the configuration; {@code store} is the additional configuration for the node's
+   * store.
+   */
   static Config of(Settings settings, EventLoops loops, Config store) {
     Map<String, Object> fromSettings = new HashMap<>(ClusterConfig.of(settings));
     fromSettings.put("herald.embedded-store.durability", settings.store().durability().label());
@@ -48,7 +51,10 @@ final class NodeConfig {
         : config;
   }
 
-  /** Akka creates all serializers at the start, which takes long; this keeps classes by name. */
+  /**
+   * Removes unneeded serializers by class name, because Akka creates all of them at startup, which
+   * is slow.
+   */
   private static Config onlySerializers(Config config, Predicate<String> isNeeded) {
     Config lean = config;
     for (Map.Entry<String, ConfigValue> each : config.getConfig(SERIALIZERS).entrySet()) {

@@ -18,7 +18,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The leases of a node whose store others share, from its start to its end. */
+/** Manages the leases of a node with a shared store, from startup to shutdown. */
 final class NodeLeases implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
 
@@ -29,9 +29,9 @@ final class NodeLeases implements AutoCloseable {
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
   private final TableLeases leases;
-  private volatile ActorSystem<?> system; // from begin on, and so before the first session
+  private volatile ActorSystem<?> system; // set by begin, before the first session
 
-  /** Ends what the node's previous run has left in its data directory, which is locked. */
+  /** Ends the session left by the node's previous run. The data directory must be locked. */
   NodeLeases(LeaseTable table, Settings settings, Path directory) {
     this.sessionFile = new SessionFile(directory);
     this.formerEnded = sessionFile.endFormer(table); // early, because joining may take a while
@@ -59,7 +59,7 @@ final class NodeLeases implements AutoCloseable {
               if (failure == null && isEnded) {
                 LOG.info("Released the partitions that this node's previous run still owned");
               }
-              leases.start(); // if ending it failed, its lease expires by itself
+              leases.start(); // on failure, the old lease expires automatically
               return null;
             });
     return leases;
@@ -73,7 +73,7 @@ final class NodeLeases implements AutoCloseable {
       Thread.currentThread().interrupt();
     } catch (ExecutionException | TimeoutException failure) {
       LOG.warn(
-          "Could not release this node's partitions ({}); other nodes take them over when the"
+          "Could not release this node's partitions ({}); other nodes will take them over when the"
               + " lease expires",
           failure.toString());
     }

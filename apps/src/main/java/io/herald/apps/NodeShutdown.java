@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The shutdown of a node, whether by SIGTERM, by {@code POST /cluster/drain} or because the cluster
- * removed it. First the node drains; then Akka's CoordinatedShutdown has it leave the cluster and
- * stops the actors.
+ * removed it. First the node drains; then Akka's CoordinatedShutdown leaves the cluster and stops
+ * the actors.
  */
 final class NodeShutdown {
   private static final CoordinatedShutdown.Reason STOPPED = new CoordinatedShutdown.Reason() {};
@@ -50,8 +50,8 @@ final class NodeShutdown {
   }
 
   /**
-   * The same answer, or a failure if the node must stop first. Actors that the cluster has removed
-   * while the node was starting never answer.
+   * Mirrors the given stage, but fails if the node must stop first. Actors never reply if the
+   * cluster removed the node during startup.
    */
   <T> CompletionStage<T> unlessEnded(CompletionStage<T> answer) {
     CompletableFuture<T> either = answer.toCompletableFuture().copy();
@@ -65,7 +65,7 @@ final class NodeShutdown {
     return either;
   }
 
-  /** Why the node must stop although nobody has asked for it; empty if that is not so. */
+  /** The cause of an unrequested shutdown; empty if there is none. */
   Optional<Throwable> cause() {
     return ended.isCompletedExceptionally()
         ? Optional.of(ended.handle((end, reason) -> reason).join())
@@ -83,10 +83,11 @@ final class NodeShutdown {
   }
 
   /**
-   * Drains, and then stops the actors and the event loops. When Akka's part has begun, other nodes
-   * no longer hear that a partition has stopped here: their publishers would wait until this node
-   * has left the cluster. Akka waits 10 s for the termination of the actor system. A store whose
-   * other nodes are cut off can take longer; it still needs the event loops.
+   * Drains, then stops the actors and the event loops. Draining comes first because once Akka's
+   * shutdown begins, other nodes are no longer notified of stopped partitions, and their publishers
+   * would wait until this node has left the cluster. Akka waits 10 s for the actor system to
+   * terminate. A store whose peers are unreachable can take longer, and still needs the event
+   * loops.
    */
   void run(EventLoops loops) throws Exception {
     requested = true;
@@ -130,8 +131,8 @@ final class NodeShutdown {
             .filter(CoordinatedShutdown.ClusterDowningReason$.MODULE$::equals)
             .isPresent();
     return downed
-        ? "the cluster removed this node, because it was unreachable or another side of a network"
-            + " partition goes on"
+        ? "the cluster removed this node because it was unreachable or on the losing"
+            + " side of a network partition"
         : "shut down by " + shutdown.getShutdownReason().map(Object::toString).orElse("Akka");
   }
 }

@@ -8,7 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.apps.cluster.LocalNodeStatus;
 import io.herald.broker.BrokerStore;
 import io.herald.config.Settings;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ReplicaResponse;
 import io.herald.persistence.journal.DataDirectory;
 import java.io.IOException;
 import java.time.Duration;
@@ -17,13 +17,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** The configured store; opened before the ActorSystem and closed after it. */
-interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
-  /** Opens the store that the settings name; an exception has a line for the operator. */
+interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
+  /** Opens the configured store; exceptions have a one-line message for the operator. */
   static NodeStore of(Settings settings, DataDirectory directory, Optional<ClusterKeys> keys)
       throws Exception {
     return switch (settings.store().store()) {
       case EMBEDDED -> {
-        ReplicatedNodeStore.refuseCopy(directory);
+        ReplicatedNodeStore.rejectReplica(directory);
         yield new EmbeddedNodeStore(directory);
       }
       case REPLICATED -> new ReplicatedNodeStore(settings, directory, keys.orElseThrow());
@@ -40,7 +40,7 @@ interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
   ActorSystemSetup addTo(ActorSystemSetup setup);
 
   /**
-   * Starts what the store needs before the node joins; fails if the other nodes refuse this one.
+   * Starts what the store needs before the node joins; fails if the other nodes reject this one.
    */
   default void beforeJoining(ActorSystem<?> system) throws IOException, InterruptedException {}
 
@@ -55,7 +55,7 @@ interface NodeStore extends LocalNodeStatus.Copies, AutoCloseable {
   }
 
   /** This node's replicas; empty unless the store is replicated. */
-  default List<ReplicaAnswer> replicas() {
+  default List<ReplicaResponse> replicas() {
     return List.of();
   }
 

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The queues that an nsqd has left on the disk. Herald does not read them, which an operator who
- * reuses nsqd's {@code --data-path} must know.
+ * Detects disk queues left by nsqd. Herald does not read them, so an operator who reuses nsqd's
+ * {@code --data-path} must be warned.
  */
 final class NsqdQueues {
   private NsqdQueues() {}
@@ -29,8 +29,8 @@ final class NsqdQueues {
     return messages == 0
         ? Optional.empty()
         : Optional.of(
-            ("nsqd has left %d messages in %s, which Herald does not read; to deliver them, start"
-                    + " nsqd there with other ports")
+            ("nsqd has left %d messages in %s, which Herald does not read; to deliver"
+                    + " them, start nsqd on that directory with different ports")
                 .formatted(messages, directory));
   }
 }

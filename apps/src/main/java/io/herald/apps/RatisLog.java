@@ -12,14 +12,17 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Limits the warnings and errors of Ratis, which repeats them for every request while a node is
- * down: each of its classes gets a few lines a minute. Each becomes a warning of one line, with the
- * root cause instead of a stack trace. Lower levels pass unchanged if the operator enables them.
+ * Rate-limits Ratis warnings and errors, which repeat for every request while a node is down. Each
+ * Ratis class may log a few lines per minute, each as a one-line warning with the root cause
+ * instead of a stack trace. Lower levels pass through unchanged if enabled.
  */
 final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
   static final String LOGGER = "org.apache.ratis";
 
-  /** Its stack trace shows why a group has stopped on this node, so it is kept. */
+  /**
+   * The logger that reports why a Raft group has stopped on this node. Its stack traces are
+   * preserved.
+   */
   private static final String STATE_MACHINE = LOGGER + ".server.impl.StateMachineUpdater";
 
   private static final int LINES_MAX = 3;
@@ -58,7 +61,7 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
             .computeIfAbsent(
                 event.getLoggerName() + event.getLevel(),
                 first -> new LogLimit(LINES_MAX, INTERVAL))
-            .ending(System.nanoTime());
+            .suffix(System.nanoTime());
     if (ending == null) {
       return;
     }
@@ -69,7 +72,10 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
     }
   }
 
-  /** Late requests from a former leader, and requests to a group that is starting or stopping. */
+  /**
+   * Whether a warning is routine: a late request from a former leader, or a request to a group
+   * that is starting or stopping.
+   */
   private static boolean isRoutine(String text, IThrowableProxy cause) {
     return text.contains("Failed to recognize")
         || (cause != null && cause.getClassName().endsWith(".ServerNotReadyException"));

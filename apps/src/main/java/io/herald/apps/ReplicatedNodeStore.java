@@ -12,7 +12,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ReplicaResponse;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -40,17 +40,20 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The replicated store: embedded stores with three copies of everything. */
+/** The replicated store: embedded stores kept in sync by Raft, with three replicas of all data. */
 final class ReplicatedNodeStore implements NodeStore {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicatedNodeStore.class);
 
-  /** What an event has besides messages or keys, such as the index of a segment. */
-  private static final int EVENT_ROOM_BYTES = 256 << 10;
+  /** Event overhead in addition to messages or keys, such as a segment index. */
+  private static final int EVENT_OVERHEAD_BYTES = 256 << 10;
 
-  /** The size of Raft's log; a node that lags further behind copies another node's store. */
+  /** The size of the Raft log; a node that lags further behind copies another node's store. */
   private static final long LOG_BYTES = 128L << 20;
 
-  /** Each group keeps up to twice as much, so three of them take a tenth of a small disk. */
+  /**
+   * Limits the Raft log size to the disk size divided by this number. Each group retains up to
+   * twice that size, so three groups use a tenth of a small disk.
+   */
   private static final int LOGS_PER_DISK = 64;
 
   private static final Duration LONG = Duration.ofDays(365);
@@ -62,22 +65,25 @@ final class ReplicatedNodeStore implements NodeStore {
   private EmbeddedStore store;
   private boolean isClosed;
 
-  /** Waits until this node's own name is known: a machine may be up before its DNS is. */
+  /**
+   * Waits until this node's host name resolves, because a machine may be up before its DNS record
+   * is.
+   */
   ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys) {
-    Path copies = directory.path().resolve(ClusterDetachCommand.COPIES);
+    Path copies = directory.path().resolve(ClusterDetachCommand.RAFT_DIRECTORY);
     if (Detachment.hasBegun(copies)) {
       throw new IllegalStateException(
-          "herald cluster detach was interrupted and has changed "
+          "herald cluster detach was interrupted after modifying "
               + directory.path()
               + ". Run it again, or move the directory away, before you start this node");
     }
-    // The start screen comes too late for a node that is killed while it copies.
+    // The startup banner would be too late for a node that is killed while catching up.
     HeapSize.warning(true).ifPresent(LOG::warn);
     Endpoint own = settings.cluster().listenAddress();
-    while (!own.isKnown()) {
+    while (!own.isResolvable()) {
       LOG.info(
-          "Waiting until DNS resolves this node's own name, {}. With --cluster-bind-address, the"
-              + " node starts without that",
+          "Waiting until DNS resolves this node's own name, {}. Set"
+              + " --cluster-bind-address to start without waiting",
           own.host());
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
@@ -90,42 +96,55 @@ final class ReplicatedNodeStore implements NodeStore {
     ClusterSettings cluster = settings.cluster();
     return new ReplicaSettings(
         cluster.clusterName(),
-        cluster.announcedAddress(),
+        cluster.advertisedAddress(),
         zone(settings.broker()),
         cluster.listenAddress(),
         cluster.clusterSeed(),
-        directory.resolve(ClusterDetachCommand.COPIES),
+        directory.resolve(ClusterDetachCommand.RAFT_DIRECTORY),
         cluster.clusterFailureAfter(),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
-        Optional.of(new RaftTls(keys.shown(), keys.accepted(), keys::refused)));
+        Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::refused)));
   }
 
-  /** Zones of different regions may have the same name. */
+  /**
+   * The node's zone, qualified with its region, because zones in different regions may have the
+   * same name.
+   */
   private static String zone(BrokerSettings broker) {
     return broker.topologyRegion().isEmpty()
         ? broker.topologyZone()
         : broker.topologyRegion() + "/" + broker.topologyZone();
   }
 
-  /** The largest event under these settings; for a cursor's, see {@code CursorChanges}. */
+  /**
+   * The maximum event size in bytes under these settings. For cursor events, see {@code
+   * CursorChanges}.
+   */
   static int changeBytesMax(BrokerSettings limits) {
     int messages = limits.appendBytesMax() + MessagesAppended.FRAMING_BYTES_MAX;
-    int largest = Math.max(messages, limits.publishKeysBytesMax()) + EVENT_ROOM_BYTES;
+    int largest = Math.max(messages, limits.dedupKeysBytesMax()) + EVENT_OVERHEAD_BYTES;
     return Math.max(largest, ReplicaSettings.CHANGE_BYTES_SAFE);
   }
 
-  /** Refuses to open a copy without the others, which would miss what is stored then. */
-  static void refuseCopy(DataDirectory directory) {
-    if (Files.exists(directory.path().resolve(ClusterDetachCommand.COPIES))) {
+  /**
+   * Refuses to open a replica as an embedded store, because the other replicas would miss new
+   * writes.
+   */
+  static void rejectReplica(DataDirectory directory) {
+    if (Files.exists(directory.path().resolve(ClusterDetachCommand.RAFT_DIRECTORY))) {
       throw new IllegalStateException(
-          ("other nodes keep copies of what is in %1$s: start with --store=replicated. To go on"
-                  + " without them, for good, run: herald cluster detach --data-path=%1$s")
+          ("%1$s belongs to a replicated store: start with --store=replicated. To"
+                  + " leave the cluster permanently, run: herald cluster detach"
+                  + " --data-path=%1$s")
               .formatted(directory.path()));
     }
   }
 
-  /** The embedded store leaves it to Raft to survive a power cut. */
+  /**
+   * Relaxes the durability of the embedded store, because the Raft log already protects against
+   * power loss.
+   */
   @Override
   public Config config() {
     return ConfigFactory.parseMap(
@@ -160,7 +179,10 @@ final class ReplicatedNodeStore implements NodeStore {
     return replicas.whenComplete();
   }
 
-  /** No real limit, because copying another node's store can take any time. */
+  /**
+   * The recovery timeout. It is effectively unlimited, because copying another node's store can
+   * take arbitrarily long.
+   */
   @Override
   public Duration recoveryLimit() {
     return LONG;
@@ -173,12 +195,12 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public List<ReplicaAnswer> replicas() {
+  public List<ReplicaResponse> replicas() {
     return replicas.replicaStatuses().stream().map(ReplicatedNodeStore::answer).toList();
   }
 
-  private static ReplicaAnswer answer(ReplicaStatus status) {
-    return new ReplicaAnswer(
+  private static ReplicaResponse answer(ReplicaStatus status) {
+    return new ReplicaResponse(
         status.group(),
         status.role(),
         status.term(),
@@ -192,7 +214,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public Optional<String> laggingBecause() {
-    return replicas.laggingBecause();
+    return replicas.lagReason();
   }
 
   @Override
@@ -201,8 +223,8 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public CompletionStage<Boolean> free(Endpoint node) {
-    return replicas.free(node);
+  public CompletionStage<Boolean> removeMember(Endpoint node) {
+    return replicas.removeMember(node);
   }
 
   @Override
@@ -232,7 +254,7 @@ final class ReplicatedNodeStore implements NodeStore {
       replicas.close();
     } catch (IOException e) {
       LOG.warn(
-          "Raft did not stop cleanly; this node catches up at its next start: {}", e.toString());
+          "Raft did not stop cleanly; this node will catch up when it restarts: {}", e.toString());
     }
   }
 }

@@ -10,19 +10,20 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * A started node, as the command line uses it.
+ * A started node, as seen by the command line.
  *
- * @param transport how its event loops use sockets
- * @param tcp the bound address, with the real port; likewise the others
- * @param https empty if TLS is off
- * @param console empty if it is off, or its port was taken
- * @param cluster where it listens for other nodes, if it does
- * @param warnings for the operator, one line each
- * @param repairs that recovery made, one line each
- * @param stop drains and stops; returns when everything is on disk and the ports are free
+ * @param transport the socket API that the event loops use
+ * @param tcp the bound TCP address; like the other addresses, it contains the actual port
+ * @param https the HTTPS address; empty if TLS is disabled
+ * @param console the console address; empty if the console is disabled or its port was in use
+ * @param cluster the address on which the node listens for other nodes, if any
+ * @param warnings warnings for the operator, one line each
+ * @param repairs the repairs made during recovery, one line each
+ * @param stop drains and stops the node; returns when everything is on disk and the ports are
+ * free
  * @param stopLimit how long {@code stop} may take before the process is killed
- * @param ended completes when the node must stop although there was no signal: normally after
- *     {@code POST /cluster/drain}, exceptionally if it failed or the cluster removed it
+ * @param ended completes when the node must stop without a signal: normally after {@code POST
+ * /cluster/drain}, exceptionally if it failed or the cluster removed it
  */
 public record RunningNode(
     SocketApi transport,
@@ -46,7 +47,10 @@ public record RunningNode(
   /** Starts a node; the interface between the command line and the broker. */
   @FunctionalInterface
   public interface Starter {
-    /** Returns when all ports are bound and recovery is done; an exception is for the operator. */
+    /**
+     * Returns when all ports are bound and recovery is done; exception messages are meant for the
+     * operator.
+     */
     RunningNode start(LoadedSettings settings) throws Exception;
   }
 }

@@ -41,7 +41,7 @@ final class SchemaCommand extends CommandGroup {
 
   @Command(
       name = "apply",
-      description = "Create the keyspace and tables that are missing. Safe to repeat.")
+      description = "Create the keyspace and any missing tables. Safe to run again.")
   static final class Apply implements Callable<Integer> {
     private static final int APPLIED = 0;
     private static final int FAILED = 1;
@@ -56,8 +56,8 @@ final class SchemaCommand extends CommandGroup {
         defaultValue = "0",
         paramLabel = "N",
         description =
-            "Replicas of each row in a new keyspace; 0 = 3, or 1 if the data centre has fewer than"
-                + " 3 nodes [${DEFAULT-VALUE}].")
+            "Replication factor for a new keyspace; 0 means 3, or 1 if the data center"
+                + " has fewer than 3 nodes [${DEFAULT-VALUE}].")
     private int replicationFactor;
 
     @Parameters(hidden = true, arity = "0..*")
@@ -83,9 +83,7 @@ final class SchemaCommand extends CommandGroup {
   }
 
   /** Prints the CQL statements, for administrators who run them themselves. */
-  @Command(
-      name = "show",
-      description = "Print the schema as CQL statements, to run them with cqlsh.")
+  @Command(name = "show", description = "Print the schema as CQL statements for cqlsh.")
   static final class Show implements Runnable {
     private final PrintStream out;
 
@@ -95,7 +93,7 @@ final class SchemaCommand extends CommandGroup {
         names = "--replication-factor",
         defaultValue = "3",
         paramLabel = "N",
-        description = "Replicas of each row [${DEFAULT-VALUE}].")
+        description = "Replication factor [${DEFAULT-VALUE}].")
     private int replicationFactor;
 
     @Parameters(hidden = true, arity = "0..*")

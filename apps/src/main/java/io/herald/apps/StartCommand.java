@@ -39,15 +39,15 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald start}: runs a node until SIGTERM, SIGINT, SIGHUP or its own exit. */
+/** {@code herald start}: runs a node until it exits or receives SIGTERM, SIGINT or SIGHUP. */
 @Command(
     name = "start",
     description = {
       "Start a node and run it until SIGTERM or Ctrl-C, or until its terminal is closed.",
       "With --supervise, ./herald restarts the node if it stops for any other reason.",
-      "With --test, it is for the tests of another program: it takes free ports of 127.0.0.1,"
-          + " names",
-      "them in one line of JSON when it is ready, ends with that program, and deletes its data."
+      "With --test, the node serves another program's tests: it uses free ports"
+          + " on 127.0.0.1, prints",
+      "them as one line of JSON when ready, exits with that program, and deletes" + " its data."
     },
     sortOptions = false)
 final class StartCommand implements Callable<Integer> {
@@ -57,16 +57,18 @@ final class StartCommand implements Callable<Integer> {
   private static final int CAUSE_CHARACTERS_MAX = 500;
 
   /**
-   * Netty's native library uses these classes while it is loaded, and they load libraries
-   * themselves. If two threads did this at the same time, each would wait for the other for ever.
+   * Classes that Netty's native library uses while it loads, and that load native libraries
+   * themselves. Two threads doing this concurrently would deadlock.
    */
   private static final List<String> NEEDED_BY_NETTY =
       List.of("java.net.InetAddress", "sun.nio.ch.FileChannelImpl");
 
-  /** The run ended because the cluster had removed the node, which must join again. */
+  /**
+   * The result code for a node that was removed from the cluster and must rejoin.
+   */
   private static final int CUT_OFF = 2;
 
-  /** How long such a node may take to stop, and how long it waits if it cannot start again. */
+  /** How long a removed node may take to stop, and how long it waits after a failed restart. */
   private static final Duration LONG_STOP = Duration.ofMinutes(1);
 
   private static final Duration START_AGAIN = Duration.ofSeconds(2);
@@ -74,7 +76,7 @@ final class StartCommand implements Callable<Integer> {
   private static final String DNS_TTL = "networkaddress.cache.ttl";
   private static final String DNS_TTL_SECONDS = "5";
 
-  /** A started server; see {@link RunningNode}. Its screen's last line says that it is ready. */
+  /** A started server; see {@link RunningNode}. The last line of its banner signals readiness. */
   record RunningServer(
       List<String> screen, Runnable stop, Supplier<Duration> stopLimit, CompletionStage<?> ended) {}
 
@@ -99,12 +101,12 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * Runs a server with these settings; returns the exit code. One that keeps a copy of the store
-   * does not end because others have removed it, or because it cannot start again at once.
+   * Runs a server with these settings and returns the exit code. A node with the replicated store
+   * does not exit when the cluster removes it or when a restart fails.
    */
   int run(Program program, List<String> flags) throws InterruptedException {
     limitDnsCache();
-    beginAhead();
+    initializeInBackground();
     if (program == Program.HERALD && flags.contains(TestNode.FLAG)) {
       try (TestNode node = TestNode.prepare()) {
         test = Optional.of(node);
@@ -144,8 +146,9 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * Java caches addresses for 30 s, in which a node that has moved stays unreachable. Must run
-   * before the first name is resolved; a value that the operator has set is kept.
+   * Shortens the JVM's DNS cache time. With the default of 30 s, a node that has moved would
+   * stay unreachable for that long. Must run before the first lookup; a value set by the
+   * operator takes precedence.
    */
   private static void limitDnsCache() {
     if (Security.getProperty(DNS_TTL) == null
@@ -154,7 +157,10 @@ final class StartCommand implements Callable<Integer> {
     }
   }
 
-  /** A machine may be up before its DNS is. */
+  /**
+   * Loads the settings, retrying while a host name does not resolve, because a machine may be up
+   * before its DNS record is.
+   */
   private LoadedSettings load(Program program, List<String> flags) {
     String printed = "";
     while (true) {
@@ -186,13 +192,13 @@ final class StartCommand implements Callable<Integer> {
               if (failure != null) {
                 err.println("herald: stopping unexpectedly: " + cause(failure));
               }
-              signals.ask();
+              signals.requestStop();
             });
-    test.ifPresent(node -> node.endWithParent(signals::ask));
+    test.ifPresent(node -> node.endWithParent(signals::requestStop));
     signals.await();
     boolean stoppedUnexpectedly = server.ended().toCompletableFuture().isCompletedExceptionally();
     boolean isCutOff = stoppedUnexpectedly && hasCopy;
-    if (!isCutOff) { // else the process goes on, and systemd would kill it after a while
+    if (!isCutOff) { // otherwise the process keeps running, and systemd would eventually kill it
       ServiceManager.send(ServiceManager.STOPPING);
     }
     ExecutorService limit = exitAfter(isCutOff ? LONG_STOP : server.stopLimit().get());
@@ -205,10 +211,10 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * Begins on a second processor with what the node needs a moment later: to find the time zone,
-   * Java looks into all jars, and Jackson sets up formats for dates.
+   * Initializes slow classes in the background on a second CPU: the JDK scans all jars to find the
+   * time zone, and Jackson sets up date formats.
    */
-  private static void beginAhead() {
+  private static void initializeInBackground() {
     NEEDED_BY_NETTY.forEach(StartCommand::initialize);
     Runnable defaults =
         () -> {
@@ -229,7 +235,8 @@ final class StartCommand implements Callable<Integer> {
     try {
       var unused = Class.forName(name);
     } catch (ClassNotFoundException otherJava) {
-      LoggerFactory.getLogger(StartCommand.class).debug("not initialized ahead", otherJava);
+      LoggerFactory.getLogger(StartCommand.class)
+          .debug("background initialization failed", otherJava);
     }
   }
 
@@ -241,7 +248,7 @@ final class StartCommand implements Callable<Integer> {
 
   private RunningServer start(Program program, LoadedSettings loaded) throws Exception {
     if (!program.isNode()) {
-      return PartServer.start(program, loaded);
+      return StandaloneServer.start(program, loaded);
     }
     RunningNode node = starter.start(loaded);
     return new RunningServer(
@@ -253,7 +260,7 @@ final class StartCommand implements Callable<Integer> {
         node.ended());
   }
 
-  /** Kills the process if its stop takes too long. Acknowledged messages are on disk by then. */
+  /** Kills the process if shutdown takes too long. Acknowledged messages are on disk by then. */
   private ExecutorService exitAfter(Duration limit) {
     Runnable exit =
         () -> {
@@ -266,8 +273,8 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * The message with that of its root cause, often the operating system's, on one line. Libraries
-   * may quote whatever they could not read.
+   * The exception's message and that of its root cause (often an OS error), on one line. Libraries
+   * may include arbitrary input that they failed to parse.
    */
   private static String cause(Throwable failure) {
     Throwable root = failure;
@@ -277,24 +284,25 @@ final class StartCommand implements Callable<Integer> {
     String words = failure.getMessage() == null ? root.toString() : failure.getMessage();
     boolean isUnknown =
         root instanceof UnresolvedAddressException || root instanceof UnknownHostException;
-    String detail = isUnknown ? "unknown host" : root.getMessage(); // Java says no more than a name
+    String detail =
+        isUnknown ? "unknown host" : root.getMessage(); // the JDK's message is just the host name
     boolean isIncluded = detail == null || words.contains(detail);
     String all = isIncluded ? words : words + ": " + detail;
     return Printable.of(all.replaceAll("\\s+", " "), CAUSE_CHARACTERS_MAX);
   }
 
   /**
-   * Tells systemd what a node does, if its unit has {@code Type=notify}: one datagram for each
-   * state, to the unix socket that {@code NOTIFY_SOCKET} names. Java has no such sockets, but Netty
-   * does.
+   * Notifies systemd of state changes if the unit has {@code Type=notify}, by sending one datagram
+   * per state to the Unix socket in {@code NOTIFY_SOCKET}. Uses Netty, because the JDK has no Unix
+   * datagram sockets.
    */
   private static final class ServiceManager {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
 
-    /** The node can be used; units that need it may start. */
+    /** The node is ready; dependent units may start. */
     static final String READY = "READY=1";
 
-    /** The node stops because it wants to, and may take as long as its stop limit. */
+    /** The node is shutting down deliberately, which may take up to its shutdown timeout. */
     static final String STOPPING = "STOPPING=1";
 
     static void send(String state) {

@@ -42,7 +42,7 @@ final class StartScreen {
     lines.add(line("HTTP", node.http()));
     node.https().ifPresent(https -> lines.add(line("HTTPS", https)));
     lines.add(line("lookup TCP", node.lookupTcp()));
-    lines.add(lookup(HttpPort.LOOKUP.demands(settings).scheme(), node.lookupHttp()));
+    lines.add(lookup(HttpPort.LOOKUP.requirements(settings).scheme(), node.lookupHttp()));
     node.console()
         .map(console -> url(settings, console))
         .or(() -> closedConsole(settings))
@@ -67,20 +67,20 @@ final class StartScreen {
     };
   }
 
-  /** Says why the node's settings leave no way to open the console. */
+  /** Explains why the settings make the console inaccessible. */
   private static Optional<String> closedConsole(Settings settings) {
-    HttpPort.Demands demands = HttpPort.CONSOLE.demands(settings);
+    HttpPort.Requirements required = HttpPort.CONSOLE.requirements(settings);
     return settings
         .console()
         .consoleAddress()
-        .filter(address -> !demands.isOpen())
-        .map(address -> address + " is closed: " + demands.closedBecause());
+        .filter(address -> !required.isOpen())
+        .map(address -> address + " is closed: " + required.closedBecause());
   }
 
-  /** What a browser on this machine takes. */
+  /** The URL for a browser on this machine. */
   private static String url(Settings settings, Endpoint console) {
     boolean isEverywhere = console.socketAddress().getAddress().isAnyLocalAddress();
-    boolean isSecure = HttpPort.CONSOLE.demands(settings).scheme() == Scheme.HTTPS;
+    boolean isSecure = HttpPort.CONSOLE.requirements(settings).scheme() == Scheme.HTTPS;
     String scheme = isSecure ? "https://" : "http://";
     return scheme
         + (isEverywhere ? "localhost:" + console.port() : console)
@@ -89,17 +89,17 @@ final class StartScreen {
 
   /** The ports for other nodes, and who can use them. */
   private static String cluster(Settings settings, Endpoint address) {
-    boolean hasCopies = settings.store().store() == StoreSettings.Kind.REPLICATED;
+    boolean isReplicated = settings.store().store() == StoreSettings.Kind.REPLICATED;
     ClusterSettings cluster = settings.cluster();
-    String users = "open to everybody who reaches it";
-    if (cluster.isClosed()) {
+    String users = "open to anyone who can reach it";
+    if (cluster.isAuthenticated()) {
       users =
-          "closed by "
+          "protected by "
               + (cluster.clusterTlsPath().isEmpty() ? "--cluster-secret" : "--cluster-tls-path");
-    } else if (!address.isForOtherMachines()) {
-      users = "open to everybody on this machine";
+    } else if (!address.isExternal()) {
+      users = "open to anyone on this machine";
     }
-    return address + (hasCopies ? " and " + (address.port() + 1) : "") + ", " + users;
+    return address + (isReplicated ? " and " + (address.port() + 1) : "") + ", " + users;
   }
 
   private static String cassandra(CassandraSettings cassandra) {

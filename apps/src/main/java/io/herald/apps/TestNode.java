@@ -1,7 +1,7 @@
 package io.herald.apps;
 
 import io.herald.config.Endpoint;
-import io.herald.http.answer.HeraldJson;
+import io.herald.http.response.HeraldJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What is different about {@code herald start --test}, which programs run for their tests: it takes
- * free ports of this machine, names them in one line of JSON, and leaves no data behind.
+ * Implements {@code herald start --test}, which other programs run in their tests: it uses free
+ * local ports, prints them as one line of JSON, and leaves no data behind.
  */
 final class TestNode implements AutoCloseable {
   static final String FLAG = "--test";
@@ -24,7 +24,10 @@ final class TestNode implements AutoCloseable {
 
   private final Path data;
 
-  /** Asked for at once: the system gives the children of a program that ends to another. */
+  /**
+   * The parent process. It is captured immediately, because the OS reparents a process when its
+   * parent exits.
+   */
   private final Optional<ProcessHandle> parent = ProcessHandle.current().parent();
 
   private TestNode(Path data) {
@@ -32,7 +35,7 @@ final class TestNode implements AutoCloseable {
   }
 
   static TestNode prepare() {
-    System.setProperty(WarmUp.WANTED, "false");
+    System.setProperty(WarmUp.ENABLED_PROPERTY, "false");
     try {
       return new TestNode(Files.createTempDirectory("herald-test"));
     } catch (IOException e) {
@@ -40,7 +43,7 @@ final class TestNode implements AutoCloseable {
     }
   }
 
-  /** The line that tells programs where to connect; also a sign that the node is ready. */
+  /** The line that tells programs where to connect; it also signals readiness. */
   private record Addresses(
       Path dataPath,
       String tcpAddress,
@@ -62,8 +65,8 @@ final class TestNode implements AutoCloseable {
   }
 
   /**
-   * Defaults that only flags override. The given variables may be those of a node with real data:
-   * with its store or its cluster, a test would empty the topics there.
+   * Defaults that only flags can override. The inherited environment may belong to a node with real
+   * data, and a test that used its store or cluster would empty real topics.
    */
   Map<String, String> environment(Map<String, String> given) {
     Map<String, String> all = new HashMap<>(given);
@@ -72,12 +75,12 @@ final class TestNode implements AutoCloseable {
       all.put(VARIABLES + port + "_ADDRESS", "127.0.0.1:0");
     }
     all.put("HERALD_BROADCAST_ADDRESS", "127.0.0.1");
-    all.put("HERALD_DURABILITY", "process"); // the data need not survive the machine
+    all.put("HERALD_DURABILITY", "process"); // test data need not survive power loss
     all.put("HERALD_DATA_PATH", data.toString());
     return all;
   }
 
-  /** Stops the node when the program that has started it is gone. */
+  /** Stops the node when its parent process exits. */
   void endWithParent(Runnable stop) {
     var unused = parent.map(program -> program.onExit().thenRun(stop));
   }

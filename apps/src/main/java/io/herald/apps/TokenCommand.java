@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
 /** {@code herald token}: creates a token and its line for {@code --http-auth-file}. */
 @Command(
     name = "token",
-    description = "Create a token for an HTTP caller and its line for --http-auth-file.")
+    description = "Create an HTTP access token and its entry for --http-auth-file.")
 final class TokenCommand implements Callable<Integer> {
   private static final int WRITTEN = 0;
   private static final int FAILED = 1;
@@ -37,8 +37,7 @@ final class TokenCommand implements Callable<Integer> {
       names = "--roles",
       required = true,
       paramLabel = "ROLE[,ROLE...]",
-      description =
-          "What the caller may do: publish, consume, read or admin; admin includes the others.")
+      description = "Roles to grant: publish, consume, read or admin; admin includes the others.")
   private String roles;
 
   @Option(
@@ -46,7 +45,8 @@ final class TokenCommand implements Callable<Integer> {
       arity = "1..*",
       paramLabel = "REGEX",
       description =
-          "Topics that the caller may use, as regular expressions for whole names. Without it, all topics and the node itself.")
+          "Topics that the caller may use, as regular expressions that match the"
+              + " whole name. By default, all topics and the node itself.")
   private List<String> topics = new ArrayList<>();
 
   @Option(
@@ -65,7 +65,7 @@ final class TokenCommand implements Callable<Integer> {
     String token = BearerToken.random();
     String line = line(token);
     if (file == null) {
-      out.println("token (it is not stored, so keep it):");
+      out.println("token (save it now; it is not stored):");
       out.println("  " + token);
       out.println("line for --http-auth-file:");
       out.println("  " + line);

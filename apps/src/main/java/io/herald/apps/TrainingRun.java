@@ -21,13 +21,16 @@ import java.util.concurrent.TimeUnit;
  * Runs {@code herald start}, uses the node and stops it, first alone and then as a cluster's seed.
  * The first use of {@code ./herald} runs this with {@code -XX:ArchiveClassesAtExit}, so that the
  * JVM archives the classes that a node needs; nodes then start in half the time. The first argument
- * is an empty data directory; the others are further settings of the seed, such as its store.
+ * is an empty data directory; the others are additional settings for the seed, such as its store.
  */
 public final class TrainingRun {
   private static final int ERROR = 1;
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-  /** Limits the delay of a node's first start; the node also runs without the archive. */
+  /**
+   * The time limit for the training run, which delays the first start. A node can run without
+   * the archive.
+   */
   private static final int LIMIT_MINUTES = 2;
 
   private TrainingRun() {}
@@ -49,7 +52,10 @@ public final class TrainingRun {
     System.exit(status); // a node that failed to start may have left threads running
   }
 
-  /** Others join a seed at its address, so it must be known before the node starts. */
+  /**
+   * Finds a free port. A seed's address must be known before it starts, because other nodes join
+   * through it.
+   */
   private static int freePort() throws IOException {
     try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       return probe.getLocalPort();
@@ -98,7 +104,7 @@ public final class TrainingRun {
     }
   }
 
-  /** Somebody waits for the first line of {@code herald tail}. */
+  /** Archives the classes of {@code herald tail}, whose startup time users notice. */
   private static void useTools(Endpoint broker) {
     String address = "--nsqd-tcp-address=" + broker;
     InputStream input = new ByteArrayInputStream("message".getBytes(US_ASCII));
@@ -111,8 +117,8 @@ public final class TrainingRun {
 
   static void request(Endpoint http, String line, String body) throws IOException {
     try (Socket socket = new Socket()) {
-      socket.connect(http.socketAddress(), (int) PATIENCE.toMillis());
-      socket.setSoTimeout((int) PATIENCE.toMillis());
+      socket.connect(http.socketAddress(), (int) TIMEOUT.toMillis());
+      socket.setSoTimeout((int) TIMEOUT.toMillis());
       String headers =
           " HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\nConnection: close\r\n\r\n"
               .formatted(body.length());
@@ -121,7 +127,9 @@ public final class TrainingRun {
     }
   }
 
-  /** Uses IDENTIFY, PUB, SUB, RDY and FIN once; an IOException if the node refuses one of them. */
+  /**
+   * Uses IDENTIFY, PUB, SUB, RDY and FIN once; throws IOException if the node rejects one of them.
+   */
   static void publishAndConsume(Endpoint tcp, TopicName topic) throws IOException {
     try (Socket socket = identified(tcp, "{\"feature_negotiation\":true}")) {
       DataInputStream in = new DataInputStream(socket.getInputStream());
@@ -129,17 +137,17 @@ public final class TrainingRun {
       frame(in);
       send(socket, "SUB " + topic + " all\nRDY 1\n");
       frame(in);
-      String id = new String(frame(in), 10, 16, US_ASCII); // behind time stamp and attempts
+      String id = new String(frame(in), 10, 16, US_ASCII); // after the timestamp and attempts
       send(socket, "FIN " + id + "\nCLS\n");
       frame(in);
     }
   }
 
-  /** A connection that has been answered to IDENTIFY. */
+  /** A connection that has completed IDENTIFY. */
   static Socket identified(Endpoint tcp, String identity) throws IOException {
     Socket socket = new Socket();
-    socket.connect(tcp.socketAddress(), (int) PATIENCE.toMillis());
-    socket.setSoTimeout((int) PATIENCE.toMillis());
+    socket.connect(tcp.socketAddress(), (int) TIMEOUT.toMillis());
+    socket.setSoTimeout((int) TIMEOUT.toMillis());
     send(socket, "  V2IDENTIFY\n\0\0\0" + (char) identity.length() + identity);
     frame(new DataInputStream(socket.getInputStream()));
     return socket;

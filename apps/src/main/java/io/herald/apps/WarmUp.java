@@ -3,7 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.broker.LocalBroker;
-import io.herald.broker.Rehearsal;
+import io.herald.broker.WarmUpBroker;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.ServerTls;
 import io.herald.config.Endpoint;
@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Does once, while a node starts, what its first clients will do. Otherwise, each first use takes
- * up to a second of CPU time, because Java loads classes and runs them slowly at first. Leaves no
- * trace: messages go to a {@link Rehearsal}, and over HTTP, only figures are read.
+ * Exercises the client code paths during startup. Otherwise, the first use of each costs up to a
+ * second of CPU time for class loading and interpretation. Leaves no trace: messages go to a {@link
+ * WarmUpBroker}, and the HTTP requests only read statistics.
  *
  * <pre>
  *   start:    … broker ──► topics ──► HTTP ports ──► lookup port ──► (waits a moment) ──► READY
@@ -31,17 +31,23 @@ import org.slf4j.LoggerFactory;
  * </pre>
  */
 final class WarmUp {
-  /** The system property that switches it off: tests start many nodes, and send them little. */
-  static final String WANTED = "herald.warm-up";
+  /**
+   * The system property that disables the warm-up; tests start many nodes and send them little
+   * traffic.
+   */
+  static final String ENABLED_PROPERTY = "herald.warm-up";
 
   private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
-  private static final TopicName TOPIC = new TopicName("rehearsal");
-  private static final int PATIENCE_SECONDS = 10;
+  private static final TopicName TOPIC = new TopicName("warm-up-topic");
+  private static final int TIMEOUT_SECONDS = 10;
 
-  /** How long the start waits for it, which goes on afterwards. */
-  private static final Duration HELD_UP_MAX = Duration.ofMillis(500);
+  /** How long startup waits for the warm-up, which then continues in the background. */
+  private static final Duration STARTUP_DELAY_MAX = Duration.ofMillis(500);
 
-  /** After so many rounds, a first use takes about as long as the second. */
+  /**
+   * The number of warm-up rounds. With this many, the first real request is about as fast as the
+   * second.
+   */
   private static final int ROUNDS = 3;
 
   private final CompletableFuture<Void> tcp;
@@ -51,27 +57,29 @@ final class WarmUp {
     this.tcp = tcp;
   }
 
-  /** Begins with what clients do over TCP; the node may still be starting. */
+  /** Starts the TCP warm-up; the node may still be starting. */
   static WarmUp begin(LocalBroker broker, Optional<ServerTls> tls) {
     return new WarmUp(inBackground(() -> useTcp(broker, tls)));
   }
 
-  /** Goes on with HTTP, beside the rest of the start; {@code port} is that of nsqd's API. */
-  void goOn(HttpSettings settings, int port) {
+  /**
+   * Continues with HTTP, in parallel with the rest of startup; {@code port} is the nsqd API port.
+   */
+  void startHttp(HttpSettings settings, int port) {
     http = inBackground(() -> useHttp(settings.httpAddress().withPort(port), settings));
   }
 
-  /** Waits for the end of the warm-up, but not for long. */
+  /** Waits briefly for the warm-up to finish. */
   void finish() {
     CompletableFuture.allOf(tcp, http)
         .handle(WarmUp::logOutcome)
-        .copy() // it goes on when nobody waits any more
-        .completeOnTimeout(null, HELD_UP_MAX.toMillis(), TimeUnit.MILLISECONDS)
+        .copy() // the warm-up continues after the timeout
+        .completeOnTimeout(null, STARTUP_DELAY_MAX.toMillis(), TimeUnit.MILLISECONDS)
         .join();
   }
 
   private static Void logOutcome(
-      Void done, Throwable failure) { // such as a port that only takes TLS
+      Void done, Throwable failure) { // for example, if the port requires TLS
     if (failure == null) {
       LOG.debug("the warm-up is complete");
     } else {
@@ -85,7 +93,7 @@ final class WarmUp {
   }
 
   private static CompletableFuture<Void> inBackground(Use use) {
-    if (!Boolean.parseBoolean(System.getProperty(WANTED, "true"))) {
+    if (!Boolean.parseBoolean(System.getProperty(ENABLED_PROPERTY, "true"))) {
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> done = new CompletableFuture<>();
@@ -106,9 +114,9 @@ final class WarmUp {
   }
 
   private static void useTcp(LocalBroker broker, Optional<ServerTls> tls) throws Exception {
-    try (Rehearsal rehearsal =
-        broker.rehearse(tls).toCompletableFuture().get(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-      Endpoint address = new Endpoint("127.0.0.1", rehearsal.port());
+    try (WarmUpBroker warmUpBroker =
+        broker.startWarmUp(tls).toCompletableFuture().get(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+      Endpoint address = new Endpoint("127.0.0.1", warmUpBroker.port());
       for (int round = 0; round < ROUNDS; round++) {
         TrainingRun.publishAndConsume(address, TOPIC);
       }
@@ -118,9 +126,9 @@ final class WarmUp {
     }
   }
 
-  /** Shakes hands with the node itself, whose certificate need not be checked. */
+  /** Performs a TLS handshake with this node, without verifying its certificate. */
   private static void encrypt(Endpoint address) throws IOException {
-    SSLContext context = KeyMaterial.context(KeyMaterial.anybody());
+    SSLContext context = KeyMaterial.context(KeyMaterial.trustAll());
     try (Socket socket =
             TrainingRun.identified(address, "{\"feature_negotiation\":true,\"tls_v1\":true}");
         SSLSocket encrypted =
@@ -133,7 +141,9 @@ final class WarmUp {
     }
   }
 
-  /** Callers without a token would be in the audit log. */
+  /**
+   * Warms up the HTTP API, avoiding unauthenticated requests that would appear in the audit log.
+   */
   private static void useHttp(Endpoint http, HttpSettings settings) throws IOException {
     if (!http.isPath() && settings.httpAuth() == HttpSettings.Auth.NONE) {
       TrainingRun.request(http, "GET /stats", "");

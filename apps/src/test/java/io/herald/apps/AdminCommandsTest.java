@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
-import io.herald.client.RefusedException;
 import io.herald.client.TopicDeclaration;
 import io.herald.config.SettingsLoader;
 import io.herald.testkit.FreePort;
@@ -87,7 +87,7 @@ class AdminCommandsTest {
   }
 
   @Test
-  void whatIsSetIsShownAndStaysUntilItIsSetBack() throws Exception {
+  void settingsAreShownAndPersistUntilReset() throws Exception {
     expect("created topic set", "topic", "create", "set", "--partitions=2");
     expect("created channel c of topic set", "channel", "create", "set", "c");
     assertThat(lines("topic", "config", "set", "retention_age=3600s", "limit-bytes=1048576"))
@@ -103,15 +103,15 @@ class AdminCommandsTest {
     assertThat(describe("set").at("/settings/ttl_ms").asLong()).isEqualTo(5_400_000);
     assertThat(lines("topic", "describe", "set"))
         .contains(
-            "finished messages are kept for 72h; at 1048576 bytes a partition publishes are"
-                + " refused; no message is delivered after 1h30m");
+            "finished messages are kept for 72h; at 1048576 bytes per partition publishes are"
+                + " rejected; no message is delivered after 1h30m");
     assertThat(
             json("channel", "config", "set", "c").path("settings").path(0).path("value").asText())
         .isEqualTo("5");
   }
 
   @Test
-  void aFileSaysHowTopicsShouldBe(@TempDir Path directory) throws Exception {
+  void applyCreatesAndUpdatesTopicsFromAFile(@TempDir Path directory) throws Exception {
     Path file = directory.resolve("topics.yaml");
     Files.writeString(
         file,
@@ -162,11 +162,12 @@ class AdminCommandsTest {
     Files.writeString(file, "declared.name.only:");
     assertThat(lines("topic", "apply", apply)).containsExactly("topic declared.name.only: created");
     expectRefusal(file, "declared.orders:\n  a: [", "topics.yaml, line 2: expected");
-    expectRefusal(file, "- declared.orders", "topics.yaml: must have topics by name");
+    expectRefusal(
+        file, "- declared.orders", "topics.yaml: must be a map of topic names to settings");
   }
 
   @Test
-  void aProgramSaysTheSameInJava() throws Exception {
+  void topicsCanBeDeclaredFromJava() throws Exception {
     TopicDeclaration wanted =
         TopicDeclaration.of("declared.java")
             .ordered()
@@ -181,7 +182,7 @@ class AdminCommandsTest {
         .anySatisfy(line -> assertThat(line).matches("ttl +1h .*"));
     assertThat(lines("channel", "config", "declared.java", "billing"))
         .anySatisfy(line -> assertThat(line).matches("max-attempts +3 .*"));
-    assertThatExceptionOfType(RefusedException.class)
+    assertThatExceptionOfType(BrokerRejectedException.class)
         .isThrownBy(() -> wanted.with("ttl", "soon").apply(ClientSettings.DEFAULTS, lookup))
         .withMessageContaining("ttl: must be a duration");
     assertThatIOException()
@@ -191,7 +192,7 @@ class AdminCommandsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "#ephemeral"})
-  void allNewChannelsBeginWithTheMessagesThatWait(String kind, @TempDir Path directory)
+  void allNewChannelsStartWithTheWaitingMessages(String kind, @TempDir Path directory)
       throws Exception {
     String topic = "waited" + kind.replace("#", ".");
     expect("published to topic " + topic, "message", "publish", topic, "first");
@@ -246,7 +247,7 @@ class AdminCommandsTest {
   }
 
   @Test
-  void aChannelIsMovedThroughHistoryAndANewOneBeginsInIt() throws Exception {
+  void channelsSeekAndStartWithinRetainedMessages() throws Exception {
     expect("created topic past", "topic", "create", "past");
     expect("created channel c of topic past", "channel", "create", "past", "c");
     expect("published to topic past", "message", "publish", "past", "one");
@@ -298,17 +299,17 @@ class AdminCommandsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "topic describe none|NODE answers 404 to /topic/describe: there is no such topic",
+        "topic describe none|NODE returned 404 for /topic/describe: there is no such topic",
         "channel list none|NODE has no topic none",
         "channel describe none c|NODE has no channel c of topic none",
-        "topic pause none|NODE answers 404 to /topic/pause: there is no such topic",
-        "topic delete none --yes|NODE answers 404 to /topic/delete: there is no such topic",
-        "channel create none c|NODE answers 404 to /channel/create: there is no such topic",
-        "channel seek none c --to=end|NODE answers 404 to /channel/seek: there is no such topic",
-        "topic config none ttl=1s|NODE answers 404 to /topic/config: there is no such topic",
-        "message publish x y --defer=9000h|NODE answers 400 to /pub: INVALID_DEFER"
+        "topic pause none|NODE returned 404 for /topic/pause: there is no such topic",
+        "topic delete none --yes|NODE returned 404 for /topic/delete: there is no such topic",
+        "channel create none c|NODE returned 404 for /channel/create: there is no such topic",
+        "channel seek none c --to=end|NODE returned 404 for /channel/seek: there is no such topic",
+        "topic config none ttl=1s|NODE returned 404 for /topic/config: there is no such topic",
+        "message publish x y --defer=9000h|NODE returned 400 for /pub: INVALID_DEFER"
       })
-  void whatTheNodeRefusesIsOneLineAndOne(String command, String problem) {
+  void aRejectedRequestPrintsOneLineAndExitsWith1(String command, String problem) {
     assertThat(herald(command.split(" "))).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .isEqualTo("herald: " + problem.replace("NODE", node.http().toString()) + "\n");
@@ -337,8 +338,8 @@ class AdminCommandsTest {
         "topic list --tls-cert=c|--tls-cert and --tls-key must be given together",
         "topic list --tls-root-ca-file=/does/not/exist|/does/not/exist"
       })
-  void whatIsWrongWithTheCommandLineIsOneLineAndTwo(String command, String problem) {
-    assertThat(herald(command.split(" "))).isEqualTo(HeraldCommand.MISUSE);
+  void aUsageErrorPrintsOneLineAndExitsWith2(String command, String problem) {
+    assertThat(herald(command.split(" "))).isEqualTo(HeraldCommand.USAGE_ERROR);
     assertThat(err.toString(UTF_8).lines())
         .singleElement()
         .asString()
@@ -347,35 +348,37 @@ class AdminCommandsTest {
     assertThat(out.toString(UTF_8)).isEmpty();
   }
 
-  /** Also if no node runs on this machine. */
+  /** Even if no node is running on this machine. */
   @Test
   void aMissingTopicIsNamedFirst() {
-    assertThat(run("tail")).isEqualTo(HeraldCommand.MISUSE);
+    assertThat(run("tail")).isEqualTo(HeraldCommand.USAGE_ERROR);
     assertThat(err.toString(UTF_8)).isEqualTo("herald: --topic or --topic-pattern required\n");
   }
 
   @Test
   void misspeltFlagsOfToolsAreRecognized() {
-    assertThat(run("nsq_tail", "-tpoic=a")).isEqualTo(HeraldCommand.MISUSE);
+    assertThat(run("nsq_tail", "-tpoic=a")).isEqualTo(HeraldCommand.USAGE_ERROR);
     assertThat(err.toString(UTF_8))
         .isEqualTo("herald: unknown option '-tpoic=a': did you mean --topic?\n");
   }
 
   @Test
-  void nobodyThereIsOneLine() throws Exception {
-    String nobody = FreePort.address();
+  void anUnreachableNodeIsReportedInOneLine() throws Exception {
+    String unusedAddress = FreePort.address();
 
-    assertThat(run("topic", "list", "--http", nobody)).isEqualTo(1);
+    assertThat(run("topic", "list", "--http", unusedAddress)).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .isEqualTo(
-            "herald: " + nobody + " is unreachable; choose another node with --http=HOST:PORT\n");
+            "herald: "
+                + unusedAddress
+                + " is unreachable; choose another node with --http=HOST:PORT\n");
   }
 
-  /** Containers have names with underscores. No network leads to the last, as with IPv6 only. */
+  /** Container names have underscores. The last address has no route, as on an IPv6-only host. */
   @ParameterizedTest
   @ValueSource(
       strings = {"under_score.invalid:4151", "no.such.host.invalid:4151", "255.255.255.255:4151"})
-  void aHostThatDoesNotExistIsOneLine(String address) {
+  void anUnknownHostIsReportedInOneLine(String address) {
     assertThat(run("topic", "list", "--http", address)).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .startsWith("herald: " + address + " is unreachable; choose another node")
@@ -383,11 +386,11 @@ class AdminCommandsTest {
   }
 
   @Test
-  void anInputThatCannotBeReadIsOneLine(@TempDir Path directory) throws Exception {
+  void unreadableInputIsReportedInOneLine(@TempDir Path directory) throws Exception {
     InputStream before = System.in;
     try (InputStream unreadable = Files.newInputStream(directory)) {
       System.setIn(unreadable);
-      assertThat(herald("message", "publish", "unread")).isEqualTo(HeraldCommand.MISUSE);
+      assertThat(herald("message", "publish", "unread")).isEqualTo(HeraldCommand.USAGE_ERROR);
     } finally {
       System.setIn(before);
     }
@@ -396,19 +399,19 @@ class AdminCommandsTest {
   }
 
   @Test
-  void whatIsNoNodeIsOneLine() throws Exception {
+  void aServerThatIsNotANodeIsReportedInOneLine() throws Exception {
     assertThat(run("topic", "list", "--http", node.tcp().toString())).isEqualTo(1);
     assertThat(err.toString(UTF_8)).isEqualTo("herald: " + node.tcp() + " is not a Herald node\n");
   }
 
   @Test
-  void helpSaysHowCommandsEnd() {
+  void helpListsExitCodes() {
     for (String command : List.of("topic delete", "channel list", "message publish", "topic")) {
       out.reset();
       assertThat(run((command + " --help").split(" "))).isZero();
       assertThat(out.toString(UTF_8))
           .contains("Exit status:")
-          .containsPattern("1 +The node refused the request or could not be reached");
+          .containsPattern("1 +The node rejected the request or could not be reached");
     }
     assertThat(out.toString(UTF_8))
         .containsPattern("(?m)^  describe +Show what a topic has stored");

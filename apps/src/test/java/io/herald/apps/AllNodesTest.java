@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The command line where each of several nodes has a part of a topic on its own disk. */
+/** The command line against independent nodes that each hold part of a topic. */
 class AllNodesTest {
   private static final List<NodeUnderTest> NODES = new ArrayList<>();
 
@@ -91,7 +91,7 @@ class AllNodesTest {
   }
 
   @Test
-  void whatIsShownIsThatOfAllNodes() throws Exception {
+  void outputCoversAllNodes() throws Exception {
     assertThat(text("topic list")).isEqualTo("away\norders\n");
     assertThat(text("topic list --this-node")).isEqualTo("orders\n");
     assertThat(text("topic describe orders"))
@@ -143,16 +143,16 @@ class AllNodesTest {
     assertThat(text("topic config bills")).contains("1h");
     text("topic config bills ttl=2h --this-node");
     assertThat(herald("topic", "config", "bills", "--http=" + http(0))).isEqualTo(3);
-    assertThat(err.toString(UTF_8)).contains("incomplete: ", " has other settings");
+    assertThat(err.toString(UTF_8)).contains("incomplete: ", " has different settings");
     Path file = Files.writeString(directory.resolve("topics.yaml"), "bills: {ttl: 3h}");
     assertThat(text("topic apply " + file)).isEqualTo("topic bills: ttl=3h\n");
     assertThat(text("topic config bills")).contains("3h");
     text("topic delete bills --yes");
   }
 
-  /** Port 1 is that of an nsqd that has registered and does not answer. */
+  /** Port 1 belongs to a registered nsqd that does not respond. */
   @Test
-  void aNodeThatDoesNotAnswerIsNamed(@TempDir Path directory) throws Exception {
+  void anUnresponsiveNodeIsReported(@TempDir Path directory) throws Exception {
     String nsqd =
         "{\"broadcast_address\":\"127.0.0.1\",\"hostname\":\"h\",\"tcp_port\":2,\"http_port\":1,"
             + "\"version\":\"1.3.0\"}";

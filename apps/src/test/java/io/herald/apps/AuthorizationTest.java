@@ -146,9 +146,9 @@ class AuthorizationTest {
     server.stop(0);
   }
 
-  /** Every change in the route matrix of {@code http-api}, by each way that forwards it. */
+  /** Every change in the route matrix of {@code http-api}, through each forwarding path. */
   @Test
-  void noChangeIsForwardedForACallerWhoMayNotMakeIt() throws Exception {
+  void unauthorizedChangesAreNotForwarded() throws Exception {
     List<String> requests =
         new ArrayList<>(
             List.of(
@@ -217,14 +217,14 @@ class AuthorizationTest {
     expect(403, "team", "console GET /api/graphite?metric=rate&target=nsq.*");
   }
 
-  /** Such a request used to keep the text, and to go back and forth between two nodes. */
+  /** Such a request used to retain the parameter and bounce between two nodes. */
   @Test
   void onlyTheParameterClusterForwardsARequest() throws Exception {
     assertThat(send("root", "nsqd GET /stats?format=json&xcluster=true").body())
         .doesNotContain("answers");
   }
 
-  /** Whichever setting takes a topic's name, now or in a later version. */
+  /** Covers every setting that accepts a topic name, including future ones. */
   @Test
   void noSettingNamesAnotherCallersTopic() throws Exception {
     List<String> requests = new ArrayList<>();
@@ -304,7 +304,7 @@ class AuthorizationTest {
   }
 
   @Test
-  void aSubscriberMakesDeadLettersIfPermittedOrConfigured() throws Exception {
+  void aSubscriberCanDeadLetterIfPermittedOrConfigured() throws Exception {
     declare("root", "permitted", "");
     assertThat(deadLetterOf("trusted", "permitted", "x").reason()).isEqualTo("no");
     declare("root", "configured", "\"max-attempts\":5");
@@ -312,7 +312,7 @@ class AuthorizationTest {
   }
 
   @Test
-  void anImitatedDeadLetterIsAnOrdinaryMessage() throws Exception {
+  void aForgedDeadLetterIsAnOrdinaryMessage() throws Exception {
     declare("root", "forged", "");
     DeadLetter real = deadLetterOf("trusted", "forged", "x");
     String imitation = new String(real.toJson(), UTF_8);
@@ -372,7 +372,7 @@ class AuthorizationTest {
   }
 
   private static NsqConnection consumer(String secret, String topic) throws IOException {
-    NsqConnection consumer = node.connection().readTimeout(NodeUnderTest.PATIENCE);
+    NsqConnection consumer = node.connection().readTimeout(NodeUnderTest.TIMEOUT);
     consumer.auth(secret);
     consumer.sub(topic, "c");
     consumer.rdy(1);
@@ -415,7 +415,7 @@ class AuthorizationTest {
         HttpRequest.newBuilder(URI.create("http://" + port + words[2]))
             .header("Authorization", "Bearer " + TOKENS.get(caller))
             .method(words[1], BodyPublishers.ofString(words.length > 3 ? words[3] : ""))
-            .timeout(Await.patience(NodeUnderTest.PATIENCE))
+            .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
             .build(),
         BodyHandlers.ofString());
   }

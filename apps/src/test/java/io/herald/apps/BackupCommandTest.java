@@ -26,7 +26,7 @@ class BackupCommandTest {
   @TempDir Path directory;
 
   @Test
-  void aNodeIsSavedWhileItsClientsGoOn() throws Exception {
+  void aNodeIsBackedUpWhileClientsKeepRunning() throws Exception {
     Path file = directory.resolve("today");
     NodeUnderTest node = new NodeUnderTest(directory.resolve("data"), "--segment-bytes=1MiB");
     node.post("/topic/create?topic=t");
@@ -57,7 +57,7 @@ class BackupCommandTest {
       node.stop();
     }
     try (var files = Files.list(directory)) {
-      assertThat(files).hasSize(2); // no temporary one
+      assertThat(files).hasSize(2); // no temporary file
     }
 
     Path restored = directory.resolve("restored");
@@ -66,7 +66,7 @@ class BackupCommandTest {
     NodeUnderTest copy = new NodeUnderTest(restored);
     assertThat(copy.running().repairs()).isEmpty();
     copy.get(404, "/topic/config?topic=other");
-    assertThat(copy.books("t", "idle").path("ready").asInt()).isGreaterThanOrEqualTo(MESSAGES);
+    assertThat(copy.counts("t", "idle").path("ready").asInt()).isGreaterThanOrEqualTo(MESSAGES);
     try (NsqConnection consumer = copy.consumer("t", "c", 1)) {
       while (!acknowledged.isEmpty()) {
         ReceivedMessage message = NodeUnderTest.next(consumer);
@@ -74,7 +74,7 @@ class BackupCommandTest {
         consumer.fin(message.id());
       }
     }
-    copy.publish("t", "it goes on");
+    copy.publish("t", "after the restore");
     copy.stop();
   }
 
@@ -116,24 +116,24 @@ class BackupCommandTest {
   }
 
   @Test
-  void whatCannotBeSavedOrRestoredIsRefusedInOneLine() throws Exception {
+  void backupAndRestoreErrorsAreOneLine() throws Exception {
     Path file = directory.resolve("today");
     NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));
     node.publish("t", "a message");
     String http = "--http=" + node.running().http();
     assertThat(run("backup", file.toString(), "--topic=none", http)).contains("no such topic");
-    assertThat(run("backup", directory.toString(), http)).contains("is not a file");
+    assertThat(run("backup", directory.toString(), http)).contains("is not a regular file");
     assertThat(file).doesNotExist();
     assertThat(run("backup", file.toString(), http)).isEmpty();
     node.stop();
     assertThat(run("restore", file.toString(), "--data-path=" + directory)).contains("not empty");
     Files.write(file, Arrays.copyOf(Files.readAllBytes(file), (int) Files.size(file) - 1));
     String target = "--data-path=" + directory.resolve("new");
-    assertThat(run("restore", file.toString(), target)).contains("its end is missing");
+    assertThat(run("restore", file.toString(), target)).contains("it is truncated");
     assertThat(run("restore", file + "s", target)).contains("does not exist");
   }
 
-  /** Returns what a command complains about; nothing if it succeeds. */
+  /** Returns a command's error output; empty if it succeeds. */
   private static String run(String... arguments) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     PrintStream print = new PrintStream(out, true, UTF_8);

@@ -26,9 +26,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
-/**
- * The ActorSystem of a node in this JVM, configured as a node's is, and nothing that runs on it.
- */
+/** An ActorSystem in this JVM that is configured like a node's, with nothing running on it. */
 final class ClusterNode implements AutoCloseable {
   private static final String ADDRESS = "--cluster-address=127.0.0.1:0";
   private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
@@ -66,12 +64,12 @@ final class ClusterNode implements AutoCloseable {
             Stream.concat(Stream.of(ADDRESS), Stream.of(flags)).toArray(String[]::new)));
   }
 
-  /** The same with a name instead of an IP address. */
+  /** Starts a node with a host name instead of an IP address. */
   static ClusterNode startAt(String host) {
     return new ClusterNode(Settings.ofFlags("--cluster-address=" + host + ":0"));
   }
 
-  /** The same with TLS from the files of a directory. */
+  /** Starts a node with the TLS files in a directory. */
   static ClusterNode start(Path clusterTlsPath) {
     return start("--cluster-tls-path=" + clusterTlsPath);
   }

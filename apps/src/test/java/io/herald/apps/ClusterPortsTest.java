@@ -30,12 +30,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Strangers at both ports of nodes that keep copies, and certificates that are renewed. */
+/** Unauthenticated peers and certificate renewal on both ports of replicated nodes. */
 class ClusterPortsTest {
   private static final String SECRET = "7f3c9a1e5b8d2046e1a7";
   private static final int BYTES_MAX = 300;
 
-  private static final Duration RAFT_PATIENCE = Duration.ofMinutes(3);
+  private static final Duration RAFT_TIMEOUT = Duration.ofMinutes(3);
 
   @TempDir private Path directory;
 
@@ -49,13 +49,13 @@ class ClusterPortsTest {
   }
 
   @Test
-  void onlyWhoKnowsTheSecretGetsAnAnswer() throws Exception {
+  void onlyPeersWithTheSecretGetAResponse() throws Exception {
     Fork node = start(0, Map.of("HERALD_CLUSTER_SECRET", SECRET + "\n"));
     Optional<ClusterKeys> own = Optional.of(own());
-    Await.until(() -> "Raft answers", RAFT_PATIENCE, () -> answers(own));
+    Await.until(() -> "Raft answers", RAFT_TIMEOUT, () -> answers(own));
 
-    TestCertificates ca = TestCertificates.create("stranger");
-    ca.issue("stranger", KeyKind.EC_P256).writeTo(directory);
+    TestCertificates ca = TestCertificates.create("foreign");
+    ca.issue("foreign", KeyKind.EC_P256).writeTo(directory);
     ca.writeCa(directory.resolve("ca.pem"));
     for (String flag :
         List.of(
@@ -65,10 +65,10 @@ class ClusterPortsTest {
     assertThat(answers(Optional.empty())).isFalse();
     Random random = new Random(1);
     for (int i = 0; i < BYTES_MAX; i++) {
-      try (Socket stranger = new Socket(InetAddress.getLoopbackAddress(), ports.get(0) + i % 2)) {
+      try (Socket intruder = new Socket(InetAddress.getLoopbackAddress(), ports.get(0) + i % 2)) {
         byte[] bytes = new byte[random.nextInt(BYTES_MAX)];
         random.nextBytes(bytes);
-        stranger.getOutputStream().write(bytes);
+        intruder.getOutputStream().write(bytes);
       }
     }
     assertThat(answers(own)).isTrue();
@@ -79,7 +79,7 @@ class ClusterPortsTest {
         .noneMatch(line -> line.contains(SECRET));
   }
 
-  /** The old certificate has expired, so nodes that run do not hear each other any more. */
+  /** The old certificate has expired, so running nodes can no longer reach each other. */
   @Test
   @Tag("long")
   void renewedCertificatesReachBothPortsWithoutARestart() throws Exception {
@@ -93,14 +93,14 @@ class ClusterPortsTest {
     for (Fork node : nodes) {
       Await.until(
           "the reason is logged",
-          RAFT_PATIENCE,
+          RAFT_TIMEOUT,
           node::errors,
           lines -> lines.stream().anyMatch(line -> line.matches(".*Cannot use the node at .*")));
     }
 
     ca.issue("node", KeyKind.EC_P256).writeTo(tls);
     for (Fork node : nodes) {
-      Await.until("it is ready", RAFT_PATIENCE, node::lines, lines -> lines.contains("READY"));
+      Await.until("it is ready", RAFT_TIMEOUT, node::lines, lines -> lines.contains("READY"));
     }
   }
 
@@ -121,14 +121,14 @@ class ClusterPortsTest {
     return ClusterKeys.of(Settings.ofFlags(flag).cluster());
   }
 
-  /** Whether Raft's port says what the node has, which anybody can ask who gets through. */
+  /** Whether the Raft port responds to a status request, which any authenticated peer may send. */
   private boolean answers(Optional<ClusterKeys> keys) throws GeneralSecurityException {
     SocketFactory sockets = SocketFactory.getDefault();
     if (keys.isPresent()) {
       SSLContext tls = SSLContext.getInstance("TLS");
       tls.init(
-          new KeyManager[] {keys.get().shown()},
-          new TrustManager[] {own().accepted()}, // so that the node has to refuse
+          new KeyManager[] {keys.get().keyManager()},
+          new TrustManager[] {own().trustManager()}, // so that the node has to refuse
           null);
       sockets = tls.getSocketFactory();
     }

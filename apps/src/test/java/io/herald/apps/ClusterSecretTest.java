@@ -34,13 +34,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who gets an answer from a node with a {@code --cluster-secret}, and who learns why not. */
+/** Which peers a node with a {@code --cluster-secret} accepts, and how rejections are logged. */
 @Tag("long")
 @Isolated("reads the whole log")
 class ClusterSecretTest {
   private static final String SECRET = "--cluster-secret=7f3c9a1e5b8d2046e1a7";
   private static final String DIFFERENT =
-      "it has another --cluster-secret or --cluster-name than this node";
+      "it has a different --cluster-secret or --cluster-name than this node";
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
   private final SeenLog log = new SeenLog();
@@ -87,7 +87,7 @@ class ClusterSecretTest {
     SECRET + " --cluster-name=blue, " + DIFFERENT,
     "--cluster-open, 'it has a --cluster-secret, and this node has none'"
   })
-  void anotherSecretOrNoneIsNamedInBothLogs(String flags, String reason) {
+  void aDifferentOrMissingSecretIsLoggedOnBothSides(String flags, String reason) {
     try (ClusterNode node = ClusterNode.start(flags.split(" (?=--)", -1))) {
       node.join(seed);
       expectLine(
@@ -112,25 +112,25 @@ class ClusterSecretTest {
         "GET / HTTP/1.0\r\n\r\n",
         ""
       })
-  void whatStrangersSendDoesNotKeepNodesOut(String bytes) throws IOException {
-    List<Socket> strangers = new ArrayList<>();
+  void garbageFromUnknownPeersDoesNotKeepNodesOut(String bytes) throws IOException {
+    List<Socket> intruders = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
-      Socket stranger = new Socket(InetAddress.getLoopbackAddress(), seed.endpoint().port());
-      stranger.getOutputStream().write(bytes.getBytes(ISO_8859_1));
+      Socket intruder = new Socket(InetAddress.getLoopbackAddress(), seed.endpoint().port());
+      intruder.getOutputStream().write(bytes.getBytes(ISO_8859_1));
       if (i % 2 == 0) {
-        stranger.shutdownOutput();
+        intruder.shutdownOutput();
       }
-      strangers.add(stranger);
+      intruders.add(intruder);
     }
     try (ClusterNode node = ClusterNode.start(SECRET)) {
       expectMember(node);
     }
-    for (Socket stranger : strangers) {
-      expectEnd(stranger);
+    for (Socket intruder : intruders) {
+      expectEnd(intruder);
     }
   }
 
-  /** Whoever knows the secret is trusted, but needs none of this. */
+  /** Peers with the secret are trusted, but have no need for these operations. */
   @Test
   void noNodeStopsActorsOfAnotherOne() throws Exception {
     ActorPath path = ActorPath.fromString(seed.address() + "/system/victim");
@@ -147,17 +147,19 @@ class ClusterSecretTest {
     }
   }
 
-  /** Orders to actors arrive one after the other, so an answer to the last one shows them all. */
+  /**
+   * Commands to actors arrive in order, so a reply to the last one proves that all have arrived.
+   */
   private void awaitEarlierOrders(ClusterNode node) {
-    ActorRef nobody =
+    ActorRef missing =
         ((ExtendedActorSystem) node.system().classicSystem())
             .provider()
-            .resolveActorRef(seed.address() + "/system/nobody");
+            .resolveActorRef(seed.address() + "/system/missing");
     CompletableFuture<Done> answered = new CompletableFuture<>();
     Behavior<Done> watcher =
         Behaviors.setup(
             context -> {
-              context.watchWith(Adapter.toTyped(nobody), Done.getInstance());
+              context.watchWith(Adapter.toTyped(missing), Done.getInstance());
               return Behaviors.receiveMessage(
                   end -> {
                     answered.complete(end);

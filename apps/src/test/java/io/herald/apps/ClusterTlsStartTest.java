@@ -51,7 +51,7 @@ class ClusterTlsStartTest {
   }
 
   @Test
-  void aNodeWithBadFilesSaysSoInOneLineAndTakesNothing() throws Exception {
+  void aNodeWithBadFilesFailsInOneLineAndAcquiresNothing() throws Exception {
     Files.delete(tls.resolve("ca.pem"));
     try (Fork node = start()) {
       assertThat(node.exitCode()).isEqualTo(1);

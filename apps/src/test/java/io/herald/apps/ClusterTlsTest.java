@@ -89,7 +89,7 @@ class ClusterTlsTest {
     }
   }
 
-  /** Plays the order in which Artery's streams end only now and then. */
+  /** Reproduces a rare order in which Artery's streams end. */
   @Test
   void aNodeEndsEvenIfItsOutgoingStreamHasEndedFirst() throws Exception {
     Path files = files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1);
@@ -125,11 +125,13 @@ class ClusterTlsTest {
 
   @Test
   @Tag("long")
-  void aNodeWithoutCertificatesIsRefusedAndLearnsWhy() {
+  void aNodeWithoutCertificatesIsRefusedAndLogsWhy() {
     try (ClusterNode node = ClusterNode.start()) {
       expectRefusal(node, "the other side does not accept this node's key");
       expectLine(
-          "WARN: Cannot use the node at " + seed.endpoint() + ", because it shows a certificate");
+          "WARN: Cannot use the node at "
+              + seed.endpoint()
+              + ", because it uses --cluster-tls-path");
     }
   }
 
@@ -144,7 +146,7 @@ class ClusterTlsTest {
   }
 
   @Test
-  void whoeverConnectsMustShowACertificateOfTheCa() throws Exception {
+  void peersMustPresentACertificateFromTheCa() throws Exception {
     TestIdentity insider = ca.issue("insider", KeyKind.EC_P256);
     TestIdentity outsider = otherCa.issue("outsider", KeyKind.EC_P256);
     TestIdentity late = ca.issueExpired("late", KeyKind.EC_P256);
@@ -190,10 +192,10 @@ class ClusterTlsTest {
     Await.until("it has left", seed::members, members -> members.size() == 1);
   }
 
-  private void expectRefusal(ClusterNode stranger, String reason) {
-    stranger.join(seed);
+  private void expectRefusal(ClusterNode untrusted, String reason) {
+    untrusted.join(seed);
     expectLine(REFUSED, reason);
-    assertThat(stranger.members()).isEmpty();
+    assertThat(untrusted.members()).isEmpty();
     assertThat(seed.members()).containsExactly(seed.address());
   }
 
@@ -210,8 +212,8 @@ class ClusterTlsTest {
   }
 
   /**
-   * Whether the seed listens to Artery's first words. It never answers them, but a peer that it
-   * refuses hears an alert or the end.
+   * Whether the seed accepts Artery's opening bytes. It never replies to them, but a refused peer
+   * receives an alert or end of stream.
    */
   private boolean isHeard(SSLContext context, int silenceMillis) throws IOException {
     try (SSLSocket socket = connect(context)) {

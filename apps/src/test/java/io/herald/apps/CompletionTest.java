@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The scripts of {@code herald completion} in the shells for which they are. */
+/** Runs the {@code herald completion} scripts in their shells. */
 class CompletionTest {
   @TempDir private Path directory;
 
@@ -42,7 +42,7 @@ class CompletionTest {
   }
 
   @Test
-  void zshTakesTheScriptOfBash() throws Exception {
+  void zshAcceptsTheBashScript() throws Exception {
     assumeTrue(has("zsh"), "there is no zsh here");
     assertThat(run("zsh", "-fc", "source " + script("zsh") + "; print -r $_comps[herald]"))
         .singleElement()

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Dead letters of a complete node: created, inspected and sent back, with a TCP client. */
+/** Dead letters of a complete node: created, inspected and redriven, with a TCP client. */
 class DeadLettersTest {
   @TempDir private Path directory;
   private NodeUnderTest node;
@@ -53,12 +53,12 @@ class DeadLettersTest {
   private void awaitDead(long count) throws Exception {
     Await.until(
         count + " messages are dead",
-        () -> node.books("t", "c").path("dead_lettered").asLong(),
+        () -> node.counts("t", "c").path("dead_lettered").asLong(),
         dead -> dead == count);
   }
 
   @Test
-  void aMessageThatIsRequeuedTooOftenIsBuriedWithItsStoryAndTheOthersGoOn() throws Exception {
+  void aMessageRequeuedTooOftenIsDeadLetteredWithItsDetailsAndOthersContinue() throws Exception {
     node.post("/channel/config?topic=t&channel=c&max-attempts=3");
     node.publish("t", "poison");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
@@ -98,10 +98,11 @@ class DeadLettersTest {
     assertThat(peeked.get(0).path("body").asText()).isEqualTo("poison");
     assertThat(peeked.get(0).path("attempts").asInt()).isEqualTo(3);
     assertThat(peeked.get(0).path("reason").asText()).isEqualTo("requeued");
-    assertThat(Instant.parse(peeked.get(0).path("given_up_at").asText())).isBefore(Instant.now());
-    JsonNode books = node.books("t", "c");
-    assertThat(books.path("dead_lettered").asLong()).isEqualTo(1);
-    assertThat(books.path("finished").asLong()).isEqualTo(1);
+    assertThat(Instant.parse(peeked.get(0).path("dead_lettered_at").asText()))
+        .isBefore(Instant.now());
+    JsonNode counts = node.counts("t", "c");
+    assertThat(counts.path("dead_lettered").asLong()).isEqualTo(1);
+    assertThat(counts.path("finished").asLong()).isEqualTo(1);
     assertThat(node.herald("verify", "t")).contains("no differences");
     Await.until(
         "the statistics count it",
@@ -113,7 +114,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void aMessageThatTimesOutTooOftenIsBuriedAndOneWhoseConsumerGoes() throws Exception {
+  void repeatedTimeoutsAndDisconnectsDeadLetterAMessage() throws Exception {
     node.post("/channel/config?topic=t&channel=c&max-attempts=1");
     node.publish("t", "slow");
     try (NsqConnection consumer = node.connection()) {
@@ -133,7 +134,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void theLimitHoldsForWhatWaitsAlreadyAndEndsWhenItIsTakenBack() throws Exception {
+  void theLimitAppliesToWaitingMessagesUntilItIsRemoved() throws Exception {
     node.publish("t", "one");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
       requeue(consumer, 5);
@@ -155,7 +156,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void theNextMessageInOrderComesWhenTheDeadOneIsStored() throws Exception {
+  void theNextOrderedMessageIsDeliveredOnceTheDeadLetterIsStored() throws Exception {
     node.post("/topic/create?topic=o&ordered=true&partition_num=1");
     node.post("/channel/create?topic=o&channel=c");
     node.post("/channel/config?topic=o&channel=c&max-attempts=2");
@@ -181,7 +182,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void whatIsSentBackGoesToThePartitionItCameFromInTheOrderInWhichItDied() throws Exception {
+  void redriveKeepsThePartitionAndTheDeadLetterOrder() throws Exception {
     node.post("/topic/create?topic=o&ordered=true&partition_num=2");
     node.post("/channel/create?topic=o&channel=c");
     node.post("/channel/config?topic=o&channel=c&max-attempts=1");
@@ -205,7 +206,7 @@ class DeadLettersTest {
         dead -> dead == count);
     node.post("/topic/partition/expand?topic=o&partition_num=5");
     node.post("/channel/config?topic=o&channel=c&max-attempts=0");
-    assertThat(node.herald("redrive", "o", "c")).contains("sent back 20 messages");
+    assertThat(node.herald("redrive", "o", "c")).contains("redrove 20 messages");
     Map<Long, List<Integer>> again = new HashMap<>();
     try (NsqConnection consumer = node.consumer("o", "c", 5)) {
       for (int n = 0; n < count; n++) {
@@ -224,7 +225,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void whatIsSentBackComesToThatChannelOnlyAsANewMessage() throws Exception {
+  void aRedrivenMessageIsNewAndReachesOnlyItsChannel() throws Exception {
     node.post("/channel/create?topic=t&channel=other");
     node.post("/channel/config?topic=t&channel=c&max-attempts=1");
     List<String> ids = new ArrayList<>();
@@ -238,7 +239,7 @@ class DeadLettersTest {
     }
     awaitDead(30);
     assertThat(node.herald("redrive", "t", "c", "--dry-run"))
-        .contains("would send back 30 messages from t.c.dead to t/c");
+        .contains("would redrive 30 messages from t.c.dead to t/c");
     assertThat(node.post("/channel/redrive?topic=t&channel=c&contains=message+7").toString())
         .contains("\"redriven\":1,\"left\":29,\"more\":false");
     assertThat(node.post("/channel/redrive?topic=t&channel=c&id=" + ids.get(9)).toString())
@@ -246,9 +247,9 @@ class DeadLettersTest {
     assertThat(node.get("/channel/peek?topic=t&channel=c&state=dead&limit=99").path("messages"))
         .as("those that were sent back are not dead any more")
         .hasSize(28);
-    assertThat(node.herald("redrive", "t", "c", "--limit=5")).contains("sent back 5 messages");
-    assertThat(node.herald("redrive", "t", "c")).contains("sent back 23 messages");
-    assertThat(node.herald("redrive", "t", "c")).contains("sent back 0 messages");
+    assertThat(node.herald("redrive", "t", "c", "--limit=5")).contains("redrove 5 messages");
+    assertThat(node.herald("redrive", "t", "c")).contains("redrove 23 messages");
+    assertThat(node.herald("redrive", "t", "c")).contains("redrove 0 messages");
     node.restart();
     List<String> again = new ArrayList<>();
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
@@ -268,16 +269,16 @@ class DeadLettersTest {
       }
       assertThat(other.delivery(Duration.ofMillis(300))).isEmpty();
     }
-    assertThat(node.books("t.c.dead", "redrive").path("ready").asLong()).isZero();
+    assertThat(node.counts("t.c.dead", "redrive").path("ready").asLong()).isZero();
     Await.until(
         "all messages are finished",
-        () -> node.books("t", "c").path("in_flight").asLong(),
+        () -> node.counts("t", "c").path("in_flight").asLong(),
         inFlight -> inFlight == 0);
   }
 
-  /** As Herald's clients do. The channel has no limit of its own. */
+  /** As Herald's clients do. The channel itself has no limit. */
   @Test
-  void aConsumerSaysWhyItFailsAndWhenItIsEnough() throws Exception {
+  void aConsumerReportsTheReasonAndDeadLettersAMessage() throws Exception {
     node.publish("t", "tried");
     node.publish("t", "hopeless");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
@@ -299,7 +300,7 @@ class DeadLettersTest {
   }
 
   @Test
-  void settingsThatSendDeadLettersInACircleAreRefused() throws Exception {
+  void settingsThatCreateADeadLetterCycleAreRejected() throws Exception {
     for (String topic : List.of("a", "b", "t.c.dead")) {
       node.post("/topic/create?topic=" + topic);
       node.post("/channel/create?topic=" + topic + "&channel=c");
@@ -307,10 +308,10 @@ class DeadLettersTest {
     node.post("/channel/config?topic=t&channel=c&dead-letter-topic=a");
     node.post("/channel/config?topic=a&channel=c&dead-letter-topic=b");
     assertThat(refused("/channel/config?topic=b&channel=c&dead-letter-topic=t"))
-        .isEqualTo("dead-letter-topic: dead letters would come back: b/c to t/c to a/c to b");
+        .isEqualTo("dead-letter-topic: dead letters would loop: b/c to t/c to a/c to b");
     node.post("/channel/config?topic=t.c.dead&channel=c&dead-letter-topic=t");
     assertThat(refused("/channel/config?topic=t&channel=c&dead-letter-topic="))
-        .isEqualTo("dead-letter-topic: dead letters would come back: t/c to t.c.dead/c to t");
+        .isEqualTo("dead-letter-topic: dead letters would loop: t/c to t.c.dead/c to t");
     node.post("/channel/config?topic=b&channel=c&dead-letter-topic=elsewhere");
   }
 
@@ -318,9 +319,9 @@ class DeadLettersTest {
     return node.post(400, target).path("message").asText();
   }
 
-  /** Here, a channel closes the circle that is created when the settings are there. */
+  /** Here, the cycle is closed by a channel that is created after the settings. */
   @Test
-  void aMessageThatGoesRoundInACircleNeitherGrowsNorGetsLost() throws Exception {
+  void aMessageInACycleNeitherGrowsNorGetsLost() throws Exception {
     node.post("/topic/create?topic=t.c.dead");
     node.post("/channel/create?topic=t.c.dead&channel=back");
     node.post("/channel/delete?topic=t&channel=c");
@@ -343,8 +344,8 @@ class DeadLettersTest {
     assertThat(letter.path("body").asText()).isEqualTo("round");
     assertThat(letter.path("rounds").asInt()).isEqualTo(DeadLetter.ROUNDS_MAX);
     assertThat(letter.at("/first/id").asText()).isEqualTo(last.get(0).id());
-    assertThat(node.books("t.c.dead", "back").path("deferred").asLong()).isEqualTo(1);
-    assertThat(node.herald("redrive", "t.c.dead", "back")).contains("sent back");
+    assertThat(node.counts("t.c.dead", "back").path("deferred").asLong()).isEqualTo(1);
+    assertThat(node.herald("redrive", "t.c.dead", "back")).contains("redrove");
   }
 
   @Test
@@ -353,7 +354,7 @@ class DeadLettersTest {
             node.post(400, "/channel/redrive?topic=t&channel=c&limit=0").path("message").asText())
         .isEqualTo("limit: must be a number from 1 to 10000");
     assertThat(node.post(400, "/channel/redrive?topic=t&channel=c&id=7").path("message").asText())
-        .startsWith("id: must be 16");
+        .startsWith("id: must be a message ID");
     assertThat(node.post(404, "/channel/redrive?topic=t&channel=x").path("code").asText())
         .isEqualTo("CHANNEL_NOT_FOUND");
     assertThat(node.post("/channel/redrive?topic=t&channel=c").path("redriven").asInt()).isZero();

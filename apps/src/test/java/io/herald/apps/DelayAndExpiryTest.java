@@ -64,11 +64,11 @@ class DelayAndExpiryTest {
   }
 
   @Test
-  void whatWaitsForItsTimeIsCancelledWhetherItWasReadOrNot() throws Exception {
+  void deferredMessagesAreCanceledWhetherReadOrNot() throws Exception {
     node.post("/channel/create?topic=t&channel=other");
-    Duration delay = Await.shortTimeout().multipliedBy(15); // so long that a restart is over
+    Duration delay = Await.shortTimeout().multipliedBy(15); // long enough to outlast a restart
     publishLater(0, 3, delay);
-    node.publish("t", "now"); // nobody has room for it, so the channel reads no further
+    node.publish("t", "now"); // no consumer is ready for it, so the channel reads no further
     publishLater(3, 6, delay);
     Await.until("all messages are stored", () -> all().size(), count -> count == 7);
     List<String> later = all();
@@ -102,7 +102,7 @@ class DelayAndExpiryTest {
     }
     assertThat(refusal("0000000000000001")).startsWith("no message 000");
     assertThat(refusal("0007000000000001")).startsWith("no message 000");
-    assertThat(node.books("t", "c").path("finished").asLong()).isEqualTo(5);
+    assertThat(node.counts("t", "c").path("finished").asLong()).isEqualTo(5);
     try (NsqConnection other = node.consumer("t", "other", 10)) {
       for (int n = 0; n < 7; n++) {
         other.fin(next(other).id()); // cancelled in one channel only
@@ -111,7 +111,7 @@ class DelayAndExpiryTest {
   }
 
   @Test
-  void oldMessagesExpireWithAndWithoutConsumersAndTheOthersCome() throws Exception {
+  void oldMessagesExpireWithAndWithoutConsumersAndTheRestAreDelivered() throws Exception {
     node.publish("t", "old");
     node.publish("t", "held");
     ReceivedMessage held;
@@ -128,7 +128,7 @@ class DelayAndExpiryTest {
     node.post("/topic/config?topic=t&ttl=" + ttl.toMillis() + "ms");
     Await.until(
         "six messages have expired",
-        () -> node.books("t", "c").path("expired").asLong(),
+        () -> node.counts("t", "c").path("expired").asLong(),
         count -> count == 6);
     JsonNode trace = node.get("/message/trace?topic=t&id=" + held.id()).path("channels").get(0);
     assertThat(trace.path("state").asText()).isEqualTo("expired");
@@ -141,12 +141,12 @@ class DelayAndExpiryTest {
     }
     Await.until(
         "seven messages have expired",
-        () -> node.books("t", "c").path("expired").asLong(),
+        () -> node.counts("t", "c").path("expired").asLong(),
         count -> count == 7); // it was not finished
     node.restart();
-    JsonNode books = node.books("t", "c");
-    assertThat(books.path("expired").asLong()).isEqualTo(7);
-    assertThat(books.path("finished").asLong()).isEqualTo(2);
+    JsonNode counts = node.counts("t", "c");
+    assertThat(counts.path("expired").asLong()).isEqualTo(7);
+    assertThat(counts.path("finished").asLong()).isEqualTo(2);
     assertThat(node.herald("verify", "t")).contains("EXPIRED", "no differences");
   }
 }

@@ -70,7 +70,12 @@ class DocumentationTest {
     List<String> problems = new ArrayList<>();
     int count = 0;
     for (Path page : pages()) {
-      List<String> lines = Files.readString(page).replaceAll("\\\\\n\\s*", "").lines().toList();
+      List<String> lines = 
+          Files.readString(page)
+              .replaceAll("\\\\\n\\s*", "")
+              .replaceAll("\\$\\(wc [^)]*\\)", "1")
+              .lines()
+              .toList();
       for (int i = 0; i < lines.size(); i++) {
         boolean isRefused = i + 1 < lines.size() && lines.get(i + 1).startsWith("herald: ");
         if (!lines.get(i).startsWith("$ ") || isRefused) {

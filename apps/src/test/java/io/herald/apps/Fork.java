@@ -48,7 +48,7 @@ final class Fork implements AutoCloseable {
     return main(directory, Map.of(), main, arguments);
   }
 
-  /** The same, with further variables. */
+  /** Starts a main class with additional environment variables. */
   static Fork main(
       Path directory, Map<String, String> environment, Class<?> main, String... arguments)
       throws IOException {
@@ -84,9 +84,8 @@ final class Fork implements AutoCloseable {
   }
 
   /**
-   * Sends a signal by its name, such as TERM. Skips the test if the process ignores it from birth,
-   * as all that a shell starts in the background ignores SIGINT, and what {@code nohup} starts
-   * SIGHUP.
+   * Sends a signal by name, such as TERM. Skips the test if the process inherited the signal as
+   * ignored: background jobs ignore SIGINT, and {@code nohup} ignores SIGHUP.
    */
   void signal(String name) throws Exception {
     Path status = Path.of("/proc", Long.toString(process.pid()), "status");

@@ -37,9 +37,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trace, peek and books of a whole node, over HTTP and with {@code herald trace} and verify. */
+/**
+ * Trace, peek and the consistency check on a complete node, over HTTP and with {@code herald trace}
+ * and {@code herald verify}.
+ */
 class InspectTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @TempDir private Path directory;
 
@@ -108,7 +111,7 @@ class InspectTest {
       assertThat(ids("inflight")).hasSize(4).doesNotContain(got.get(0).id(), got.get(1).id());
       assertThat(ids("deferred")).containsExactly(got.get(1).id());
       assertThat(ids("ready")).isEmpty();
-      expectBooks(Map.of("finished", 1L, "in_flight", 4L, "deferred", 1L, "ready", 0L));
+      expectCounts(Map.of("finished", 1L, "in_flight", 4L, "deferred", 1L, "ready", 0L));
     }
     awaitState(got.get(2).id(), "waiting"); // its consumer has gone
     stop();
@@ -117,11 +120,11 @@ class InspectTest {
     assertThat(state(got.get(1).id())).isEqualTo("deferred");
     assertThat(state(got.get(2).id())).isEqualTo("waiting");
     assertThat(ids("ready")).hasSize(4);
-    expectBooks(Map.of("finished", 1L, "in_flight", 0L, "deferred", 1L, "ready", 4L));
+    expectCounts(Map.of("finished", 1L, "in_flight", 0L, "deferred", 1L, "ready", 4L));
     expectPages(ids("ready"));
   }
 
-  /** What finds no room on a page is on the next one, whichever partition it is in. */
+  /** Messages that do not fit on a page are on the next one, regardless of partition. */
   private void expectPages(List<String> all) throws Exception {
     List<String> seen = new ArrayList<>();
     JsonNode page = get(200, "/channel/peek?topic=t&channel=c&limit=1");
@@ -134,7 +137,7 @@ class InspectTest {
   }
 
   @Test
-  void whatHappensToATracedMessageIsKeptAcrossARestart() throws Exception {
+  void traceEventsSurviveARestart() throws Exception {
     post("/topic/create?topic=t", "");
     post("/channel/create?topic=t&channel=c", "");
     post("/message/trace/enable?topic=t&channel=c", "");
@@ -204,7 +207,7 @@ class InspectTest {
   }
 
   @Test
-  void aBodyThatIsNoTextIsShownInBase64AndALargeOneOnlyIfItIsAskedFor() throws Exception {
+  void binaryBodiesAreShownInBase64AndLargeOnesOnlyOnRequest() throws Exception {
     post("/topic/create?topic=t", "");
     post("/channel/create?topic=t&channel=c", "");
     post("/pub?topic=t", "a" + "é".repeat(1000));
@@ -224,7 +227,7 @@ class InspectTest {
   }
 
   @Test
-  void aMessageThatWasNeverThereIsUnknownAndHistoryIsTold() throws Exception {
+  void unknownAndRetainedMessagesAreDistinguished() throws Exception {
     post("/topic/create?topic=t&partition_num=2", "");
     post("/pub?topic=t", "one");
     for (String id : List.of("0000000000000001", "0001000000000000", "0007000000000001")) {
@@ -248,7 +251,7 @@ class InspectTest {
   }
 
   @Test
-  void theCommandsShowAMessageAndTheBooks() throws Exception {
+  void theCommandsShowAMessageAndTheCounts() throws Exception {
     post("/topic/create?topic=t", "");
     post("/channel/create?topic=t&channel=c", "");
     String traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
@@ -266,15 +269,15 @@ class InspectTest {
     assertThat(herald("verify", "--data-path=" + data())).isEqualTo(2);
     assertThat(err.toString(UTF_8)).contains("is used by another process");
     assertThat(herald("verify", "t", "--data-path=" + data())).isEqualTo(2);
-    assertThat(herald("verify", "--copies", "--http=" + node.http())).isEqualTo(2);
-    assertThat(err.toString(UTF_8)).contains("keeps no copies on other nodes");
+    assertThat(herald("verify", "--replicas", "--http=" + node.http())).isEqualTo(2);
+    assertThat(err.toString(UTF_8)).contains("does not use the replicated store");
   }
 
   @Test
-  void aDifferenceInTheBooksIsTheExitStatus() throws Exception {
+  void aCountMismatchSetsTheExitStatus() throws Exception {
     String answer =
         """
-        {"balanced":false,"topics":[{"topic":"t","partitions":[{"partition":0,"channels":[
+        {"consistent":false,"topics":[{"topic":"t","partitions":[{"partition":0,"channels":[
         {"channel":"c","published":9,"finished":1,"ready":7,"in_flight":0,"deferred":0,"held":0,
         "cursor":"current","differences":[{"what":"waiting, but not queued","messages":1,
         "offsets":["5..5"]}]}]}]}]}""";
@@ -284,25 +287,25 @@ class InspectTest {
   }
 
   @Test
-  void aDifferenceBetweenCopiesIsTheExitStatus() throws Exception {
+  void aReplicaMismatchSetsTheExitStatus() throws Exception {
     String answer =
         """
-        {"complete":true,"silent":["n3:4550"],"differences":[{"node":"n2:4550","topic":"t",
+        {"complete":true,"unreachable":["n3:4550"],"differences":[{"node":"n2:4550","topic":"t",
         "partition":0,"log":"segment|t|1|0|1","from_event":7,"to_event":9,"from_offset":70,
         "to_offset":99,"what":"missing"}]}""";
-    assertThat(verify(answer, "--copies")).isEqualTo(1);
+    assertThat(verify(answer, "--replicas")).isEqualTo(1);
     assertThat(out.toString(UTF_8))
         .contains(
             "difference in t/0 on n2:4550: messages 70 to 99, events 7 to 9 of segment|t|1|0|1:"
                 + " missing",
-            "not compared: n3:4550 does not answer");
+            "not compared: n3:4550 is not responding");
 
     String ofAll = "{\"answers\":{\"n1:4151\":" + answer + "},\"problems\":[]}";
-    assertThat(verify(ofAll, "--copies")).isEqualTo(1);
+    assertThat(verify(ofAll, "--replicas")).isEqualTo(1);
     assertThat(out.toString(UTF_8)).contains("in t/0 on n2:4550").doesNotContain("n1:4151");
   }
 
-  /** Runs the command against a node that gives this answer. */
+  /** Runs the command against a node that returns this response. */
   private int verify(String answer, String... options) throws Exception {
     HttpServer other =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -412,12 +415,12 @@ class InspectTest {
     return ids;
   }
 
-  /** The books balance, and their sums over both partitions are these. */
-  private void expectBooks(Map<String, Long> expected) throws Exception {
-    JsonNode books = get(200, "/verify?topic=t");
-    assertThat(books.path("balanced").asBoolean()).isTrue();
+  /** Expects consistent counts with these sums over both partitions. */
+  private void expectCounts(Map<String, Long> expected) throws Exception {
+    JsonNode counts = get(200, "/verify?topic=t");
+    assertThat(counts.path("consistent").asBoolean()).isTrue();
     Map<String, Long> sums = new TreeMap<>();
-    for (JsonNode partition : books.path("topics").get(0).path("partitions")) {
+    for (JsonNode partition : counts.path("topics").get(0).path("partitions")) {
       JsonNode channel = partition.path("channels").get(0);
       expected.keySet().forEach(key -> sums.merge(key, channel.path(key).asLong(), Long::sum));
       sums.merge("published", channel.path("published").asLong(), Long::sum);
@@ -443,6 +446,6 @@ class InspectTest {
 
   private HttpRequest.Builder request(String target) {
     return HttpRequest.newBuilder(URI.create("http://" + node.http() + target))
-        .timeout(Await.patience(PATIENCE));
+        .timeout(Await.scaled(TIMEOUT));
   }
 }

@@ -24,12 +24,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Node processes that the cluster refuses must print one line and exit with code 1. */
+/** Node processes that the cluster rejects must print one line and exit with code 1. */
 @Tag("long")
 class JoinRefusalTest {
   private static final String SEED_MUST =
       ". Check that it is running, that it has no --cluster-secret either, and that"
-          + " it is written exactly as in its own --cluster-address";
+          + " the address exactly matches its --cluster-address";
 
   @TempDir private static Path seedDirectory;
   private static String seedAddress;
@@ -50,14 +50,14 @@ class JoinRefusalTest {
 
   @ParameterizedTest
   @CsvSource({"cluster-name, blue, herald", "default-partitions, 8, 1"})
-  void aNodeWithOtherSettingsIsRefusedOnBothSides(String key, String here, String there)
+  void aNodeWithDifferentSettingsIsRejectedOnBothSides(String key, String here, String there)
       throws Exception {
     try (Fork node = start(directory, "--" + key + "=" + here, "--cluster-seed=" + seedAddress)) {
       expectOneLine(
           node, "this node's settings differ from the cluster's: " + difference(key, here, there));
     }
     String told =
-        "Refused a node that tried to join the cluster, because its settings differ: "
+        "Rejected a node that tried to join the cluster because its settings differ: "
             + difference(key, there, here);
     assertThat(seed.errors()).anyMatch(line -> line.endsWith(told));
   }
@@ -80,20 +80,20 @@ class JoinRefusalTest {
     }
   }
 
-  /** The start waits for nobody, and the operator learns why the node is alone. */
+  /** Startup waits for no other node, and the log explains why the node is alone. */
   @Test
   void aNodeServesWithoutItsSeedsAndNamesThem() throws Exception {
-    String nobody = FreePort.address();
-    // Nodes know each other by the very words of their addresses.
+    String unusedAddress = FreePort.address();
+    // Nodes compare addresses as literal strings.
     String renamed = seedAddress.replace("127.0.0.1", "localhost");
     try (Fork node =
-        start(directory, "--cluster-seed=" + nobody, "--cluster-seed=" + renamed)
+        start(directory, "--cluster-seed=" + unusedAddress, "--cluster-seed=" + renamed)
             .awaitLine("READY")) {
       assertThat(node.awaitError().errors())
           .singleElement()
           .asString()
-          .contains(" joining them when they are reachable: no answer from ")
-          .contains(nobody)
+          .contains(" will join them when they are reachable: no response from ")
+          .contains(unusedAddress)
           .contains(renamed)
           .endsWith(SEED_MUST);
     }
@@ -110,7 +110,7 @@ class JoinRefusalTest {
 
   /** No machine has 192.0.2.1. */
   @Test
-  void aNodeNeedNotHaveTheAddressThatOthersAreTold() throws Exception {
+  void theAdvertisedAddressNeedNotBeLocal() throws Exception {
     String bound = FreePort.address();
     String announced = bound.replace("127.0.0.1", "192.0.2.1");
     try (Fork node =
@@ -153,7 +153,7 @@ class JoinRefusalTest {
     }
   }
 
-  /** A node that was cut off starts again in its process, perhaps before its port is free. */
+  /** A removed node restarts within its process, possibly before its port is free. */
   @Test
   void aNodeThatCannotListenReleasesItsData() throws Exception {
     LoadedSettings settings =

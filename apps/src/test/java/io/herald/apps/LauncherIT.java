@@ -84,7 +84,7 @@ class LauncherIT {
   }
 
   @Test
-  void configShowSpeaksJson() throws Exception {
+  void configShowPrintsJson() throws Exception {
     try (Fork herald = herald("config", "show", "--json", "--node-id=5")) {
       assertThat(herald.exitCode()).isZero();
       JsonNode settings = new ObjectMapper().readTree(String.join("\n", herald.lines()));
@@ -167,8 +167,8 @@ class LauncherIT {
   }
 
   /**
-   * As {@code ./herald release} lays it out, for machines with nothing but Java, which may be one
-   * that cannot make class archives.
+   * Uses the layout of {@code ./herald release}, for machines that have only Java, possibly a JVM
+   * that cannot create class archives.
    */
   @Test
   void aPackageIsTheScriptAndItsJars() throws Exception {
@@ -211,10 +211,10 @@ class LauncherIT {
     }
   }
 
-  /** Java warns of what a program or its libraries do that a later Java will forbid. */
+  /** Java warns about operations that a later version will forbid. */
   @Test
   @Tag("long")
-  void aNewerJavaHasNothingToWarnOf() throws Exception {
+  void aNewerJavaPrintsNoWarnings() throws Exception {
     List<Path> newer = newerJavas();
     assumeThat(newer).as("newer JDKs in /usr/lib/jvm").isNotEmpty();
     for (Path home : newer) {

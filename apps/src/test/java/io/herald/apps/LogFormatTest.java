@@ -23,13 +23,13 @@ class LogFormatTest {
   }
 
   @Test
-  void aFailureOfOurOwnHasItsStackTrace() {
+  void aFailureInHeraldCodeHasItsStackTrace() {
     assertThat(line(new IllegalStateException("why")))
         .contains("ERROR: OneForOneStrategy: an actor has failed" + System.lineSeparator())
         .contains("java.lang.IllegalStateException: why", "\tat io.herald.apps.LogFormatTest");
   }
 
-  /** Clients and servers that the node quotes must not be able to write lines of their own. */
+  /** Text from clients and servers must not be able to inject log lines. */
   @Test
   void nothingFromOutsideCanForgeALine() {
     String forged = "x\n[herald] forged\r\u001b[2J\u009b2J\u2028\u0085[herald] forged";
@@ -47,7 +47,7 @@ class LogFormatTest {
   }
 
   @Test
-  void theJournalLearnsThePriorityOfEachLine() {
+  void journalLinesHaveAPriorityPrefix() {
     assertThat(LogFormat.Journal.prioritized("a\n\tat b\n", Level.ERROR))
         .isEqualTo("<3>a\n<3>\tat b\n");
     assertThat(LogFormat.Journal.prioritized("a\n", Level.WARN)).isEqualTo("<4>a\n");

@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** What the lookup port of a whole node knows of its own broker, and does to it. */
+/** How a node's lookup port reflects and affects its own broker. */
 @Isolated("reads the whole log")
 class LookupPortTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @TempDir private Path directory;
 
@@ -102,22 +102,25 @@ class LookupPortTest {
     try (NsqConnection consumer =
         NsqConnection.open(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), node.tcp().port()))) {
-      consumer.readTimeout(PATIENCE);
+      consumer.readTimeout(TIMEOUT);
       consumer.sub("t", "c");
       consumer.rdy(1);
       for (String body : List.of("one", "two")) {
-        var message = consumer.delivery(PATIENCE).orElseThrow();
+        var message = consumer.delivery(TIMEOUT).orElseThrow();
         assertThat(message.text()).isEqualTo(body);
         assertThat(node.ended().toCompletableFuture()).isNotDone();
         consumer.fin(message.id());
       }
-      node.ended().toCompletableFuture().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      node.ended().toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
   }
 
-  /** On a host that also ran nsqlookupd, the port is one that the operator has never set. */
+  /**
+   * On a host that also ran nsqlookupd, the conflict is on a port that the operator never
+   * configured.
+   */
   @Test
-  void aPortThatIsInUseIsToldWithItsSettingAndWithoutAStackTrace() throws Exception {
+  void aPortInUseIsReportedWithItsSettingAndWithoutAStackTrace() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         SeenLog log = new SeenLog()) {
       String address = "127.0.0.1:" + taken.getLocalPort();
@@ -155,6 +158,6 @@ class LookupPortTest {
   private static HttpRequest.Builder request(Endpoint site, String path) {
     String target = path.replace("[", "%5B").replace("]", "%5D");
     return HttpRequest.newBuilder(URI.create("http://" + site + target))
-        .timeout(Await.patience(PATIENCE));
+        .timeout(Await.scaled(TIMEOUT));
   }
 }

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Messages whose files somebody has deleted are missed. */
+/** Deleted message files are detected. */
 class LostFilesTest {
   @TempDir Path data;
 

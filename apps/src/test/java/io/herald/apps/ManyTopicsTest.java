@@ -8,14 +8,14 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node serves while it still opens its stored topics, and nobody notices that it does. */
+/** A node serves requests transparently while it is still opening its stored topics. */
 class ManyTopicsTest {
   private static final int TOPICS = 100;
 
   @TempDir Path data;
 
   @Test
-  void topicsCanBeUsedAtOnceAfterAStart() throws Exception {
+  void topicsAreUsableImmediatelyAfterStartup() throws Exception {
     NodeUnderTest node = new NodeUnderTest(data);
     for (int n = 0; n < TOPICS; n++) {
       node.post("/topic/create?topic=t" + n);

@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Somebody moves or deletes the data directory of a running node. Its open files can still be
- * written to, but nobody would find the messages again.
+ * The data directory of a running node is moved or deleted. Its open files remain writable, but the
+ * messages could never be recovered.
  */
 class MovedDataTest {
   @TempDir Path directory;

@@ -129,11 +129,11 @@ class NodeHttpTest {
       assertThat(herald(list, authorities, "--token-file=" + tokenFile)).isEqualTo("0: t\n");
       assertThat(herald(list, authorities, "--token=" + token)).isEqualTo("0: t\n");
       assertThat(herald(list, authorities))
-          .isEqualTo("1: herald: " + https + " answers 401 to /stats: UNAUTHORIZED\n");
+          .isEqualTo("1: herald: " + https + " returned 401 for /stats: UNAUTHORIZED\n");
       assertThat(herald(list, "--tls")).startsWith("1: herald: " + https + ": TLS failed: ");
       assertThat(herald(new String[] {"topic", "list", "--http=" + node.http()}))
           .isEqualTo(
-              "1: herald: %s answers 403 to /stats: TLS_REQUIRED (HTTPS is at port %d)\n"
+              "1: herald: %s returned 403 for /stats: TLS_REQUIRED (HTTPS is on port %d)\n"
                   .formatted(node.http(), https.port()));
     } finally {
       node.stop().run();
@@ -141,17 +141,18 @@ class NodeHttpTest {
   }
 
   /**
-   * Port 4160 has no authentication, as in nsqlookupd. Whoever registers there is asked by the
-   * console, and must neither get the token of those who look at it nor spoil their pages.
+   * Port 4160 has no authentication, as in nsqlookupd. The console queries any server that
+   * registers there, which must neither receive the users' tokens nor be able to corrupt their
+   * pages.
    */
   @Test
-  void theConsoleTellsNoTokenToAnNsqd() throws Exception {
+  void theConsoleSendsNoTokenToAnNsqd() throws Exception {
     String token = BearerToken.random();
     write(CallerFile.line("ops", BearerToken.hashText(token), "admin", List.of()));
     List<Headers> asked = new CopyOnWriteArrayList<>();
-    HttpServer stranger =
+    HttpServer untrusted =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    stranger.createContext(
+    untrusted.createContext(
         "/",
         exchange -> {
           asked.add(exchange.getRequestHeaders());
@@ -159,9 +160,9 @@ class NodeHttpTest {
           exchange.getResponseBody().write("{}".getBytes(UTF_8));
           exchange.close();
         });
-    stranger.start();
+    untrusted.start();
     RunningNode node = start("--http-auth=token");
-    try (Socket nsqd = nsqd(node.lookupTcp(), "127.0.0.1", stranger.getAddress().getPort())) {
+    try (Socket nsqd = nsqd(node.lookupTcp(), "127.0.0.1", untrusted.getAddress().getPort())) {
       assertThat(nsqd.isConnected()).isTrue();
       HttpClient client = HttpClient.newHttpClient();
       Endpoint console = node.console().orElseThrow();
@@ -175,11 +176,11 @@ class NodeHttpTest {
       assertThat(asked).noneMatch(headers -> headers.containsKey("Authorization"));
     } finally {
       node.stop().run();
-      stranger.stop(0);
+      untrusted.stop(0);
     }
   }
 
-  /** The cookie used to be the token itself, and worked for as long as that. */
+  /** The cookie used to be the token itself, and stayed valid as long as the token. */
   @Test
   void aLoginEndsWithTheLogoutOrWithTheCaller() throws Exception {
     String token = BearerToken.random();
@@ -243,9 +244,12 @@ class NodeHttpTest {
     return nsqd;
   }
 
-  /** As with {@code my_nsqd_1}: Java refuses such a name, and every machine knows this one. */
+  /**
+   * Java rejects names such as {@code my_nsqd_1}; this name is also rejected, but resolves on every
+   * machine.
+   */
   @Test
-  void theConsoleSaysWhyItCannotAskANodeOverHttps() throws Exception {
+  void theConsoleExplainsWhyItCannotQueryANodeOverHttps() throws Exception {
     HttpServer strict =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     strict.createContext(
@@ -274,7 +278,7 @@ class NodeHttpTest {
   }
 
   @Test
-  void certificatesAreAskedForAtLookupToo() throws Exception {
+  void lookupAlsoRequiresCertificates() throws Exception {
     write("ops cn:ops read");
     RunningNode node =
         start(
@@ -305,7 +309,10 @@ class NodeHttpTest {
     }
   }
 
-  /** The console used to take plain HTTP from anybody, while all other ports asked for one. */
+  /**
+   * The console used to accept plain HTTP from anyone, while all other ports required a
+   * certificate.
+   */
   @Test
   void noPortMakesChangesWithoutTheCertificateThatNsqClientsNeed() throws Exception {
     RunningNode node =

@@ -20,7 +20,7 @@ class NodeShutdownTest {
   void aStartEndsWithTheReasonWhenTheClusterRemovesTheNode() {
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "removed");
     NodeShutdown shutdown = new NodeShutdown(system);
-    CompletableFuture<String> removedActor = new CompletableFuture<>(); // never answers
+    CompletableFuture<String> removedActor = new CompletableFuture<>(); // never replies
     CompletableFuture<String> start = shutdown.unlessEnded(removedActor).toCompletableFuture();
     assertThat(start).isNotDone();
 
@@ -33,9 +33,9 @@ class NodeShutdownTest {
         .withMessageContaining("the cluster removed this node");
   }
 
-  /** Later, they would wait until this node has left the cluster. */
+  /** If notified later, they would wait until this node has left the cluster. */
   @Test
-  void otherNodesHearOfPartitionsThatStopWhileTheNodeDrains() throws Exception {
+  void otherNodesAreNotifiedOfPartitionsThatStopDuringTheDrain() throws Exception {
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "draining");
     NodeShutdown shutdown = new NodeShutdown(system);
     List<Boolean> areToldByAkka = new ArrayList<>(); // for each drain

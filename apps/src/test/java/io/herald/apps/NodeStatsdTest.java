@@ -32,7 +32,7 @@ class NodeStatsdTest {
   private final Map<String, Long> gauges = new HashMap<>();
 
   @Test
-  void aDaemonLearnsWhatANodeDoes() throws Exception {
+  void statsdReceivesTheNodesMetrics() throws Exception {
     try (DatagramSocket daemon =
         new DatagramSocket(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))) {
       daemon.setSoTimeout((int) DEADLINE.toMillis());

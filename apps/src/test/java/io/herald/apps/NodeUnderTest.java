@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 
 /** A complete node in this process, with clients for its TCP and HTTP ports and commands. */
 final class NodeUnderTest {
-  static final Duration PATIENCE = Duration.ofSeconds(30);
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final HttpClient http = HttpClient.newHttpClient();
   private final Path data;
@@ -77,7 +77,7 @@ final class NodeUnderTest {
     NsqConnection consumer =
         NsqConnection.open(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), node.tcp().port()));
-    consumer.readTimeout(PATIENCE);
+    consumer.readTimeout(TIMEOUT);
     consumer.sub(topic, channel);
     consumer.rdy(readyCount);
     return consumer;
@@ -89,7 +89,7 @@ final class NodeUnderTest {
   }
 
   static ReceivedMessage next(NsqConnection consumer) throws IOException {
-    return consumer.delivery(PATIENCE.multipliedBy(2)).orElseThrow();
+    return consumer.delivery(TIMEOUT.multipliedBy(2)).orElseThrow();
   }
 
   JsonNode get(String target) throws Exception {
@@ -125,7 +125,7 @@ final class NodeUnderTest {
 
   private HttpRequest.Builder request(String target) {
     return HttpRequest.newBuilder(URI.create("http://" + node.http() + target))
-        .timeout(Await.patience(PATIENCE));
+        .timeout(Await.scaled(TIMEOUT));
   }
 
   /** The output of a command, which must succeed. */
@@ -147,11 +147,11 @@ final class NodeUnderTest {
     return out.toString(UTF_8);
   }
 
-  /** The books balance, and this is what they say of a channel of the first partition. */
-  JsonNode books(String topic, String channel) throws Exception {
-    JsonNode books = get("/verify?topic=" + topic);
-    assertThat(books.path("balanced").asBoolean()).as(books.toString()).isTrue();
-    for (JsonNode each : books.path("topics").get(0).path("partitions").get(0).path("channels")) {
+  /** Expects consistent counts, and returns those of a channel in the first partition. */
+  JsonNode counts(String topic, String channel) throws Exception {
+    JsonNode counts = get("/verify?topic=" + topic);
+    assertThat(counts.path("consistent").asBoolean()).as(counts.toString()).isTrue();
+    for (JsonNode each : counts.path("topics").get(0).path("partitions").get(0).path("channels")) {
       if (each.path("channel").asText().equals(channel)) {
         return each;
       }

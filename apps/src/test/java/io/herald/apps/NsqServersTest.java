@@ -23,13 +23,13 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** nsqlookupd, nsqd and nsqadmin beside each other, as a compose file has them. */
+/** nsqlookupd, nsqd and nsqadmin running side by side, as in a Compose file. */
 class NsqServersTest {
   private final HttpClient http = HttpClient.newHttpClient();
   @TempDir private Path directory;
 
   private static RunningServer start(Program program, String... flags) throws Exception {
-    return PartServer.start(program, SettingsLoader.load(program, List.of(flags), Map.of()));
+    return StandaloneServer.start(program, SettingsLoader.load(program, List.of(flags), Map.of()));
   }
 
   /** An address from the start screen. */
@@ -83,7 +83,7 @@ class NsqServersTest {
           .asString()
           .contains("\"body\":\"one\"");
 
-      nsqlookupd.stop().run(); // the nsqd goes on, and can be looked at
+      nsqlookupd.stop().run(); // the nsqd keeps running and can still be inspected
       JsonNode left =
           Await.until(
               "the console has noticed",

@@ -92,11 +92,13 @@ class NsqadminApiTest {
             "--proxy-graphite");
   }
 
-  /** Answers as a node whose history begins after the wanted time. */
+  /** Responds like a node whose retained messages start after the requested time. */
   private static void seek(HttpExchange exchange) throws IOException {
     boolean isFound = exchange.getRequestURI().getQuery().contains("to=beginning");
     String answer =
-        isFound ? "{\"replayed\": 7}" : "{\"message\": \"timestamp 1 is before history\"}";
+        isFound
+            ? "{\"replayed\": 7}"
+            : "{\"message\": \"timestamp 1 is before the retained range\"}";
     exchange.sendResponseHeaders(isFound ? 200 : 400, answer.length());
     exchange.getResponseBody().write(answer.getBytes(UTF_8));
     exchange.close();
@@ -113,7 +115,7 @@ class NsqadminApiTest {
     HttpRequest.Builder request =
         HttpRequest.newBuilder(
                 URI.create("http://" + node.running().console().orElseThrow() + "/nsq" + path))
-            .timeout(Await.patience(NodeUnderTest.PATIENCE))
+            .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
             .method(method, BodyPublishers.ofString(body));
     if (!user.isEmpty()) {
       request.header("X-Forwarded-User", user);
@@ -145,7 +147,7 @@ class NsqadminApiTest {
   }
 
   @Test
-  void aTopicIsMadePausedEmptiedAndDeleted() throws Exception {
+  void aTopicIsCreatedPausedEmptiedAndDeleted() throws Exception {
     assertThat(change("POST", "/api/topics", "{\"topic\": \"t\", \"channel\": \"ch\"}")).isEmpty();
     assertThat(action()).isEqualTo("create_topic t/");
     assertThat(action()).isEqualTo("create_channel t/ch");
@@ -177,13 +179,13 @@ class NsqadminApiTest {
   }
 
   @Test
-  void changesOfThePageAreNotifiedToo() throws Exception {
+  void changesFromTheConsoleAlsoSendNotifications() throws Exception {
     assertThat(send("POST", "/do/topic/create?topic=page", "", "ann").statusCode()).isEqualTo(200);
     assertThat(action()).isEqualTo("create_topic page/");
   }
 
   @Test
-  void onlyTheUsersOfTheListMakeChanges() throws Exception {
+  void onlyListedUsersCanMakeChanges() throws Exception {
     for (String user : new String[] {"", "bob"}) {
       assertThat(send("POST", "/api/topics", "{\"topic\": \"no\"}", user).body())
           .isEqualTo("{\"message\":\"FORBIDDEN\"}");
@@ -196,7 +198,10 @@ class NsqadminApiTest {
     assertThat(get("/api/topics").toString()).doesNotContain("\"no\"");
   }
 
-  /** Its host name points to this machine, so the browser takes the console for its own site. */
+  /**
+   * DNS rebinding: its host name points to this machine, so the browser treats the console as the
+   * same site.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -207,13 +212,13 @@ class NsqadminApiTest {
         "POST /nsq/do/topic/create?topic=stolen",
         "DELETE /nsq/api/topics/t"
       })
-  void aForeignPageIsToldNothing(String line) throws Exception {
+  void aForeignPageReceivesNoData(String line) throws Exception {
     assertThat(askFromForeignPage(node.running().console().orElseThrow(), line))
         .startsWith("HTTP/1.1 403 ")
         .contains("--allowed-host=evil.example");
   }
 
-  /** With an image or a form, which say less than a script but are sent all the same. */
+  /** Uses an image or a form, which send fewer headers than a script but still send the request. */
   @ParameterizedTest
   @ValueSource(
       strings = {
@@ -226,7 +231,7 @@ class NsqadminApiTest {
         "4151 GET /message/search?cluster=true&topic=t",
         "4151 POST /topic/delete?cluster=true&topic=t"
       })
-  void aPageOfAnotherSiteHasNothingDone(String line) throws Exception {
+  void crossSiteRequestsChangeNothing(String line) throws Exception {
     Endpoint port =
         line.startsWith("4171") ? node.running().console().orElseThrow() : node.running().http();
     assertThat(ask(port, line.substring(5), FROM_OTHER_SITE))
@@ -253,7 +258,7 @@ class NsqadminApiTest {
 
   private static String ask(Endpoint port, String line, String headers) throws IOException {
     try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port.port())) {
-      socket.setSoTimeout((int) NodeUnderTest.PATIENCE.toMillis());
+      socket.setSoTimeout((int) NodeUnderTest.TIMEOUT.toMillis());
       String head = " HTTP/1.1\r\n" + headers + "\r\nConnection: close\r\n\r\n";
       socket.getOutputStream().write((line + head).getBytes(UTF_8));
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
@@ -287,7 +292,7 @@ class NsqadminApiTest {
         .isEqualTo("x");
   }
 
-  /** An nsqd that has registered but does not answer. */
+  /** An nsqd that has registered but does not respond. */
   @Test
   void aSilentNodeIsAWarningAndCanBeHidden() throws Exception {
     int port = FreePort.onLoopback().getPort();
@@ -308,9 +313,9 @@ class NsqadminApiTest {
     }
   }
 
-  /** A topic does not disappear from the page because its node does not answer. */
+  /** A topic does not disappear from the page because its node does not respond. */
   @Test
-  void topicsWithoutFiguresAreListed() throws Exception {
+  void topicsWithoutStatisticsAreListed() throws Exception {
     int port = FreePort.onLoopback().getPort();
     try (Socket nsqd =
         new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
@@ -318,7 +323,7 @@ class NsqadminApiTest {
       assertThat(get("/view/topics?filter=lost").path("unseen").toString())
           .isEqualTo("[{\"topic\":\"lost\",\"nodes\":[\"127.0.0.1:" + port + "\"]}]");
       assertThat(send("GET", "/view/topic?topic=lost", "", "").body())
-          .contains("lost is on node 127.0.0.1:" + port + ", which does not answer");
+          .contains("lost is on node 127.0.0.1:" + port + ", which is not responding");
     }
     Await.until(
         "the node to go", () -> get("/view/topics?filter=lost").at("/unseen/0/nodes").isEmpty());
@@ -330,12 +335,12 @@ class NsqadminApiTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/api/topics", "/config/log_level", "/do/topic/apply?topic=t", "/login"})
-  void onlyAMessageMayHaveALongBody(String path) throws Exception {
+  void onlyAMessageMayHaveALargeBody(String path) throws Exception {
     byte[] body = ("[" + "{},".repeat(22_000) + "{}]").getBytes(UTF_8);
     HttpRequest chunked =
         HttpRequest.newBuilder(
                 URI.create("http://" + node.running().console().orElseThrow() + "/nsq" + path))
-            .timeout(Await.patience(NodeUnderTest.PATIENCE))
+            .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
             .header("X-Forwarded-User", "ann")
             .POST(BodyPublishers.ofInputStream(() -> new ByteArrayInputStream(body)))
             .build();
@@ -358,10 +363,10 @@ class NsqadminApiTest {
   }
 
   @Test
-  void theTopicsOfANodeGoOnBehindTheFirst() throws Exception {
+  void theTopicsOfANodeArePaginated() throws Exception {
     node.post("/topic/create?topic=one_more");
     String view = "/view/node?node=" + get("/view/me").path("node").asText();
-    JsonNode all = // figures are up to a second old
+    JsonNode all = // statistics are up to a second old
         Await.until("it is seen", () -> get(view), seen -> seen.toString().contains("one_more"));
     JsonNode rest = get(view + "&offset=1");
     assertThat(rest.path("total")).isEqualTo(all.path("total"));
@@ -369,7 +374,7 @@ class NsqadminApiTest {
   }
 
   @Test
-  void aReplayIncludesNodesWhoseHistoryBeginsLater() throws Exception {
+  void aReplayIncludesNodesWhoseLogStartsLater() throws Exception {
     node.post("/topic/create?topic=again");
     node.post("/channel/create?topic=again&channel=ch");
     node.publish("again", "hello");
@@ -391,7 +396,7 @@ class NsqadminApiTest {
       Await.until(
           "it is refused",
           () -> HTTP.send(HttpRequest.newBuilder(url).build(), BodyHandlers.ofString()).body(),
-          body -> body.contains("ask each node"));
+          body -> body.contains("query each node"));
     }
   }
 

@@ -129,7 +129,7 @@ class NsqdFlagsTest {
   }
 
   @Test
-  void theConfigFlagTakesTheFileOfNsqd() throws Exception {
+  void theConfigFlagAcceptsAnNsqdFile() throws Exception {
     Path file = Files.writeString(directory.resolve("nsqd.cfg"), "http_address = \"127.0.0.1:2\"");
     for (String dashes : List.of("-", "--")) {
       assertThat(shown(dashes + "config", file.toString()))
@@ -151,7 +151,7 @@ class NsqdFlagsTest {
   }
 
   @Test
-  void nsqsServersSayTheirVersionAndTheirFlags() {
+  void nsqServersPrintTheirVersionAndFlags() {
     for (String name : List.of("nsqd", "nsqlookupd", "nsqadmin")) {
       assertThat(herald(name, "-version")).isZero();
       assertThat(out.toString(UTF_8)).startsWith(name + " v1.3.0 (").hasLineCount(1);

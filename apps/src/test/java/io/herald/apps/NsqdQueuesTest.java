@@ -18,7 +18,7 @@ class NsqdQueuesTest {
   }
 
   @Test
-  void messagesOfNsqdAreToldAtTheStart() throws Exception {
+  void nsqdMessagesAreReportedAtStartup() throws Exception {
     queue("orders", 0);
     assertThat(NsqdQueues.warning(data)).isEmpty();
     queue("orders:billing", 11);

@@ -7,9 +7,9 @@ import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent.PublishKeysKept;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import io.herald.protocol.message.PublishKey;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -43,9 +43,9 @@ class ReplicatedNodeStoreTest {
   void allDeduplicationKeysFit() {
     KeyLog keys = KeyLog.EMPTY;
     for (long n = 0; n < 500_000; n++) {
-      keys = keys.with(n * 1_000_000, n * 60_000, new PublishKey(n, n));
+      keys = keys.with(n * 1_000_000, n * 60_000, new DedupKey(n, n));
     }
     long bytes = new RecordSerializer().toBinary(new PublishKeysKept(keys)).length;
-    assertThat(bytes).isLessThan(limit("--publish-keys-max=500000"));
+    assertThat(bytes).isLessThan(limit("--dedup-keys-max=500000"));
   }
 }

@@ -69,7 +69,7 @@ class SearchCommandTest {
   }
 
   @Test
-  void whatIsFoundIsShownAndHowFarWasLooked() throws Exception {
+  void showsMatchesAndTheRangeSearched() throws Exception {
     lines("topic", "create", "s", "--partitions=2");
     lines("message", "publish", "s", "{\"user\":{\"name\":\"ann\"}}", "--key=a");
     lines("message", "publish", "s", "{\"user\":{\"name\":\"bob\"}}", "--key=b");
@@ -95,15 +95,18 @@ class SearchCommandTest {
     assertThat(bounded.path("messages").size()).isLessThanOrEqualTo(2);
     assertThat(lines("search", "s", "--limit=1"))
         .anySatisfy(
-            line -> assertThat(line).matches(".*go on with --partition=[01] --from=offset:[0-9]+"));
+            line ->
+                assertThat(line).matches(".*continue with --partition=[01] --from=offset:[0-9]+"));
   }
 
   @Test
-  void whatCannotBeSearchedIsOneLine() {
+  void anInvalidSearchIsReportedInOneLine() {
     assertThat(herald("search", "none")).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .isEqualTo(
-            "herald: " + node.http() + " answers 404 to /message/search: there is no such topic\n");
+            "herald: "
+                + node.http()
+                + " returned 404 for /message/search: there is no such topic\n");
     assertThat(herald("search", "a/b")).isEqualTo(2);
     lines("topic", "create", "misused");
     assertThat(herald("search", "misused", "--limit=0")).isEqualTo(1);

@@ -23,9 +23,9 @@ class SilentNodeIT {
 
   @TempDir private Path directory;
 
-  /** Nodes with their own disks need nobody's consent to go on. */
+  /** Independent nodes keep running without agreement from the others. */
   @Test
-  void aNodeThatWasSilentForLongGoesOnAndIsListedAgain() throws Exception {
+  void aNodeResumesAfterALongPauseAndIsListedAgain() throws Exception {
     List<String> addresses = List.of(FreePort.address(), FreePort.address());
     String lookup = FreePort.address();
     String[] timing = {"--cluster-failure-after=1s", "--inactive-producer-timeout=2s"};

@@ -28,8 +28,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * What depends on how the event loops use sockets, in each way that this machine has. All other
- * tests use the one that {@code --transport=auto} finds.
+ * Tests socket behavior with every transport available on this machine. All other tests use the one
+ * that {@code --transport=auto} selects.
  */
 @Tag("long")
 class SocketApiTest {
@@ -56,7 +56,7 @@ class SocketApiTest {
     }
   }
 
-  /** The node may learn of the end before it has set the connection up. */
+  /** The node may see the end of the stream before it has set up the connection. */
   private static void whoHangsUpAtOnceStillGetsTheAnswer(NodeUnderTest node) throws Exception {
     for (int i = 0; i < HASTY_CLIENTS; i++) {
       assertThat(answers(node, CommandBytes.pub("hasty", new byte[] {'x'}))).hasSize(OK_BYTES);
@@ -77,11 +77,11 @@ class SocketApiTest {
         .doesNotContain("injected");
   }
 
-  /** What a client receives that sends this and hangs up. */
+  /** The responses to a client that sends these commands and hangs up. */
   private static byte[] answers(NodeUnderTest node, byte[] commands) throws Exception {
     try (Socket client =
         new Socket(InetAddress.getLoopbackAddress(), node.running().tcp().port())) {
-      client.setSoTimeout((int) NodeUnderTest.PATIENCE.toMillis());
+      client.setSoTimeout((int) NodeUnderTest.TIMEOUT.toMillis());
       client.getOutputStream().write(CommandBytes.MAGIC.getBytes(US_ASCII));
       client.getOutputStream().write(commands);
       client.shutdownOutput();
@@ -91,7 +91,7 @@ class SocketApiTest {
     }
   }
 
-  /** The answers are far more than what fits into the sockets' buffers. */
+  /** The responses are far larger than the socket buffers. */
   private static void whoHasSentEverythingStillGetsEveryAnswer(NodeUnderTest node)
       throws Exception {
     ByteArrayOutputStream commands = new ByteArrayOutputStream();
@@ -157,7 +157,7 @@ class SocketApiTest {
       return new NodeUnderTest(directory.resolve("data"), all);
     } catch (IllegalStateException failure) {
       Assumptions.assumeFalse(
-          failure.getMessage().equals("--transport=" + api + " does not work here"),
+          failure.getMessage().equals("--transport=" + api + " is not available on this machine"),
           () -> failure.getMessage() + ": " + failure.getCause());
       throw failure;
     }

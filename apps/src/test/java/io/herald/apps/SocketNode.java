@@ -15,7 +15,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * The smallest node: four bound ports. The command line is tested against it, so that its tests
- * need no broker. Its node name tells how it behaves.
+ * need no broker. Its node name selects its behavior.
  */
 final class SocketNode {
   private static int starts;

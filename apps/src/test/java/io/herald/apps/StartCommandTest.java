@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Output and exit codes of {@code herald start} as a process. */
 @Order(1)
 class StartCommandTest {
-  /** A node with a copy that the others remove. */
+  /** A replicated node that the cluster removes. */
   private static final String[] CUT_OFF = {
     "--store=replicated",
     "--cluster-address=127.0.0.1:4550",
@@ -85,11 +85,14 @@ class StartCommandTest {
   }
 
   @Test
-  void systemdIsToldWhenTheNodeIsReadyAndWhenItStops() throws Exception {
+  void systemdIsNotifiedWhenTheNodeIsReadyAndWhenItStops() throws Exception {
     assertThat(toldSystemd(1)).containsExactly("READY=1", "STOPPING=1");
   }
 
-  /** Starts a node, stops it when it has been ready so often, and returns what systemd heard. */
+  /**
+   * Starts a node, stops it once it has become ready this many times, and returns the notifications
+   * that systemd received.
+   */
   private List<String> toldSystemd(int starts, String... flags) throws Exception {
     Epoll.ensureAvailability();
     String path = directory.resolve("notify").toString();
@@ -131,9 +134,9 @@ class StartCommandTest {
     }
   }
 
-  /** Killed, because a test often ends so if it hangs. */
+  /** The parent is killed, as often happens to a test that hangs. */
   @Test
-  void aNodeForTestsEndsWithTheProgramThatHasStartedIt() throws Exception {
+  void aTestNodeExitsWithItsParentProcess() throws Exception {
     List<String> command = new ArrayList<>(List.of("sh", "-c", "\"$@\" & wait", "sh"));
     command.addAll(JavaCommand.shortLived());
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
@@ -156,7 +159,7 @@ class StartCommandTest {
   }
 
   @Test
-  void aSignalDuringTheStartEndsItAtOnce() throws Exception {
+  void aSignalDuringStartupExitsImmediately() throws Exception {
     try (Fork node = start("--node-name=slow-start").awaitLine("starting")) {
       node.signal("TERM");
       assertThat(node.exitCode()).isZero();
@@ -184,7 +187,7 @@ class StartCommandTest {
   }
 
   @Test
-  void aStopThatHangsIsEndedAfterTheDrainTimeout() throws Exception {
+  void aHungShutdownIsAbortedAfterTheDrainTimeout() throws Exception {
     try (Fork node = start("--node-name=slow-stop", "--drain-timeout=10ms").awaitLine("READY")) {
       node.signal("TERM");
       assertThat(node.exitCode()).isEqualTo(1);
@@ -194,7 +197,7 @@ class StartCommandTest {
   }
 
   @Test
-  void aNodeThatEndsByItselfIsAFailure() throws Exception {
+  void anUnrequestedStopIsAFailure() throws Exception {
     try (Fork node = start("--node-name=dies")) {
       assertThat(node.exitCode()).isEqualTo(1);
       assertThat(node.lines()).contains("READY", "stopped");
@@ -202,7 +205,7 @@ class StartCommandTest {
   }
 
   @Test
-  void aNodeWithACopyStartsAgainUntilItCanAfterTheOthersHaveRemovedIt() throws Exception {
+  void aRemovedReplicatedNodeRetriesUntilItRestarts() throws Exception {
     try (Fork node = start(CUT_OFF).awaitLine("READY", 2)) {
       assertThat(node.errors()).contains("herald: cannot start: the port is still in use");
       node.signal("TERM");
@@ -210,14 +213,14 @@ class StartCommandTest {
     }
   }
 
-  /** It would kill a process that says that it stops, and goes on. */
+  /** systemd would kill a process that reports stopping but keeps running. */
   @Test
-  void systemdDoesNotHearOfARestartWithinTheProcess() throws Exception {
+  void systemdIsNotNotifiedOfAnInProcessRestart() throws Exception {
     assertThat(toldSystemd(2, CUT_OFF)).containsExactly("READY=1", "READY=1", "STOPPING=1");
   }
 
   @Test
-  void aPortInUseIsToldInOneLine() throws Exception {
+  void aPortInUseIsReportedInOneLine() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         Fork node = start("--tcp-address=127.0.0.1:" + taken.getLocalPort())) {
       assertThat(node.exitCode()).isEqualTo(1);

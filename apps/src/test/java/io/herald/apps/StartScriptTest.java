@@ -18,11 +18,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the {@code ./herald} script runs, with a Java that only says what it was asked to do. */
+/** Tests the {@code ./herald} script with a fake Java that only prints its arguments. */
 class StartScriptTest {
   private static final Path SOURCES = Path.of("..").toAbsolutePath().normalize();
 
-  /** Makes class archives, and prints the last option of the JVM and the program's arguments. */
+  /** Creates class archives, and prints the last option of the JVM and the program's arguments. */
   private static final String JAVA =
       """
 #!/bin/sh
@@ -79,7 +79,7 @@ echo "$@"
   }
 
   @Test
-  void anArchiveOfClassesThatIsOlderThanAJarIsMadeAgain() throws Exception {
+  void aClassArchiveOlderThanAJarIsRecreated() throws Exception {
     install();
     run(script, "version");
     run(script, "version");
@@ -91,7 +91,7 @@ echo "$@"
   }
 
   @Test
-  void onlyANodeWithCopiesInlinesLess() throws Exception {
+  void onlyAReplicatedNodeInlinesLess() throws Exception {
     install();
     Files.writeString(directory.resolve("three.conf"), "herald.store = replicated\n");
     Files.writeString(directory.resolve("one.conf"), "# herald.store = replicated\n");
@@ -108,7 +108,7 @@ echo "$@"
     return Files.readString(directory.resolve("java/bin/java.options")).contains("FreqInlineSize");
   }
 
-  /** But the files that pipes write are made as their user wants them. */
+  /** Files written by pipes still follow the user's umask. */
   @Test
   void onlyTheUserOfANodeReadsWhatItStores() throws Exception {
     install();
@@ -182,7 +182,7 @@ echo "$@"
           .isEqualTo("Usage: herald bench [OPTIONS] BROKER...");
     }
     assertThat(run(script, "--help"))
-        .contains("  ./herald build              rebuild, after a change of the sources")
+        .contains("  ./herald build              rebuild after changing the sources")
         .last()
         .asString()
         .contains("./herald build takes a minute or two");

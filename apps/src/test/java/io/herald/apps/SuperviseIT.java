@@ -30,15 +30,15 @@ class SuperviseIT {
   @TempDir private Path directory;
 
   @Test
-  void aNodeThatIsKilledIsStartedAgainAndSigtermEndsBoth() throws Exception {
+  void aKilledNodeIsRestartedAndSigtermStopsBoth() throws Exception {
     try (Fork herald = start(directory).awaitLine("READY")) {
       ProcessHandle node = herald.child().orElseThrow();
       assertThat(node.destroyForcibly()).isTrue();
       herald.awaitLine("READY", 2);
       assertThat(herald.errors())
           .contains(
-              "herald: the node exited with code 137, because somebody killed it, or the kernel for"
-                  + " want of memory; restarting it in 1 s");
+              "herald: the node exited with code 137, because it was killed, possibly by the"
+                  + " OOM killer; restarting it in 1 s");
       ProcessHandle second = herald.child().orElseThrow();
       assertThat(second.pid()).isNotEqualTo(node.pid());
 
@@ -60,7 +60,7 @@ class SuperviseIT {
   }
 
   @Test
-  void aDrainIsTheEnd() throws Exception {
+  void aDrainedNodeIsNotRestarted() throws Exception {
     String lookup = FreePort.address();
     try (Fork herald = start(directory, "--lookup-http-address=" + lookup).awaitLine("READY")) {
       URI drain = URI.create("http://" + lookup + "/cluster/drain");
@@ -71,9 +71,9 @@ class SuperviseIT {
     }
   }
 
-  /** Also where an older version has left directories that everybody can read. */
+  /** Even if an older version left world-readable directories. */
   @Test
-  void nobodyElseCanReadWhatANodeStores() throws Exception {
+  void otherUsersCannotReadWhatANodeStores() throws Exception {
     Files.createDirectories(directory.resolve("data/journal"));
     try (Fork herald = start(directory).awaitLine("READY");
         Stream<Path> stored = Files.walk(directory.resolve("data"))) {
@@ -89,14 +89,14 @@ class SuperviseIT {
   }
 
   @Test
-  void aWrongCommandLineIsNotTriedAgain() throws Exception {
+  void anInvalidCommandLineIsNotRetried() throws Exception {
     try (Fork herald = start(directory, "--node-id=9999")) {
       assertThat(herald.exitCode()).isEqualTo(2);
       assertThat(herald.errors()).hasSize(1);
     }
   }
 
-  /** Starts one whose data and output are in a directory of its own. */
+  /** Starts a node with a separate directory for its data and output. */
   static Fork start(Path directory, String... flags) throws IOException {
     return startWithHeap("200m", directory, flags);
   }

@@ -58,7 +58,7 @@ class TokenCommandTest {
   }
 
   @Test
-  void whatIsWrongIsToldInOneLine() {
+  void errorsAreReportedInOneLine() {
     expectRefusal("roles must be publish, consume, read or admin", "token", "a", "--roles=write");
     expectRefusal("the name may only contain", "token", "a b", "--roles=read");
     expectRefusal(
@@ -80,7 +80,7 @@ class TokenCommandTest {
 
   private void expectRefusal(String problem, String... arguments) {
     err.reset();
-    assertThat(herald(arguments)).isEqualTo(HeraldCommand.MISUSE);
+    assertThat(herald(arguments)).isEqualTo(HeraldCommand.USAGE_ERROR);
     assertThat(err.toString(UTF_8).lines()).singleElement().asString().contains(problem);
     assertThat(out.toString(UTF_8)).isEmpty();
   }

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** NSQ's tools at work with a node. */
+/** The NSQ utilities against a running node. */
 final class ToolsTest {
   @TempDir private static Path directory;
   private static NodeUnderTest node;
@@ -88,11 +88,11 @@ final class ToolsTest {
     return part;
   }
 
-  /** An output that has been away for long is asked again only after 30 s. */
+  /** An output that has been down for a long time is retried only after 30 s. */
   private static void awaitStored(Pipe pipe, long count) {
     Await.until(
         count + " messages are stored",
-        NodeUnderTest.PATIENCE.plusSeconds(60),
+        NodeUnderTest.TIMEOUT.plusSeconds(60),
         pipe::stats,
         stats -> stats.stored() >= count);
   }
@@ -119,7 +119,7 @@ final class ToolsTest {
       assertThat(tail.errors()).first().asString().endsWith("Adding consumer for topic: tail");
       assertThat(tail.errors()).element(1).asString().startsWith("[herald] 2");
     }
-    assertThat(node.books("tail", "a").path("finished").asInt()).isEqualTo(2); // is not lost
+    assertThat(node.counts("tail", "a").path("finished").asInt()).isEqualTo(2); // is not lost
   }
 
   /** Each file takes messages until it is larger than the limit, as nsq_to_file's do. */
@@ -139,7 +139,7 @@ final class ToolsTest {
             "--filename-format=<TOPIC>/<DATETIME><REV>.log",
             "--datetime-format=at%%");
     Files.createDirectories(out.resolve("files"));
-    Files.writeString(out.resolve("files/at%-000001.log"), "of somebody else\n");
+    Files.writeString(out.resolve("files/at%-000001.log"), "from another app\n");
     Pipe pipe = pipe("files", files);
     awaitStored(pipe, 5);
     pipe.close();
@@ -153,7 +153,7 @@ final class ToolsTest {
         .isEqualTo(
             Map.of(
                 "at%-000000.log", "message 0\nmessage 1\n",
-                "at%-000001.log", "of somebody else\n",
+                "at%-000001.log", "from another app\n",
                 "at%-000002.log", "message 2\nmessage 3\n",
                 "at%-000003.log", "message 4\n"));
     assertThat(directory.resolve("work/files")).isEmptyDirectory();
@@ -179,12 +179,12 @@ final class ToolsTest {
   }
 
   @Test
-  void everyMessageArrivesThoughTheServerDiesAndRefuses() throws Exception {
+  void everyMessageArrivesDespiteServerCrashesAndErrors() throws Exception {
     int count = 300;
     channels("http", "pipe");
     List<String> messages = IntStream.range(0, count).mapToObj(i -> "message " + i).toList();
     Set<String> bodies = ConcurrentHashMap.newKeySet();
-    int port = FreePort.onLoopback().getPort(); // nobody else gets it while the server is away
+    int port = FreePort.onLoopback().getPort(); // stays reserved while the server is down
     HttpServer first = server(port, bodies);
     Pipe pipe =
         pipe("http", part(new HttpOutput("test"), "-n=5", "--post=http://127.0.0.1:" + port));
@@ -203,27 +203,30 @@ final class ToolsTest {
     pipe.close();
     second.stop(0);
     assertThat(bodies).containsAll(messages);
-    assertThat(node.books("http", "pipe").path("finished").asInt()).isEqualTo(count);
+    assertThat(node.counts("http", "pipe").path("finished").asInt()).isEqualTo(count);
   }
 
-  /** After {@code --max-msg-timeout}, the node sends them again, however often they are touched. */
+  /**
+   * After {@code --max-msg-timeout}, the node redelivers them, no matter how often they are
+   * touched.
+   */
   @Test
   void messagesThatWaitLongForTheOutputAreStoredOnce() throws Exception {
-    channels("patient", "pipe");
-    CompletableFuture<List<Output.Refusal>> back = new CompletableFuture<>();
+    channels("slow", "pipe");
+    CompletableFuture<List<Output.Failure>> back = new CompletableFuture<>();
     List<String> stored = new CopyOnWriteArrayList<>();
     Output away =
         items -> {
           items.forEach(item -> stored.add(item.text()));
           return back;
         };
-    Pipe pipe = pipe("patient", away, "--consumer-opt=msg_timeout,1s");
-    node.publish("patient", "one");
-    node.publish("patient", "two");
+    Pipe pipe = pipe("slow", away, "--consumer-opt=msg_timeout,1s");
+    node.publish("slow", "one");
+    node.publish("slow", "two");
     Await.until(
         "both were sent again",
-        NodeUnderTest.PATIENCE,
-        () -> node.get("/stats?format=json&topic=patient").at("/topics/0/channels/0"),
+        NodeUnderTest.TIMEOUT,
+        () -> node.get("/stats?format=json&topic=slow").at("/topics/0/channels/0"),
         channel ->
             channel.path("timeout_count").asInt() >= 2
                 && channel.path("in_flight_count").asInt() == 2);
@@ -231,10 +234,10 @@ final class ToolsTest {
     awaitStored(pipe, 2);
     pipe.close();
     assertThat(stored).containsExactly("one", "two");
-    assertThat(node.books("patient", "pipe").path("finished").asInt()).isEqualTo(2);
+    assertThat(node.counts("slow", "pipe").path("finished").asInt()).isEqualTo(2);
   }
 
-  /** An nsqlookupd lists whatever somebody has registered there. */
+  /** An nsqlookupd lists any name that was registered with it. */
   @Test
   void anInvalidNameDoesNotEndTheSearchForTopics() throws Exception {
     node.publish("wanted", "one");
@@ -265,7 +268,7 @@ final class ToolsTest {
   }
 
   @Test
-  void topicsAreCopiedOnceHoweverOften() throws Exception {
+  void repeatedCopyingCreatesNoDuplicates() throws Exception {
     channels("original", "pipe", "again");
     channels("copy", "all");
     node.publish("original", "one");
@@ -274,21 +277,24 @@ final class ToolsTest {
       TopicInput input = new TopicInput("test", channel);
       PartOptions.commandLine(input).parseArgs(broker(), "original");
       Pipe pipe =
-          Pipe.start(system, input, List.of(), part(new TopicOutput(), broker(), "--once", "copy"));
+          Pipe.start(
+              system, input, List.of(), part(new TopicOutput(), broker(), "--idempotent", "copy"));
       awaitStored(pipe, 2);
       assertThat(node.get("/stats?format=json").path("producers").findValuesAsText("user_agent"))
           .as("who publishes")
           .contains("pipe");
       pipe.close();
     }
-    assertThat(node.books("copy", "all").path("published").asInt()).isEqualTo(2);
+    assertThat(node.counts("copy", "all").path("published").asInt()).isEqualTo(2);
   }
 
-  /** Elasticsearch, for one, would take a message for the repeat of another topic's. */
+  /**
+   * Otherwise Elasticsearch, for example, would treat a message as a duplicate of another topic's.
+   */
   @Test
   void messagesOfTwoTopicsHaveDifferentIds() throws Exception {
     List<String> topics = List.of("left", "right");
-    int count = 50_000; // of topics that begin a moment apart, so many get the same NSQ ids
+    int count = 50_000; // topics created a moment apart then share many NSQ IDs
     for (String topic : topics) {
       channels(topic, "pipe");
     }
@@ -317,7 +323,7 @@ final class ToolsTest {
       String address =
           Await.until(
                   "it listens",
-                  NodeUnderTest.PATIENCE.multipliedBy(2), // a process of its own
+                  NodeUnderTest.TIMEOUT.multipliedBy(2), // a separate process
                   () ->
                       pubsub.errors().stream()
                           .flatMap(line -> Stream.of(line.split("listening on ")).skip(1))
@@ -346,7 +352,7 @@ final class ToolsTest {
               .join();
       node.publish("stream", "one");
       node.publish("stream", "two");
-      received.get(NodeUnderTest.PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      received.get(NodeUnderTest.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       assertThat(frames).containsExactly("one", "two");
       socket.abort();
       try (BufferedReader lines =

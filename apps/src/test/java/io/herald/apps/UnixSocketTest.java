@@ -71,7 +71,7 @@ class UnixSocketTest {
   }
 
   @Test
-  void aFileThatIsNoSocketStays() throws Exception {
+  void aFileThatIsNotASocketIsKept() throws Exception {
     Path file = Files.writeString(directory.resolve("notes"), "important");
     assertThatThrownBy(() -> new NodeUnderTest(directory.resolve("data"), "--tcp-address=" + file))
         .hasMessage("--tcp-address: cannot listen on " + file);

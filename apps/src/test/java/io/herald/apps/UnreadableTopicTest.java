@@ -16,11 +16,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One topic's files cannot be read, for example because they belong to somebody else now. */
+/** One topic's files cannot be read, for example because they belong to another user. */
 class UnreadableTopicTest {
   @TempDir Path data;
 
-  /** A file that cannot be read, also not by root: a link to itself stands in its place. */
+  /** A file that not even root can read: it is replaced by a link to itself. */
   private record Hidden(Path file, Path real) {
     static Hidden of(Path file) throws IOException {
       Path real = file.resolveSibling("hidden");
@@ -51,7 +51,7 @@ class UnreadableTopicTest {
   }
 
   @Test
-  void onlyItsOwnPublishersAreRefusedAndHearWhy() throws Exception {
+  void onlyItsPublishersAreRejectedWithTheReason() throws Exception {
     for (String file : List.of("topic|orders", "segment|orders")) {
       NodeUnderTest node = new NodeUnderTest(data);
       node.publish("orders", "one");
@@ -90,7 +90,7 @@ class UnreadableTopicTest {
   }
 
   @Test
-  void aChannelThatCannotBeReadAnswersQuestionsAndDoesNotHoldUpTheStop() throws Exception {
+  void anUnreadableChannelRespondsToQueriesAndDoesNotDelayShutdown() throws Exception {
     NodeUnderTest node = new NodeUnderTest(data);
     node.publish("orders", "one");
     try (NsqConnection consumer = node.consumer("orders", "c", 1)) {
@@ -105,7 +105,7 @@ class UnreadableTopicTest {
     long stopping = System.nanoTime();
     node.stop();
     assertThat(System.nanoTime() - stopping)
-        .isLessThan(Await.patience(Duration.ofSeconds(6)).toNanos());
+        .isLessThan(Await.scaled(Duration.ofSeconds(6)).toNanos());
 
     hidden.get(0).show();
     node.startAgain();

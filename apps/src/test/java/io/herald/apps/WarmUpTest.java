@@ -19,16 +19,16 @@ class WarmUpTest {
 
   @BeforeAll
   static void warmUp() {
-    System.setProperty(WarmUp.WANTED, "true");
+    System.setProperty(WarmUp.ENABLED_PROPERTY, "true");
   }
 
   @AfterAll
   static void asOtherTests() {
-    System.setProperty(WarmUp.WANTED, "false");
+    System.setProperty(WarmUp.ENABLED_PROPERTY, "false");
   }
 
   @Test
-  void whatClientsDoFirstIsRehearsedWithoutATrace() throws Exception {
+  void theWarmUpLeavesNoTrace() throws Exception {
     Logger log = (Logger) LoggerFactory.getLogger(WarmUp.class);
     log.setLevel(Level.DEBUG);
     try (SeenLog seen = new SeenLog()) {
@@ -39,7 +39,7 @@ class WarmUpTest {
           lines -> lines.stream().anyMatch(line -> line.contains("the warm-up")));
       assertThat(seen.lines()).contains("DEBUG: the warm-up is complete");
       assertThat(node.get("/stats?format=json").path("topics")).isEmpty();
-      assertThat(node.get("/audit").toString()).doesNotContain("rehearsal");
+      assertThat(node.get("/audit").toString()).doesNotContain("warm-up-topic");
       node.stop();
     } finally {
       log.setLevel(null);
@@ -47,7 +47,7 @@ class WarmUpTest {
   }
 
   @Test
-  void aNodeThatStopsAtOnceEndsItFirst() throws Exception {
+  void anImmediateStopEndsTheWarmUpFirst() throws Exception {
     try (SeenLog seen = new SeenLog()) {
       new NodeUnderTest(data).stop();
       assertThat(seen.lines()).noneMatch(line -> line.startsWith("ERROR"));

@@ -20,14 +20,15 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code herald bench}: runs the same loads against one broker, or against two in alternation, and
- * prints median speeds, their ratio and the CPU time of the servers. Messages are numbered; a run
- * that loses or duplicates one fails instead of reporting a speed. The script {@code ./herald}
- * explains the options, with help.txt, because that needs no build.
+ * {@code herald bench}: runs the same loads against one broker, or alternates between two, and
+ * prints the median throughput, the ratio and the CPU time of the brokers. Messages are
+ * numbered, and a run that loses or duplicates one fails. The options are documented in
+ * help.txt, which {@code ./herald} can print without a build.
  */
 @Command(name = "herald bench")
 public final class Bench implements Callable<Integer> {
   private static final long ROW_MILLIS = 10_000;
+  private static final long MESSAGES_MIN = 200;
 
   private final ObjectMapper mapper = new ObjectMapper();
 
@@ -42,6 +43,15 @@ public final class Bench implements Callable<Integer> {
 
   @Option(names = "--scale", defaultValue = "1")
   private double scale;
+
+  @Option(names = "--seconds")
+  private double seconds;
+
+  @Option(names = "--warm-up", defaultValue = "5")
+  private double warmUpSeconds;
+
+  @Option(names = "--report")
+  private Path report;
 
   @Option(names = "--list")
   private boolean list;
@@ -70,7 +80,7 @@ public final class Bench implements Callable<Integer> {
             .setParameterExceptionHandler(
                 (wrong, given) -> {
                   System.err.println(
-                      "herald bench: " + wrong.getMessage() + "; herald bench --help explains it");
+                      "herald bench: " + wrong.getMessage() + "; see herald bench --help");
                   return 2;
                 })
             .setExecutionExceptionHandler(
@@ -93,9 +103,14 @@ public final class Bench implements Callable<Integer> {
       }
       return 0;
     }
+    if (report != null) {
+      new Report(report).write(Path.of(""));
+      System.out.println("Updated " + Report.PAGE + " and " + Report.CHART);
+      return 0;
+    }
     if (brokers.isEmpty()) {
       throw new IllegalArgumentException(
-          "no broker given; write it as name=host:tcpPort/httpPort@pid");
+          "no broker given; specify one as name=host:tcpPort/httpPort@pid");
     }
     if (rounds < 1) {
       throw new IllegalArgumentException("--rounds must be at least 1");
@@ -114,9 +129,10 @@ public final class Bench implements Callable<Integer> {
 
   private void compare(List<Target> targets) throws IOException {
     if (targets.size() > 2) {
-      throw new IllegalArgumentException("more than two brokers need --cluster or --fail");
+      throw new IllegalArgumentException("more than two brokers require --cluster or --fail");
     }
-    ObjectNode root = mapper.createObjectNode().put("rounds", rounds).put("scale", scale);
+    ObjectNode root = mapper.createObjectNode().put("rounds", rounds);
+    root.put(seconds > 0 ? "seconds" : "scale", seconds > 0 ? seconds : scale);
     ArrayNode results = root.putArray("loads");
     for (Workload workload : chosen(targets)) {
       List<List<Measurement>> measured = race(workload, targets);
@@ -134,7 +150,9 @@ public final class Bench implements Callable<Integer> {
     }
   }
 
-  /** The loads of {@code --only}, or all that these brokers can run. */
+  /**
+   * Returns the loads selected by {@code --only}, or all loads that these brokers support.
+   */
   private List<Workload> chosen(List<Target> targets) {
     List<Workload> all = List.of(Workload.values());
     if (only.isEmpty()) {
@@ -143,25 +161,44 @@ public final class Bench implements Callable<Integer> {
     List<Workload> chosen = all.stream().filter(load -> only.contains(load.word())).toList();
     if (chosen.size() < only.size()) {
       throw new IllegalArgumentException(
-          "unknown load in --only; known are "
-              + all.stream().map(Workload::word).collect(Collectors.joining(", ")));
+          "unknown load in --only; valid loads are " + all.stream().map(Workload::word).collect(Collectors.joining(", ")));
     }
     return chosen;
   }
 
-  /** All rounds but the first, which warms up; a list for each broker. */
+  /** Warms up, then returns the measured rounds of each broker. */
   private List<List<Measurement>> race(Workload workload, List<Target> targets) {
     List<List<Measurement>> measured = new ArrayList<>();
-    targets.forEach(target -> measured.add(new ArrayList<>()));
-    for (int round = 0; round <= rounds; round++) {
+    List<Measurement> latest = new ArrayList<>();
+    for (Target target : targets) {
+      measured.add(new ArrayList<>());
+      latest.add(warmUp(workload, target));
+    }
+    for (int round = 0; round < rounds; round++) {
       for (int i = 0; i < targets.size(); i++) {
-        Measurement one = workload.run(targets.get(i), scale);
-        if (round > 0) {
-          measured.get(i).add(one);
-        }
+        long count = seconds > 0 ? messagesIn(seconds, latest.get(i)) : workload.messages(scale);
+        latest.set(i, workload.run(targets.get(i), count));
+        measured.get(i).add(latest.get(i));
       }
     }
     return measured;
+  }
+
+  /** Returns the last warm-up round, whose rate sizes the first round under {@code --seconds}. */
+  private Measurement warmUp(Workload workload, Target target) {
+    if (seconds <= 0) {
+      return workload.run(target, workload.messages(scale));
+    }
+    long start = System.nanoTime();
+    Measurement latest = workload.run(target, MESSAGES_MIN);
+    while ((System.nanoTime() - start) / 1e9 < warmUpSeconds) {
+      latest = workload.run(target, messagesIn(seconds / 2, latest));
+    }
+    return latest;
+  }
+
+  private static long messagesIn(double duration, Measurement previous) {
+    return Math.max(MESSAGES_MIN, (long) (duration * previous.perSecond()));
   }
 
   private static Measurement median(List<Measurement> measurements) {
@@ -172,7 +209,9 @@ public final class Bench implements Callable<Integer> {
     return sorted.get(sorted.size() / 2);
   }
 
-  /** One line for each broker, and one that compares them. */
+  /**
+   * Prints one line per broker, and one that compares them.
+   */
   private static void print(Workload workload, List<Target> targets, List<Measurement> medians) {
     for (int i = 0; i < medians.size(); i++) {
       System.out.printf("%-10s %-8s %s%n", workload.word(), targets.get(i).name(), medians.get(i));
@@ -182,7 +221,10 @@ public final class Bench implements Callable<Integer> {
     }
   }
 
-  /** Compares the first of two measurements with the second; CPU times only if both are known. */
+  /**
+   * Compares the first measurement with the second. Includes CPU time only if it is known for
+   * both.
+   */
   static String ratios(List<Measurement> medians) {
     boolean isLatency = medians.get(0).p99Micros() > 0;
     boolean hasCpu = medians.stream().allMatch(each -> each.cpuSeconds() > 0);
@@ -194,7 +236,7 @@ public final class Bench implements Callable<Integer> {
         ratio(medians, Measurement::cpuSecondsPerMillion));
   }
 
-  private static double ratio(List<Measurement> medians, ToDoubleFunction<Measurement> figure) {
-    return figure.applyAsDouble(medians.get(0)) / figure.applyAsDouble(medians.get(1));
+  private static double ratio(List<Measurement> medians, ToDoubleFunction<Measurement> metric) {
+    return metric.applyAsDouble(medians.get(0)) / figure.applyAsDouble(medians.get(1));
   }
 }

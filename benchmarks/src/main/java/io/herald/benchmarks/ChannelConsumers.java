@@ -22,7 +22,9 @@ final class ChannelConsumers {
     this.receipts = receipts;
   }
 
-  /** Connects consumers; each may hold {@code readyCount} messages. */
+  /**
+   * Connects consumers, each with up to {@code readyCount} messages in flight.
+   */
   void connect(Target target, int connections, int readyCount) throws IOException {
     for (int i = 0; i < connections; i++) {
       consumers.add(new Consumer(target, readyCount));
@@ -62,7 +64,10 @@ final class ChannelConsumers {
     private static final int BODY_AT = 26;
     private static final int FIN = 0x46494E20; // "FIN "
 
-    /** Measured: a quarter of this size costs 25 % more per message, four times saves little. */
+    /**
+     * A quarter of this size measured 25% slower per message; four times this size gained
+     * little.
+     */
     private static final int IN_BYTES = 256 * 1024;
 
     private static final int OUT_BYTES = 32 * 1024;
@@ -130,7 +135,9 @@ final class ChannelConsumers {
       }
     }
 
-    /** Sends CLS. Its answer shows that the broker has read all FINs before it. */
+    /**
+     * Sends CLS. The response confirms that the broker has read all preceding FINs.
+     */
     private void finish() throws IOException {
       state = State.CLOSING;
       out().put(CommandBytes.cls());

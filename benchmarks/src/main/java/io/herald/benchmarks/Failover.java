@@ -23,9 +23,9 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
 /**
- * What a program notices that waits for each OK from a cluster: through each of its nodes, and
- * while one of them is killed, suspended or stopped. A consumer checks that every message with an
- * OK is there.
+ * Measures a cluster as seen by a synchronous publisher, either through each node in turn or
+ * while one node is killed, suspended or stopped. A consumer verifies that every acknowledged
+ * message is delivered.
  */
 final class Failover {
   private static final int BODY_BYTES = 200;
@@ -34,19 +34,25 @@ final class Failover {
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
 
-  /** Between two publishes around a signal, and before a failed one is repeated. */
+  /**
+   * The delay between publishes in a failure run, and before retrying a failed publish.
+   */
   private static final Duration PAUSE = Duration.ofMillis(5);
 
   private final List<Target> nodes;
   private final Duration time;
 
-  /** Each row takes this {@code time}; all nodes need their HTTP port. */
+  /**
+   * Each output row is measured for {@code time}. Requires the HTTP port of every node.
+   */
   Failover(List<Target> nodes, Duration time) {
     this.nodes = nodes;
     this.time = time;
   }
 
-  /** One row for each node, as fast as it answers. The topic runs on the first one. */
+  /**
+   * Publishes at full speed through each node in turn, to a topic owned by the first node.
+   */
   void throughEachNode() throws Exception {
     Target owner = nodes.get(0);
     for (Target node : nodes) {
@@ -57,13 +63,15 @@ final class Failover {
     }
   }
 
-  /** Sends a signal to a node; one row for a topic of each node, all through another node. */
+  /**
+   * Sends a signal to one node while publishing through another. Prints one row per topic owner.
+   */
   void around(String signal, String name) throws Exception {
     Target victim =
         nodes.stream()
             .filter(node -> node.name().equals(name) && node.pid().isPresent())
             .findFirst()
-            .orElseThrow(() -> new IllegalArgumentException("write " + name + " with its pid"));
+            .orElseThrow(() -> new IllegalArgumentException("specify " + name + " with its process ID"));
     Target through = nodes.get((nodes.indexOf(victim) + 1) % nodes.size());
     List<Publisher> publishers = new ArrayList<>();
     for (Target owner : nodes) {
@@ -78,12 +86,12 @@ final class Failover {
       Await.until("the first deliveries", () -> publishers.stream().allMatch(each -> each.isFed));
       Await.pass(BEFORE_SIGNAL);
       Publisher affected = publishers.get(nodes.indexOf(victim));
-      if (affected.isDone || !victim.runs(affected.topic)) { // no gap would show
-        throw new IllegalStateException(name + " has lost its topic before the signal; try again");
+      if (affected.isDone || !victim.runs(affected.topic)) { // the run would show no gap
+        throw new IllegalStateException(name + " lost ownership of its topic before the signal was sent; try again");
       }
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
-        throw new IllegalArgumentException(kill + " has failed");
+        throw new IllegalArgumentException(kill + " failed");
       }
       for (Future<?> run : runs) {
         run.get();
@@ -96,19 +104,21 @@ final class Failover {
     }
   }
 
-  /** Publishes numbered messages to a topic of its own, and repeats those that fail. */
+  /**
+   * Publishes numbered messages to a dedicated topic, and retries failed publishes.
+   */
   private static final class Publisher {
     private final Target through;
     private final Target owner;
     private final String topic;
     private final Histogram micros = new Histogram(2);
     private volatile boolean isDone;
-    private volatile boolean isFed; // before that, the consumer waits for its channel to be created
+    private volatile boolean isFed; // false while the consumer waits for its channel to be created
     private final BitSet received = new BitSet();
     private long lastDelivery;
     private long deliveryGap;
     private int disconnections; // of the consumer
-    private int acknowledged = 1; // number 0 has created the topic
+    private int acknowledged = 1; // message 0 created the topic
     private int errors;
     private long longestGap;
     private double seconds;
@@ -119,7 +129,7 @@ final class Failover {
       for (int tried = 0; tried < TOPICS_TRIED; tried++) {
         String name = "bench-failover-" + System.nanoTime();
         try (NsqConnection connection = NsqConnection.open(through.tcp())) {
-          connection.pub(name, new byte[BODY_BYTES]); // a consumer's node would list it, too
+          connection.pub(name, new byte[BODY_BYTES]); // not SUB: the consumer's node would also list the topic
         }
         if (owner.runs(name)) {
           this.topic = name;
@@ -127,10 +137,12 @@ final class Failover {
         }
         through.deleteTopic(name);
       }
-      throw new IllegalStateException(owner.name() + " gets no topics now; try again in a minute");
+      throw new IllegalStateException(owner.name() + " is not being assigned topics; try again in a minute");
     }
 
-    /** Ends with an OK, so that the last gap counts. */
+    /**
+     * Stops only after an OK, so that the last gap is counted.
+     */
     void run(Duration time, Duration pause) {
       long begun = System.nanoTime();
       long last = begun;
@@ -168,7 +180,9 @@ final class Failover {
       return all.put(line).putInt(BODY_BYTES).putInt(acknowledged).array();
     }
 
-    /** Ends when it has everything that was acknowledged; fails if that does not come. */
+    /**
+     * Returns once every acknowledged message has been delivered; fails on a timeout.
+     */
     Void consume() {
       lastDelivery = System.nanoTime();
       while (expectsMore()) {
@@ -186,7 +200,7 @@ final class Failover {
               connection.fin(message.get().id());
             }
           }
-        } catch (IOException closed) { // as NSQ's clients do, it connects again
+        } catch (IOException closed) { // reconnect, as NSQ clients do
           if (disconnections++ == 0) {
             System.err.printf(
                 "%tT the consumer of %s's topic: %s%n",

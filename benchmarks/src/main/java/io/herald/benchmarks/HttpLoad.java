@@ -17,8 +17,8 @@ import java.util.concurrent.Callable;
 import org.HdrHistogram.Histogram;
 
 /**
- * Publishes with POST /pub or, several messages at a time, with POST /mpub over kept connections,
- * each of which waits for the answer to its last request. All run on one thread.
+ * Publishes with POST /pub, or in batches with POST /mpub, over keep-alive connections with one
+ * request in flight each. All connections share one thread.
  */
 final class HttpLoad implements Callable<Void>, AutoCloseable {
   private static final int ANSWER_BYTES_MAX = 8 * 1024;
@@ -31,7 +31,9 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
   private final String topic;
   private final int batch;
 
-  /** {@code batch}: messages per request; 1 = /pub. {@code okTimes} gets nanoseconds. */
+  /**
+   * A {@code batch} of 1 uses /pub. {@code okTimes} is in nanoseconds.
+   */
   HttpLoad(
       Target target,
       String topic,
@@ -100,7 +102,9 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
       request = ByteBuffer.allocateDirect(fullHead.length + Integer.BYTES + batch * messageBytes);
     }
 
-    /** Publishes the next messages; false if none are left. */
+    /**
+     * Publishes the next messages; returns false if none are left.
+     */
     boolean publish() throws IOException {
       if (messages.exhausted()) {
         return false;
@@ -118,13 +122,15 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
       }
       request.flip();
       writtenNanos = System.nanoTime();
-      while (request.hasRemaining()) { // smaller than the socket's buffer
+      while (request.hasRemaining()) { // fits in the socket buffer
         channel.write(request);
       }
       return true;
     }
 
-    /** Reads what has arrived; true if the answer is complete. */
+    /**
+     * Reads the available bytes; returns true if the response is complete.
+     */
     boolean isAnswered() throws IOException {
       if (channel.read(answer) < 0) {
         throw new EOFException("the broker closed an HTTP connection");
@@ -138,7 +144,7 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
         okTimes.recordValue(System.nanoTime() - writtenNanos);
         answer.clear();
       } else if (end > 12 && !new String(bytes, 9, 3, US_ASCII).equals("200")) {
-        throw new IOException("refused: " + new String(bytes, 0, end, US_ASCII));
+        throw new IOException("rejected: " + new String(bytes, 0, end, US_ASCII));
       }
       return isWhole;
     }

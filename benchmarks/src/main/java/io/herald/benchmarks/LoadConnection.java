@@ -34,7 +34,10 @@ abstract class LoadConnection {
   private SelectionKey key;
   private boolean blocked;
 
-  /** Connects; {@code outBytes}: at least {@link #COMMAND_BYTES_MAX}. The input buffer grows. */
+  /**
+   * Connects. {@code outBytes} must be at least {@link #COMMAND_BYTES_MAX}; the input buffer
+   * grows as needed.
+   */
   LoadConnection(Target target, int inBytes, int outBytes) throws IOException {
     channel = SocketChannel.open(target.tcp());
     channel.socket().setTcpNoDelay(true);
@@ -47,19 +50,22 @@ abstract class LoadConnection {
     return out.position() == 0;
   }
 
-  /** Sends the first measured command, if the loop is to send one. */
+  /**
+   * Sends the first measured command, if any.
+   */
   void start() {}
 
   /**
-   * Handles complete frames while there is room for commands; returns how many of them made
-   * progress.
+   * Handles complete frames while the output buffer has space; returns how many made progress.
    */
   abstract int received() throws IOException;
 
   /** True when the connection has nothing more to send or receive. */
   abstract boolean done();
 
-  /** The buffer for commands, flushed at the end of the turn. */
+  /**
+   * The output buffer, which is flushed after each chunk of input.
+   */
   final ByteBuffer out() {
     return out;
   }
@@ -111,7 +117,10 @@ abstract class LoadConnection {
     return frames.type() == Frame.RESPONSE && frames.frame().text().equals(text);
   }
 
-  /** True if the current frame is {@code OK}. Avoids allocation, as each publish gets one. */
+  /**
+   * True if the current frame is {@code OK}. Does not allocate, because it runs for every
+   * publish.
+   */
   final boolean isOk() {
     return frames.type() == Frame.RESPONSE
         && frames.length() == 2
@@ -131,7 +140,9 @@ abstract class LoadConnection {
     return count;
   }
 
-  /** Answers a heartbeat; fails on any other frame. */
+  /**
+   * Responds to a heartbeat; fails on any other frame.
+   */
   final void expectHeartbeat() throws IOException {
     if (!frames.frame().isHeartbeat()) {
       throw new IOException("unexpected frame " + frames.frame());

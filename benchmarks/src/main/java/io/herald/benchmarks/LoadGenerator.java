@@ -19,16 +19,20 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
 /**
- * Runs publishers and consumers against one broker and measures its speed and CPU time. All
- * publishers of a load share one thread, all consumers another.
+ * Runs publishers and consumers against one broker and measures its throughput and CPU time. All
+ * publishers of a load share one thread, and all consumers share another.
  */
 final class LoadGenerator {
-  /** The ready count of consumers; nsqd's default maximum. */
+  /**
+   * The ready count of consumers, which is the default maximum in nsqd.
+   */
   private static final int READY = 2500;
 
   private static final String CHANNEL = "channel";
 
-  /** For creating a backlog before the measurement: fast, and in order. */
+  /**
+   * Builds a backlog quickly and in order before the measurement.
+   */
   private static final Publishing AHEAD = new Publishing(1, 200, 8);
 
   private final Target target;
@@ -50,11 +54,13 @@ final class LoadGenerator {
    *
    * @param connections number of publishers
    * @param batch messages per command; 1 means PUB, more MPUB
-   * @param window unanswered commands per connection
+   * @param window maximum commands in flight per connection
    */
   record Publishing(int connections, int batch, int window) {}
 
-  /** Publishes, and checks after the measurement that all messages arrive. */
+  /**
+   * Publishes, then verifies outside the measurement that all messages are delivered.
+   */
   Measurement publish(Publishing how) throws Exception {
     target.createChannel(topic, CHANNEL);
     Measurement published = publishToOneTopic(how);
@@ -67,7 +73,9 @@ final class LoadGenerator {
     }
   }
 
-  /** The same with a topic for each connection, which waits for every OK. */
+  /**
+   * Publishes synchronously, with one topic per connection.
+   */
   Measurement publishToTopics(int connections) throws Exception {
     List<LoadPublisher> publishers = new ArrayList<>();
     List<ChannelConsumers> channels = new ArrayList<>();
@@ -114,8 +122,8 @@ final class LoadGenerator {
   /**
    * Publishes and consumes at the same time, and counts deliveries.
    *
-   * @param channels each gets all messages
-   * @param consumers of each channel
+   * @param channels number of channels, each of which receives every message
+   * @param consumers number of consumers per channel
    */
   Measurement publishAndConsume(Publishing how, int channels, int consumers) throws Exception {
     List<ChannelConsumers> consuming = new ArrayList<>();
@@ -129,7 +137,10 @@ final class LoadGenerator {
     }
   }
 
-  /** Publishes at a fixed rate, and measures the time from the schedule to the delivery. */
+  /**
+   * Publishes at a fixed rate, and measures the time from each scheduled publish to its
+   * delivery.
+   */
   Measurement latency(int perSecond) throws Exception {
     PacedPublisher publisher = new PacedPublisher(target, topic, count, perSecond);
     Receipts receipts =
@@ -170,7 +181,9 @@ final class LoadGenerator {
         .toList();
   }
 
-  /** Consumes all that was published, to see whether it has arrived. */
+  /**
+   * Consumes the published messages to verify that none were lost.
+   */
   private static Measurement checked(Measurement published, List<ChannelConsumers> channels)
       throws Exception {
     try (LoadLoop consumers = new LoadLoop(connectionsOf(channels))) {
@@ -235,8 +248,8 @@ final class LoadGenerator {
 
   /**
    * A connection that publishes at a fixed rate, with one PUB per message. Its loop reads the
-   * answers; {@link #publish} runs on a thread of its own. Latency counts from the scheduled time,
-   * so a broker does not gain by making its publisher wait.
+   * responses, while {@link #publish} runs on a separate thread. Latency is measured from the
+   * scheduled time to avoid coordinated omission.
    */
   private static final class PacedPublisher extends LoadConnection {
     private static final int ANSWER_BYTES = 1024;
@@ -261,7 +274,9 @@ final class LoadGenerator {
       this.command.put(line).putInt(NumberedMessages.BODY_BYTES);
     }
 
-    /** Publishes each message when it is due; the first one after the consumer's RDY. */
+    /**
+     * Publishes each message when it is due, starting after the consumer has sent RDY.
+     */
     Void publish() throws IOException {
       start = System.nanoTime() + LEAD_NANOS;
       while (!messages.exhausted()) {

@@ -9,14 +9,15 @@ import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 
 /**
- * Serves many connections on one thread, because a thread for each would distort the measurement.
- * Fails after 30 seconds without progress, so that a lost message ends the run.
+ * Serves many connections on one thread, because a thread per connection would distort the
+ * measurement. Fails after 30 seconds without progress, so that a lost message cannot hang the
+ * run.
  */
 final class LoadLoop implements Callable<Void>, AutoCloseable {
   private static final long POLL_MILLIS = 1000;
 
   /**
-   * In polls of one second, so that time during which this process was suspended does not count.
+   * Counted in one-second polls, which excludes any time that this process spends suspended.
    */
   private static final int IDLE_POLLS_MAX = 30;
 
@@ -26,7 +27,9 @@ final class LoadLoop implements Callable<Void>, AutoCloseable {
   private int unfinished;
   private int idlePolls;
 
-  /** Takes over connections; returns when all are prepared. */
+  /**
+   * Takes ownership of the connections, and returns when all are prepared.
+   */
   LoadLoop(List<? extends LoadConnection> connections) throws IOException {
     this.connections = connections;
     for (LoadConnection connection : connections) {

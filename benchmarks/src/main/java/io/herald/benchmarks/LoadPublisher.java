@@ -8,13 +8,13 @@ import java.nio.ByteBuffer;
 import org.HdrHistogram.Histogram;
 
 /**
- * A connection that publishes numbered messages until none are left, with a window of unanswered
- * commands; a window of 1 makes it synchronous. It sends as many commands as the window allows in
- * one write.
+ * A connection that publishes numbered messages until none are left, with a limited window of
+ * commands in flight. A window of 1 makes it synchronous. It sends as many commands as the
+ * window allows in one write.
  */
 final class LoadPublisher extends LoadConnection {
   private static final int ANSWER_BYTES = 4 * 1024;
-  private static final int COMMAND_OVERHEAD = 100; // the line with the topic, and sizes
+  private static final int COMMAND_OVERHEAD = 100; // the command line and the size fields
   private static final int WRITE_BYTES = 128 * 1024;
 
   private final byte[] line;
@@ -22,13 +22,17 @@ final class LoadPublisher extends LoadConnection {
   private final Publishing how;
   private final Histogram okTimes;
 
-  /** Write times of unanswered commands; a ring buffer that starts at {@link #oldest}. */
+  /**
+   * Send times of the commands in flight, as a ring buffer that starts at {@link #oldest}.
+   */
   private final long[] writtenNanos;
 
   private int oldest;
   private int waiting;
 
-  /** {@code messages} and {@code okTimes}, in nanoseconds, are shared by all connections. */
+  /**
+   * All connections share {@code messages} and {@code okTimes}, which is in nanoseconds.
+   */
   LoadPublisher(
       Target target, String topic, NumberedMessages messages, Publishing how, Histogram okTimes)
       throws IOException {
@@ -44,7 +48,9 @@ final class LoadPublisher extends LoadConnection {
     return COMMAND_OVERHEAD + how.batch() * (Integer.BYTES + NumberedMessages.BODY_BYTES);
   }
 
-  /** Room for a whole window, but at most {@link #WRITE_BYTES} and at least one command. */
+  /**
+   * Space for a whole window, capped at {@link #WRITE_BYTES} but at least one command.
+   */
   private static int outBytes(Publishing how) {
     int command = commandBytes(how);
     long window = Math.min(WRITE_BYTES, (long) command * how.window());

@@ -1,9 +1,9 @@
 package io.herald.benchmarks;
 
 /**
- * Ticks off messages 0 to count - 1 as a channel delivers them, to find lost, duplicated and
- * reordered ones. Not thread-safe, because all consumers of a channel share one thread; so it costs
- * only a few nanoseconds per message.
+ * Tracks the delivery of messages 0 to count - 1 on a channel, to detect losses, duplicates and
+ * reordering. Not thread-safe: all consumers of a channel share one thread, which keeps the cost
+ * to a few nanoseconds per message.
  */
 class Receipts {
   private static final int BITS = 6;
@@ -16,14 +16,19 @@ class Receipts {
   private long duplicates;
   private long reordered;
 
-  /** {@code ordered}: whether order is defined, as one connection publishes and one consumes. */
+  /**
+   * {@code ordered} is true if one connection publishes and one consumes, so that order is
+   * defined.
+   */
   Receipts(long count, boolean ordered) {
     this.count = count;
     this.ordered = ordered;
     this.seen = new long[(int) ((count >> BITS) + 1)];
   }
 
-  /** Ticks off a message that has arrived, from 0 to count - 1. */
+  /**
+   * Records the delivery of a message numbered from 0 to count - 1.
+   */
   void tick(long number) {
     int word = (int) (number >> BITS);
     long bit = 1L << number;

@@ -14,9 +14,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A broker under load, written as {@code name=host:port/httpPort@pid}, for example {@code
- * herald=127.0.0.1:4150/4151@1234}. The HTTP port is needed to delete topics afterwards, the pid to
- * measure memory and CPU time; both are optional.
+ * A broker under load, specified as {@code name=host:port/httpPort@pid}, for example {@code
+ * herald=127.0.0.1:4150/4151@1234}. The optional HTTP port is used to delete topics afterward,
+ * and the optional process ID to measure memory and CPU time.
  */
 record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Optional<Long> pid) {
   private static final Pattern FORM =
@@ -28,7 +28,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     Matcher form = FORM.matcher(text);
     if (!form.matches()) {
       throw new IllegalArgumentException(
-          "invalid broker " + text + "; write it as name=host:port/httpPort@pid");
+          "invalid broker " + text + "; expected name=host:port/httpPort@pid");
     }
     return new Target(
         form.group(1) == null ? text : form.group(1),
@@ -66,7 +66,9 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
-  /** Whether a topic runs on this node of a cluster. */
+  /**
+   * Whether this cluster node owns the topic.
+   */
   boolean runs(String topic) throws IOException, InterruptedException {
     String url =
         "http://%s:%d/stats?format=json&local=true&topic=%s"
@@ -82,9 +84,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
         httpPort.orElseThrow(
             () ->
                 new IOException(
-                    "this load needs the HTTP port of "
-                        + name
-                        + "; write the broker as name=host:port/httpPort"));
+                    "this load requires the HTTP port of " + name + "; specify the broker as name=host:port/httpPort"));
     return new InetSocketAddress(tcp.getHostString(), port);
   }
 }

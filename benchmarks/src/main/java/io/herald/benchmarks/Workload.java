@@ -4,7 +4,9 @@ import io.herald.benchmarks.LoadGenerator.Publishing;
 import java.util.Locale;
 import java.util.concurrent.ExecutionException;
 
-/** The loads for comparing brokers. Bodies have 200 bytes. */
+/**
+ * The loads for comparing brokers. Message bodies are 200 bytes.
+ */
 enum Workload {
   PUB1("PUB, window 2000, 1 connection", 1_500_000, publish(1, 1, 2000)),
   PUB8("PUB, window 2000, 8 connections", 1_500_000, publish(8, 1, 2000)),
@@ -38,7 +40,7 @@ enum Workload {
   private final String description;
   private final long messages;
 
-  @SuppressWarnings("ImmutableEnumChecker") // the runs capture only numbers
+  @SuppressWarnings("ImmutableEnumChecker") // the lambdas capture only numbers
   private final Run run;
 
   private interface Run {
@@ -67,7 +69,9 @@ enum Workload {
     return description;
   }
 
-  /** Whether it can be run on this broker: some need the HTTP port. */
+  /**
+   * Whether this load can run against the broker. Some loads require the HTTP port.
+   */
   boolean suits(Target target) {
     return !word().startsWith("http") || target.httpPort().isPresent();
   }
@@ -77,16 +81,19 @@ enum Workload {
     return name().toLowerCase(Locale.ROOT);
   }
 
+  /** The number of messages in a round at this scale. */
+  long messages(double scale) {
+    return Math.max(1000, (long) (messages * scale));
+  }
+
   /**
-   * Runs it once.
+   * Runs one round with {@code count} messages.
    *
-   * @param scale multiplies the number of messages
    * @throws IllegalStateException if the run failed, for example because a message was lost; names
    *     the load, the broker and the reason
    */
-  Measurement run(Target target, double scale) {
+  Measurement run(Target target, long count) {
     String topic = "bench-" + word() + "-" + System.nanoTime();
-    long count = Math.max(1000, (long) (messages * scale));
     LoadGenerator load = new LoadGenerator(target, topic, count);
     try {
       try {

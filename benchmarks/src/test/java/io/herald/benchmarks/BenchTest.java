@@ -10,7 +10,7 @@ import picocli.CommandLine;
 
 class BenchTest {
   @Test
-  void cpuTimeThatWasNotMeasuredIsNoFigure() {
+  void unmeasuredCpuTimeIsReportedAsUnknown() {
     Measurement unknown = millionIn(1, 0);
     Measurement known = millionIn(2, 4);
     assertThat(unknown.toString()).contains("unknown CPU s");

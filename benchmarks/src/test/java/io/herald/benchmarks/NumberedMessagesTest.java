@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class NumberedMessagesTest {
   @Test
-  void everyNumberIsHandedOutOnceAlsoInBatchesThatDoNotFit() {
+  void everyNumberIsUsedOnceEvenIfTheLastBatchIsPartial() {
     NumberedMessages messages = new NumberedMessages(5);
 
     assertThat(messages.take(2)).isZero();
@@ -19,7 +19,7 @@ class NumberedMessagesTest {
   }
 
   @Test
-  void aBodyIsItsNumberAndFillsItsSize() {
+  void aBodyStartsWithItsNumberAndIsPadded() {
     ByteBuffer out = ByteBuffer.allocate(300);
 
     new NumberedMessages(10).write(out.position(3), 7);

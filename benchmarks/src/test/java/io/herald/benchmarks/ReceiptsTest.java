@@ -18,12 +18,12 @@ class ReceiptsTest {
   }
 
   @Test
-  void everyMessageOnceInOrderIsAMeasurementWithoutReordering() {
+  void inOrderDeliveryReportsNoReordering() {
     assertThat(receipts(true, 4, 0, 1, 2, 3).verified(MEASURED).reordered()).isZero();
   }
 
   @Test
-  void aMessageThatIsMissingOrCameTwiceIsNoMeasurement() {
+  void aLostOrDuplicatedMessageFailsTheMeasurement() {
     assertThatThrownBy(() -> receipts(true, 4, 0, 1, 3).verified(MEASURED))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("of 4 messages, 1 were lost and 0 duplicated");
@@ -42,7 +42,7 @@ class ReceiptsTest {
   }
 
   @Test
-  void whereNoOrderIsDefinedNoneIsReported() {
+  void reorderingIsNotReportedIfOrderIsUndefined() {
     Measurement measurement = receipts(false, 4, 3, 2, 1, 0).verified(MEASURED);
 
     assertThat(measurement.reordered()).isNull();

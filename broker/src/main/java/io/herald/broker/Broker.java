@@ -6,7 +6,7 @@ import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.SettleMessages;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
@@ -27,11 +27,11 @@ public interface Broker {
   /**
    * Publishes messages in order. Creates the topic if it does not exist.
    *
-   * @param key partition key: messages with the same key go to the same partition. Empty = to the
-   *     first partition of an ordered topic; in other topics to the partition of the publish key,
-   *     or to any partition if there is none
+   * @param key partition key: messages with the same key go to the same partition. If empty, an
+   *     ordered topic uses its first partition, and other topics choose by deduplication key, or
+   *     use any partition if there is none
    * @param bodies at least one; each has at least one byte
-   * @param deferMillis time for which delivery is deferred; 0 = none
+   * @param deferMillis delivery delay; 0 = none
    */
   CompletionStage<Published> publish(
       TopicName topic, String key, List<byte[]> bodies, long deferMillis, PublishMetadata metadata);
@@ -39,16 +39,16 @@ public interface Broker {
   /**
    * Publishes messages without a key that have already been copied into frames.
    *
-   * @return may complete on an event loop. A dependent stage must not block or compute much there,
-   *     but pass the result on to another thread
+   * @return a stage that may complete on an event loop, so dependent stages must move blocking or
+   *     expensive work to another thread
    */
   CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages);
 
   /**
    * Publishes messages in order to one partition.
    *
-   * @param partition its index; if the topic has fewer partitions, the messages go to the one for
-   *     an empty key
+   * @param partition the partition index; if it is out of range, the messages are routed as if
+   *     their key were empty
    * @param bodies at least one; each has at least one byte
    */
   CompletionStage<Published> publishTo(
@@ -57,57 +57,56 @@ public interface Broker {
   /**
    * Creates the topic unless it exists.
    *
-   * @param partitions number of partitions; 0 = the setting default-partitions
-   * @param isOrdered whether each partition delivers strictly in order. If true, this fails if the
-   *     topic exists and is not ordered
+   * @param partitions number of partitions; 0 = the default-partitions setting
+   * @param isOrdered whether each partition delivers strictly in order. If true, the call fails for
+   *     an existing unordered topic
    */
   CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered);
 
   /**
    * Adds partitions to the topic. Its consumers also receive from the new ones, and messages in
-   * flight are not affected. Afterwards, messages with a key may go to another partition than
-   * before.
+   * flight are not affected. Afterwards, messages with a key may go to a different partition.
    *
    * @param partitions the new total, which must not be lower than the current one
    */
   CompletionStage<Done> expandTopic(TopicName topic, int partitions);
 
-  /** Deletes the topic with its channels and messages, and closes its consumers. */
+  /** Deletes the topic with its channels and messages, and disconnects its consumers. */
   CompletionStage<Done> deleteTopic(TopicName topic);
 
   /**
-   * Takes messages from a channel for a client without a connection, which settles them with {@link
-   * SettleMessages}. Creates topic and channel if necessary, as a subscription does.
+   * Fetches messages from a channel for a connectionless client, which settles them with {@link
+   * SettleMessages}. Like a subscription, this creates the topic and channel if necessary.
    */
   CompletionStage<List<Received>> receive(ReceiveRequest request);
 
   /**
    * Sends a request to the topic and its partitions.
    *
-   * @return the answer of each partition; fails if one refuses or does not answer in time
+   * @return the result from each partition; fails if any partition rejects the request or times out
    */
-  CompletionStage<PartitionAnswers> ask(TopicName topic, TopicRequest request);
+  CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request);
 
-  /** Sends a request that is answered with {@link io.herald.broker.request.Applied}. */
+  /** Sends a request whose reply is {@link io.herald.broker.request.Applied}. */
   default CompletionStage<Done> change(TopicName topic, Change change) {
     return ask(topic, change).thenApply(all -> Done.getInstance());
   }
 
   /**
-   * Completes when all stored topics have been opened since the start. Until then they can be used,
-   * but {@link #stats} lacks some.
+   * Completes when all stored topics have been opened after startup. Topics can be used earlier,
+   * but some may be missing from {@link #stats}.
    */
   CompletionStage<Done> recovered();
 
   /**
-   * Completes when {@link #stats} include everything that clients were answered before this call,
-   * and all topics that are {@link #recovered}.
+   * Completes when {@link #stats} includes all {@link #recovered} topics and every operation
+   * that was acknowledged before this call.
    */
   CompletionStage<Done> counted();
 
   /**
-   * The topics that {@link #ask} can be used for: the node's own, or those of all nodes if they
-   * share their store.
+   * The topics available to {@link #ask}: this node's topics or, with a shared store, those of the
+   * whole cluster.
    */
   CompletionStage<Set<TopicName>> topics();
 
@@ -115,13 +114,13 @@ public interface Broker {
   BrokerStats stats();
 
   /**
-   * Compares what the nodes of a cluster have stored, if the store is replicated.
+   * Compares the replicas of the replicated store.
    *
-   * @param isNew whether to start a comparison; otherwise, returns the result of the last one
+   * @param isNew true to start a new comparison, false to return the result of the last one
    * @return empty if the store is not replicated
    */
-  Optional<CopyReport> compareCopies(boolean isNew);
+  Optional<ReplicaReport> compareReplicas(boolean isNew);
 
-  /** The last failure if the node is unhealthy; else empty. */
-  Optional<String> unhealthyBecause();
+  /** The last failure, or empty if the node is healthy. */
+  Optional<String> unhealthyReason();
 }

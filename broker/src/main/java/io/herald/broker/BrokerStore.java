@@ -6,20 +6,20 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.StoreParts;
+import io.herald.persistence.lease.RaftGroups;
 import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The store of a node. The broker uses it without knowing which one it is.
+ * A node's store, abstracted so that the broker does not depend on the implementation.
  *
- * @param plugins for everything that is stored
- * @param eventWriter writes events for the plugins without an actor; empty if the store cannot
- * @param purge deletes all data of a persistence id
+ * @param plugins the persistence plugins for all stored data
+ * @param eventWriter writes events without going through an actor; empty if unsupported
+ * @param purge deletes all data for a persistence ID
  * @param leases determine which node owns a partition
- * @param parts of the store, if some are nearer to this node than others
- * @param restoredMillis when it was last restored from a backup, since 1970; 0 = never
- * @param trouble the last failure if the store is unhealthy; else empty
+ * @param parts the store's Raft groups, if some are closer to this node than others
+ * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never
+ * @param trouble the last failure, or empty if the store is healthy
  */
 public record BrokerStore(
     PersistencePlugins plugins,
@@ -28,11 +28,13 @@ public record BrokerStore(
     ReadJournal journal,
     DiskSpace disk,
     Leases leases,
-    Optional<StoreParts> parts,
+    Optional<RaftGroups> parts,
     long restoredMillis,
     Supplier<Optional<String>> trouble) {
 
-  /** The read journal, which must have this capability. */
+  /**
+   * Returns the read journal, which must support the given query type.
+   */
   <Q> Q query(Class<Q> capability) {
     return capability.cast(journal);
   }

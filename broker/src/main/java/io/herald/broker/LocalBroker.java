@@ -24,18 +24,17 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.placement.LoadMeter;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
-import io.herald.broker.stats.HistorySampler;
-import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.MetricsHistory;
+import io.herald.broker.stats.MetricsSampler;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.broker.topic.KnownChannels;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
@@ -43,6 +42,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
@@ -50,8 +50,8 @@ import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.OtherDisks;
-import io.herald.persistence.lease.StoreParts;
+import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -68,14 +68,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * The broker of this node: its topics on the event loops, and the port for NSQ's clients. This
- * class only connects its parts.
+ * This node's broker: its topics on the event loops, and the TCP port for NSQ clients. This class
+ * only wires the components together.
  */
 public final class LocalBroker implements Broker {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
   /**
-   * Just shorter than the timeout of HTTP requests, so that these can be answered with the reason.
+   * Slightly shorter than the HTTP request timeout, so that the response can include the reason.
    */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
 
@@ -95,18 +95,18 @@ public final class LocalBroker implements Broker {
   private final DiskReserve reserve;
   private final LoadMeter meter;
   private final ActorRef<Topics.Command> topics;
-  private final AskedTopics askedTopics;
+  private final TopicRequests topicRequests;
   private final Publisher publisher;
   private final Publisher loopPublisher;
   private volatile CompletionStage<Done> recovered =
       CompletableFuture.completedFuture(Done.getInstance());
 
   /**
-   * Starts the broker's actors; {@link #findStoredTopics} and {@link #listen} follow.
+   * Starts the broker's actors. Call {@link #findStoredTopics} and {@link #listen} next.
    *
-   * @param listener is informed of new and deleted topics and channels
-   * @param knownChannels the channels with which a new topic starts
-   * @throws TlsFileException if the CA file for https auth servers cannot be used
+   * @param listener is notified of new and deleted topics and channels
+   * @param knownChannels the channels that a new topic starts with
+   * @throws TlsFileException if the CA file for HTTPS auth servers cannot be used
    * @throws IllegalStateException if the address of an auth server is invalid
    */
   public LocalBroker(
@@ -130,9 +130,9 @@ public final class LocalBroker implements Broker {
     this.reserve =
         new DiskReserve(
             store.disk(),
-            store.parts().map(StoreParts::otherDisks).orElse(OtherDisks.NONE),
+            store.parts().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
             settings.store().minFreeSpace());
-    stats.leases(store.leases()::figures);
+    stats.leases(store.leases()::metrics);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
     startDiskKeeper();
@@ -151,9 +151,9 @@ public final class LocalBroker implements Broker {
             settings.cluster().defaultPartitions(),
             connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
-    this.askedTopics =
-        new AskedTopics(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyBecause);
-    NodeActors.start(system, LostLetters.create(), "herald-lost-letters", ON_LOOP);
+    this.topicRequests =
+        new TopicRequests(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyReason);
+    NodeActors.start(system, UndeliveredResponder.create(), "herald-lost-letters", ON_LOOP);
     this.publisher = Publisher.start(system, directory);
     this.loopPublisher = Publisher.onLoop(system, directory);
     startSampling();
@@ -178,7 +178,7 @@ public final class LocalBroker implements Broker {
         store.restoredMillis());
   }
 
-  /** Must run before there are partitions, which need the keeper. */
+  /** Must run before any partition starts, because partitions depend on the disk keeper. */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
       var keeper = DiskKeeper.create(reserve, stats.disk(), directory::localPartitions);
@@ -187,23 +187,24 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Samples the counters at full intervals of the clock, so that the histories of several nodes fit
-   * together. Not on an event loop, because many topics take some milliseconds.
+   * Samples the counters at intervals aligned to the wall clock, so that the metrics histories of
+   * different nodes line up. Runs off the event loops, because sampling many topics takes several
+   * milliseconds.
    */
   private void startSampling() {
-    stats.storedHistory(StoredHistory.open(settings.node().dataPath().resolve("history")));
+    stats.metricsHistory(MetricsHistory.open(settings.node().dataPath().resolve("history")));
     NodeClock.save(settings.node().clockFile());
-    long interval = HistorySampler.INTERVAL.toMillis();
+    long interval = MetricsSampler.INTERVAL.toMillis();
     system
         .scheduler()
         .scheduleAtFixedRate(
             Duration.ofMillis(interval - NodeClock.millis() % interval),
-            HistorySampler.INTERVAL,
+            MetricsSampler.INTERVAL,
             this::sample,
-            system.dispatchers().lookup(DispatcherSelector.fromConfig(StoredHistory.DISPATCHER)));
+            system.dispatchers().lookup(DispatcherSelector.fromConfig(MetricsHistory.DISPATCHER)));
   }
 
-  /** Waits for stored topics, so that graphs do not begin with an empty node. */
+  /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
   private void sample() {
     shared.heap().count(System.nanoTime());
     NodeClock.save(settings.node().clockFile());
@@ -211,13 +212,13 @@ public final class LocalBroker implements Broker {
       stats
           .sampler()
           .sample(System.nanoTime(), NodeClock.instant())
-          .ifPresent(step -> stats.storedHistory().orElseThrow().add(step));
+          .ifPresent(step -> stats.metricsHistory().orElseThrow().add(step));
     }
   }
 
   /**
-   * Finds the topics that the store has. From then on they can be used; {@link #recovered}
-   * completes when all have been opened.
+   * Discovers the topics in the store and makes them available. {@link #recovered} completes when
+   * all of them have been opened.
    */
   public CompletionStage<Done> findStoredTopics() {
     if (sharding.isPresent()) {
@@ -274,11 +275,11 @@ public final class LocalBroker implements Broker {
         done ->
             loops
                 .caughtUp()
-                .thenCompose(ran -> NodeActors.of(system).trouble()) // for unhealthyBecause
+                .thenCompose(ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
                 .thenApply(asked -> Done.getInstance()));
   }
 
-  /** Accepts NSQ's TCP clients. */
+  /** Accepts TCP connections from NSQ clients. */
   public CompletionStage<TcpListener> listen(
       SocketAddress address, String version, Optional<ServerTls> tls) {
     ConnectionContext context =
@@ -295,9 +296,9 @@ public final class LocalBroker implements Broker {
     return TcpListener.bind(system, loops, address, context);
   }
 
-  /** Opens topics and a port for the warm-up; see {@link Rehearsal}. */
-  public CompletionStage<Rehearsal> rehearse(Optional<ServerTls> tls) {
-    return Rehearsal.start(system, loops, shared, tls);
+  /** Opens topics and a port for the warm-up; see {@link WarmUpBroker}. */
+  public CompletionStage<WarmUpBroker> startWarmUp(Optional<ServerTls> tls) {
+    return WarmUpBroker.start(system, loops, shared, tls);
   }
 
   public int partitions() {
@@ -310,13 +311,13 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Moves the partitions of this node to other nodes, if there are any. Clients continue to work
-   * meanwhile.
+   * Hands off this node's partitions to other nodes, if there are any. Clients keep working during
+   * the handoff.
    *
-   * @param patience how long the caller waits; partitions begin to move within half of it
+   * @param timeout how long the caller waits; partitions start to move within half this time
    */
-  public CompletionStage<Done> handOver(Duration patience) {
-    long half = patience.toNanos() / 2;
+  public CompletionStage<Done> handOff(Duration timeout) {
+    long half = timeout.toNanos() / 2;
     long due = System.nanoTime() + half;
     CompletionStage<Done> begun =
         store
@@ -333,24 +334,24 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Refuses publishes to partitions of this node from now on, while consumers continue.
+   * Rejects all further publishes to this node's partitions. Consumers are not affected.
    *
    * @param reason sent to publishers
    */
-  public void refusePublishes(String reason) {
+  public void rejectPublishes(String reason) {
     directory.refusePublishes(reason);
   }
 
   /**
-   * Shuts down cleanly after the port has been closed: tells the clients to leave, handles their
-   * commands for a while, and stores the progress of all channels.
+   * Shuts down gracefully after the port has been closed: asks clients to disconnect, keeps
+   * handling their commands during a grace period, and persists the progress of all channels.
    *
-   * @param patience how long clients may take to leave
+   * @param timeout how long clients have to disconnect
    */
-  public CompletionStage<Done> drain(Duration patience) {
+  public CompletionStage<Done> drain(Duration timeout) {
     connections.tellAll(Drain.INSTANCE);
     return connections
-        .whenEmpty(system, patience)
+        .whenEmpty(system, timeout)
         .thenCompose(
             done -> {
               connections.tellAll(Disconnect.INSTANCE);
@@ -398,24 +399,24 @@ public final class LocalBroker implements Broker {
         partition,
         layout,
         () ->
-            askedTopics.change(
+            topicRequests.change(
                 replyTo -> new Topics.Publish(topic, key, partition, layout, replyTo)));
   }
 
   @Override
   public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
     TopicSpec spec = new TopicSpec(partitions, isOrdered);
-    return askedTopics.change(replyTo -> new Topics.CreateTopic(topic, spec, replyTo));
+    return topicRequests.change(replyTo -> new Topics.CreateTopic(topic, spec, replyTo));
   }
 
   @Override
   public CompletionStage<Done> expandTopic(TopicName topic, int partitions) {
-    return askedTopics.change(replyTo -> new Topics.ExpandTopic(topic, partitions, replyTo));
+    return topicRequests.change(replyTo -> new Topics.ExpandTopic(topic, partitions, replyTo));
   }
 
   @Override
   public CompletionStage<Done> deleteTopic(TopicName topic) {
-    return askedTopics.change(replyTo -> new Topics.DeleteTopic(topic, replyTo));
+    return topicRequests.change(replyTo -> new Topics.DeleteTopic(topic, replyTo));
   }
 
   @Override
@@ -430,8 +431,9 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<PartitionAnswers> ask(TopicName topic, TopicRequest request) {
-    return askedTopics.ask(request.isChange(), replyTo -> new Topics.Ask(topic, request, replyTo));
+  public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
+    return topicRequests.ask(
+        request.isChange(), replyTo -> new Topics.Ask(topic, request, replyTo));
   }
 
   @Override
@@ -440,19 +442,19 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
-  public Optional<CopyReport> compareCopies(boolean isNew) {
-    return store.parts().map(parts -> CopyReport.of(parts.compareCopies(isNew)));
+  public Optional<ReplicaReport> compareReplicas(boolean isNew) {
+    return store.parts().map(parts -> ReplicaReport.of(parts.compareReplicas(isNew)));
   }
 
   @Override
-  public Optional<String> unhealthyBecause() {
-    return cannotStoreBecause().or(NodeActors.of(system)::lastTrouble);
+  public Optional<String> unhealthyReason() {
+    return writeFailureReason().or(NodeActors.of(system)::lastProblem);
   }
 
-  /** The same, but only if messages cannot be stored. */
-  public Optional<String> cannotStoreBecause() {
+  /** The reason why messages cannot be stored, or empty if they can. */
+  public Optional<String> writeFailureReason() {
     return Stream.of(Optional.ofNullable(reserve.trouble()), store.unhealthyBecause())
         .flatMap(Optional::stream)
-        .reduce((full, failed) -> full + ". Also: " + failed); // room alone may not be enough
+        .reduce((full, failed) -> full + ". Also: " + failed); // freeing space may not be enough
   }
 }

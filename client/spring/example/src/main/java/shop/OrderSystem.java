@@ -11,13 +11,13 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Takes orders by HTTP. Billing and shipping each get all of them. */
+/** Accepts orders over HTTP. Billing and shipping each receive every order. */
 @SpringBootApplication
 @RestController
 public class OrderSystem {
   private static final Logger LOG = LoggerFactory.getLogger(OrderSystem.class);
 
-  /** An order, as it comes by HTTP and as it is published. */
+  /** An order, used as both the HTTP request body and the message body. */
   public record Order(int number, String customer, String address) {}
 
   private final NsqTemplate nsq;
@@ -31,13 +31,14 @@ public class OrderSystem {
   }
 
   /**
-   * Answers when the order is stored. The publish key makes an order that is sent twice count once.
+   * Responds once the order is stored. The deduplication key ensures that an order submitted twice
+   * is stored once.
    */
   @PostMapping("/orders")
   CompletableFuture<String> take(@RequestBody Order order) {
-    return nsq.send("orders", order, message -> message.withPublishKey("order-" + order.number()))
+    return nsq.send("orders", order, message -> message.withDedupKey("order-" + order.number()))
         .thenApply(
-            stored -> (stored.isDuplicate() ? "known as " : "stored as ") + stored.id() + "\n");
+            stored -> (stored.isDuplicate() ? "duplicate of " : "stored as ") + stored.id() + "\n");
   }
 
   @NsqListener(topic = "orders", channel = "billing")
@@ -45,7 +46,7 @@ public class OrderSystem {
     LOG.info("{} pays for order {}", order.customer(), order.number());
   }
 
-  /** If this throws, the order comes again. After three attempts, it becomes a dead letter. */
+  /** If this throws, the order is redelivered. After three attempts, it is dead-lettered. */
   @NsqListener(topic = "orders", channel = "shipping")
   void ship(Order order) {
     if (order.address() == null) {

@@ -24,7 +24,7 @@ class OrderSystemTest {
   void anOrderIsBilledAndShippedOnce(CapturedOutput log) {
     Order order = new Order(17, "Ada", "London");
     assertThat(shop.take(order).join()).startsWith("stored as ");
-    assertThat(shop.take(order).join()).startsWith("known as ");
+    assertThat(shop.take(order).join()).startsWith("duplicate of ");
     await()
         .untilAsserted(
             () -> assertThat(log).containsOnlyOnce("Ada pays").containsOnlyOnce("goes to London"));

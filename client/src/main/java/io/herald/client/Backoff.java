@@ -5,9 +5,9 @@ import java.util.Set;
 import java.util.function.DoubleSupplier;
 
 /**
- * Slows a consumer down when its handlers fail on all messages, as go-nsq does. A single message
- * changes nothing, however often it fails, because it says nothing about the next one. Plain rules
- * without a clock.
+ * Slows a consumer down when its handler fails on every message, as go-nsq does. Repeated
+ * failures of a single message do not trigger a backoff, because other messages may still
+ * succeed. This class does not read the clock.
  *
  * <pre>
  *   level 0: full speed ──10 messages in a row──► pause ──over──► one message at a time
@@ -17,27 +17,27 @@ import java.util.function.DoubleSupplier;
  * </pre>
  */
 final class Backoff {
-  /** Different messages that fail without a success in between, until the consumer slows down. */
+  /** The number of distinct messages that must fail in a row to trigger a backoff. */
   private static final int FAILED_MAX = 10;
 
   private final long unitNanos;
   private final long pauseNanosMax;
-  private final DoubleSupplier part;
+  private final DoubleSupplier jitter;
   private int level;
   private boolean isPausing;
-  private final Set<String> failed = new HashSet<>(); // in a row, at full speed
+  private final Set<String> failed = new HashSet<>(); // consecutive failures at full speed
 
   /**
    * Starts at full speed.
    *
-   * @param unitNanos the pause at level n takes 2ⁿ of these
-   * @param pauseNanosMax the longest pause; 0 = never slow down
-   * @param part which part of a pause to take, from 0 to 1
+   * @param unitNanos the time unit; the pause at level n lasts 2ⁿ units
+   * @param pauseNanosMax the maximum pause; 0 disables backoff
+   * @param jitter supplies the fraction of the pause to use, from 0 to 1
    */
-  Backoff(long unitNanos, long pauseNanosMax, DoubleSupplier part) {
+  Backoff(long unitNanos, long pauseNanosMax, DoubleSupplier jitter) {
     this.unitNanos = unitNanos;
     this.pauseNanosMax = pauseNanosMax;
-    this.part = part;
+    this.jitter = jitter;
   }
 
   /** Whether the consumer runs at full speed and has no recent failures. */
@@ -45,12 +45,12 @@ final class Backoff {
     return level == 0 && failed.isEmpty();
   }
 
-  /** How many messages may be held now, of {@code full}. */
+  /** How many messages may be in flight now, out of {@code full}. */
   int allowed(int full) {
     return isPausing ? 0 : level > 0 ? Math.min(1, full) : full;
   }
 
-  /** A message has failed. Returns how many nanoseconds to pause; -1 if nothing changes. */
+  /** Records a failure. Returns the pause in nanoseconds, or -1 if nothing changes. */
   long failed(String message) {
     if (isPausing || pauseNanosMax == 0) {
       return -1;
@@ -67,8 +67,8 @@ final class Backoff {
   }
 
   /**
-   * A message has succeeded. Returns how many nanoseconds to pause; 0 = back to full speed, -1 if
-   * nothing changes.
+   * Records a success. Returns the pause in nanoseconds, 0 to resume full speed, or -1 if nothing
+   * changes.
    */
   long succeeded() {
     failed.clear();
@@ -88,7 +88,7 @@ final class Backoff {
       return -1; // even the first pause would be longer than allowed
     }
     isPausing = true;
-    return (long) (Math.min((double) pauseNanosMax, nanosAt(level)) * part.getAsDouble());
+    return (long) (Math.min((double) pauseNanosMax, nanosAt(level)) * jitter.getAsDouble());
   }
 
   private double nanosAt(int atLevel) {

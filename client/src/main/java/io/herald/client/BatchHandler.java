@@ -6,8 +6,8 @@ import java.util.List;
 @FunctionalInterface
 public interface BatchHandler {
   /**
-   * Handles at least one message and at most {@code max_in_flight}. Those that were not answered
-   * one by one are finished when this returns, and requeued if it throws.
+   * Handles between one and {@code max_in_flight} messages. Messages that the handler does not
+   * finish or requeue explicitly are finished when it returns, and requeued if it throws.
    */
   void handle(List<Message> messages) throws Exception;
 }

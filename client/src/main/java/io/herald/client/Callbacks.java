@@ -10,23 +10,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongConsumer;
 
 /**
- * Runs the callbacks of a producer's messages: one after the other, and on more threads while they
- * block. If the program has set an executor, that runs them instead.
+ * Runs a producer's callbacks sequentially, adding threads when callbacks block. If the application
+ * has set an executor, callbacks run there instead.
  */
 final class Callbacks {
-  /** Threads for callbacks that block. */
+  /** The maximum number of threads for blocking callbacks. */
   private static final int THREADS_MAX = 1_000;
 
   private static final long IDLE_SECONDS = 10;
 
-  /** Whether this thread runs callbacks, of any producer. */
+  /** Whether the current thread is running callbacks for any producer. */
   private static final ThreadLocal<Boolean> CALLS_BACK = ThreadLocal.withInitial(() -> false);
 
-  /** Messages that were answered together. */
-  interface Answer {
+  /** Messages that completed together. */
+  interface Completion {
     int size();
 
-    /** Memory of a message that has callbacks; 0 if it has none. */
+    /** The memory used by a message that has callbacks; 0 if it has none. */
     int bytes(int index);
 
     /** Completes a message, which runs its callbacks. */
@@ -36,17 +36,17 @@ final class Callbacks {
   private final LinkedBlockingDeque<Runnable> waiting = new LinkedBlockingDeque<>();
   private final ThreadPoolExecutor threads =
       new ThreadPoolExecutor(1, 1, IDLE_SECONDS, TimeUnit.SECONDS, waiting, Callbacks::thread);
-  private final Executor executor; // these threads, or what the program has set
+  private final Executor executor; // the internal pool or the application's executor
   private final LongConsumer held;
-  private volatile Run newest; // of the thread that was added last; null = none
+  private volatile Run newest; // the run on the most recently added thread; null = none
   private Run newestBefore; // used by relieve() only
-  private int messagesBefore; // of that one
+  private int messagesBefore; // progress of newestBefore
 
   /**
-   * Callbacks that this executor runs, or threads of their own.
+   * Runs callbacks on the given executor, or on an internal pool if there is none.
    *
-   * @param held receives the memory of messages whose callbacks are to run, and, as a negative
-   *     number, of those whose callbacks have run
+   * @param held receives the memory size of messages when their callbacks are queued, and the
+   *     negated size once they have run
    */
   Callbacks(Optional<Executor> given, LongConsumer held) {
     threads.allowCoreThreadTimeOut(true);
@@ -58,13 +58,13 @@ final class Callbacks {
     return Link.daemon("herald-producer-callbacks", task);
   }
 
-  /** Whether the current thread runs callbacks. */
+  /** Whether the current thread is running callbacks. */
   static boolean isRunningHere() {
     return CALLS_BACK.get();
   }
 
-  /** Runs the callbacks soon, but never in this thread, which may be the one that reads. */
-  void run(Answer answer) {
+  /** Schedules the callbacks. They never run on the calling thread, which may be the reader. */
+  void run(Completion answer) {
     long bytes = bytes(answer, 0);
     if (bytes == 0) {
       return;
@@ -74,14 +74,14 @@ final class Callbacks {
     run.givenBy = Thread.currentThread();
     try {
       executor.execute(run);
-    } catch (RejectedExecutionException e) { // the program's own executor is shut down or full
+    } catch (RejectedExecutionException e) { // the application's executor is shut down or full
       thread(run).start();
     } finally {
       run.givenBy = null;
     }
   }
 
-  private static long bytes(Answer answer, int from) {
+  private static long bytes(Completion answer, int from) {
     long bytes = 0;
     for (int i = from; i < answer.size(); i++) {
       bytes += answer.bytes(i);
@@ -89,14 +89,13 @@ final class Callbacks {
     return bytes;
   }
 
-  /** Those whose turn is next, or null. */
-  Answer next() {
+  /** The messages whose callbacks run next, or null. */
+  Completion next() {
     return waiting.peek() instanceof Run run ? run.answer : null;
   }
 
   /**
-   * Adds a thread if callbacks wait for one that has not ended since the last time; call it
-   * periodically.
+   * Adds a thread if a callback has been blocking since the previous call. Call this periodically.
    */
   void relieve() {
     Run slow = executor == threads ? newest : null;
@@ -108,19 +107,19 @@ final class Callbacks {
     messagesBefore = messages;
   }
 
-  /** Ends the threads when all callbacks have run. */
+  /** Stops the threads once all callbacks have run. */
   void shutdown() {
     threads.shutdown();
   }
 
   private final class Run implements Runnable {
-    private final Answer answer;
+    private final Completion answer;
     private final AtomicInteger next;
     private long bytes; // guarded by the threads
     private boolean isOvertaken; // guarded by the threads
-    private Thread givenBy; // while that hands this over
+    private Thread givenBy; // set while that thread submits this run
 
-    Run(Answer answer, int from, long bytes) {
+    Run(Completion answer, int from, long bytes) {
       this.answer = answer;
       this.next = new AtomicInteger(from);
       this.bytes = bytes;
@@ -128,11 +127,11 @@ final class Callbacks {
 
     @Override
     public void run() {
-      if (givenBy == Thread.currentThread()) { // by an executor that runs its tasks at once
+      if (givenBy == Thread.currentThread()) { // the executor runs tasks on the calling thread
         thread(this).start();
         return;
       }
-      boolean isNested = CALLS_BACK.get(); // in a pool whose threads help each other
+      boolean isNested = CALLS_BACK.get(); // possible in a work-stealing pool
       CALLS_BACK.set(true);
       newest = this;
       try {
@@ -147,10 +146,7 @@ final class Callbacks {
       }
     }
 
-    /**
-     * Continues the other callbacks on an additional thread, beginning with the rest of these
-     * messages.
-     */
+    /** Runs the remaining callbacks on an additional thread, starting with the rest of this run. */
     private void overtake() {
       synchronized (threads) {
         int count = threads.getCorePoolSize() + 1;
@@ -172,8 +168,8 @@ final class Callbacks {
     }
 
     /**
-     * Ends a thread if there is one more because of this; so callbacks take turns again. Returns
-     * the bytes of the messages whose callbacks have run.
+     * Removes the thread that was added for this run, if any, so that callbacks run sequentially
+     * again. Returns the size of the messages whose callbacks have run.
      */
     private long end() {
       synchronized (threads) {

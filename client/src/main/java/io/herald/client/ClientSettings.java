@@ -19,8 +19,8 @@ import java.util.function.Predicate;
 import javax.net.ssl.SSLContext;
 
 /**
- * Settings of a {@link Producer} or {@link Consumer}. Names, defaults and ranges are those of
- * go-nsq; the settings at the end are Herald's own. Immutable.
+ * Immutable settings for a {@link Producer} or {@link Consumer}. Names, defaults and ranges follow
+ * go-nsq unless noted; Herald extensions are listed last.
  *
  * <pre>{@code
  * ClientSettings settings = ClientSettings.DEFAULTS.with(MAX_IN_FLIGHT, 200).with("msg_timeout", "30s");
@@ -34,26 +34,30 @@ public final class ClientSettings {
   public static final Setting<Duration> DIAL_TIMEOUT = duration("dial_timeout", "1s", "1ms", "1h");
 
   /**
-   * A connection that receives nothing for this long is closed; longer than the heartbeat interval.
+   * The time after which a connection that receives nothing is closed. Must be longer than the
+   * heartbeat interval.
    */
   public static final Setting<Duration> READ_TIMEOUT =
       duration("read_timeout", "60s", "100ms", "5m");
 
   /**
-   * A connection that accepts no data for this long is closed. go-nsq's default is 1 s, but Herald
-   * slows publishers down while its disk is slow, and connections should survive that.
+   * The time after which a connection with a blocked write is closed. go-nsq defaults to 1 s,
+   * but Herald applies backpressure when its disk is slow, and connections should survive that.
    */
   public static final Setting<Duration> WRITE_TIMEOUT =
       duration("write_timeout", "30s", "100ms", "5m");
 
   /**
-   * How often to ask the lookups for brokers. go-nsq's default is a minute, during which nobody
-   * would consume from a broker that is new to the topic.
+   * How often to poll the lookups for brokers. With go-nsq's default of one minute, a broker that
+   * is new to the topic would have no consumers for that long.
    */
   public static final Setting<Duration> LOOKUPD_POLL_INTERVAL =
       duration("lookupd_poll_interval", "5s", "10ms", "5m");
 
-  /** Random part of the interval to add, so that clients do not ask at the same time: 0 to 1. */
+  /**
+   * The maximum random fraction (0 to 1) added to the poll interval, so that clients do not poll at
+   * the same time.
+   */
   public static final Setting<Double> LOOKUPD_POLL_JITTER =
       number("lookupd_poll_jitter", 0.3, 0.0, 1.0, Double::parseDouble);
 
@@ -61,165 +65,183 @@ public final class ClientSettings {
   public static final Setting<Duration> LOOKUPD_POLL_TIMEOUT =
       duration("lookupd_poll_timeout", "1m", "1ms", "1h");
 
-  /** The longest delay of a message whose handler has failed. */
+  /** The maximum requeue delay after a handler failure. */
   public static final Setting<Duration> MAX_REQUEUE_DELAY =
       duration("max_requeue_delay", "15m", "0", "60m");
 
-  /** The delay after the first failure; the nth waits n times as long. */
+  /**
+   * The requeue delay after the first failure. After the nth failure, the delay is n times as long.
+   */
   public static final Setting<Duration> DEFAULT_REQUEUE_DELAY =
       duration("default_requeue_delay", "90s", "0", "60m");
 
-  /** {@code exponential}, or {@code full_jitter} for a random part of that. */
+  /**
+   * The backoff strategy: {@code exponential}, or {@code full_jitter} for a random fraction of the
+   * exponential delay.
+   */
   public static final Setting<String> BACKOFF_STRATEGY =
       choice("backoff_strategy", "exponential", "full_jitter");
 
-  /** The longest pause of a consumer whose handlers fail; 0 = it never pauses. */
+  /** The maximum backoff of a consumer whose handler keeps failing; 0 disables backoff. */
   public static final Setting<Duration> MAX_BACKOFF_DURATION =
       duration("max_backoff_duration", "2m", "0", "60m");
 
-  /** The unit of these pauses, which last 2, 4, 8 … units. */
+  /** The backoff time unit. Successive backoffs last 2, 4, 8 … units. */
   public static final Setting<Duration> BACKOFF_MULTIPLIER =
       duration("backoff_multiplier", "1s", "0", "60m");
 
   /**
-   * Deliveries after which a message that fails moves to the dead letters; 0 = the broker decides.
+   * The number of deliveries after which a failing message is dead-lettered; 0 leaves this to the
+   * broker.
    */
   public static final Setting<Integer> MAX_ATTEMPTS = whole("max_attempts", 0, 0, 65_535);
 
   /**
-   * With more brokers than {@code max_in_flight}, they take turns. A broker that has no messages
-   * for this long loses its turn.
+   * The time after which an idle broker loses its share of the ready count. The ready count
+   * rotates among brokers if there are more of them than {@code max_in_flight}.
    */
   public static final Setting<Duration> LOW_RDY_IDLE_TIMEOUT =
       duration("low_rdy_idle_timeout", "10s", "1s", "5m");
 
-  /** The longest turn of a broker. */
+  /** The maximum time that a broker keeps its share while the ready count rotates. */
   public static final Setting<Duration> LOW_RDY_TIMEOUT =
       duration("low_rdy_timeout", "30s", "1s", "5m");
 
-  /** How often turns are reassigned. */
+  /** How often the ready count is redistributed among brokers. */
   public static final Setting<Duration> RDY_REDISTRIBUTE_INTERVAL =
       duration("rdy_redistribute_interval", "5s", "1ms", "5s");
 
-  /** Names this client in statistics; by default the host's short name. */
+  /** Identifies this client in broker statistics. Defaults to the short hostname. */
   public static final Setting<String> CLIENT_ID =
       text("client_id", HOST.replaceFirst("(?<=.)\\..*", ""));
 
-  /** The host's name in statistics. */
+  /** The hostname shown in broker statistics. */
   public static final Setting<String> HOSTNAME = text("hostname", HOST);
 
-  /** Names this program in statistics, as in HTTP. */
+  /** Identifies the application in broker statistics, like an HTTP User-Agent. */
   public static final Setting<String> USER_AGENT = text("user_agent", "herald-client");
 
-  /** How often a broker asks whether this client is alive. */
+  /** How often the broker sends heartbeats to this client. */
   public static final Setting<Duration> HEARTBEAT_INTERVAL =
       duration("heartbeat_interval", "30s", "1s", "4m");
 
-  /** Per cent of the channel's messages to receive; 0 = all. The channel loses the others. */
+  /**
+   * The percentage of the channel's messages to receive; 0 = all. Herald offers the rest to other
+   * consumers and drops them if there are none; nsqd always drops them.
+   */
   public static final Setting<Integer> SAMPLE_RATE = whole("sample_rate", 0, 0, 99);
 
-  /** Whether to encrypt. */
+  /** Whether to use TLS. */
   public static final Setting<Boolean> TLS_V1 = flag("tls_v1", false);
 
-  /** Certificates to use and to trust, instead of the files below. */
+  /** The TLS context to use instead of the certificate files below. */
   public static final Setting<Optional<SSLContext>> TLS_CONFIG =
       object("tls_config", "an SSLContext");
 
-  /** PEM file with the authorities to trust; by default those that come with Java. */
+  /** PEM file with the CA certificates to trust. Defaults to the JVM's trust store. */
   public static final Setting<Optional<Path>> TLS_ROOT_CA_FILE = file("tls_root_ca_file");
 
   /** PEM file with this client's certificate. */
   public static final Setting<Optional<Path>> TLS_CERT = file("tls_cert");
 
-  /** PEM file with its private key (PKCS#8, not encrypted). */
+  /** PEM file with this client's private key (unencrypted PKCS#8). */
   public static final Setting<Optional<Path>> TLS_KEY = file("tls_key");
 
-  /** Whether to accept any certificate: for trials only. */
+  /** Whether to skip certificate verification. For testing only. */
   public static final Setting<Boolean> TLS_INSECURE_SKIP_VERIFY =
       flag("tls_insecure_skip_verify", false);
 
-  /** The oldest version of TLS to accept. */
+  /** The minimum TLS version. */
   public static final Setting<String> TLS_MIN_VERSION =
       choice("tls_min_version", "tls1.2", "tls1.3");
 
   /** Whether to compress with deflate. */
   public static final Setting<Boolean> DEFLATE = flag("deflate", false);
 
-  /** 1 = fastest, 9 = smallest. */
+  /**
+   * The deflate compression level, from 1 (fastest) to 9 (best compression).
+   */
   public static final Setting<Integer> DEFLATE_LEVEL = whole("deflate_level", 6, 1, 9);
 
-  /** Whether to compress with snappy; needs {@code org.xerial.snappy:snappy-java}. */
+  /** Whether to compress with snappy; requires {@code org.xerial.snappy:snappy-java}. */
   public static final Setting<Boolean> SNAPPY = flag("snappy", false);
 
   /** Size of the broker's output buffer for this client; -1 = no buffering. */
   public static final Setting<Integer> OUTPUT_BUFFER_SIZE =
       whole("output_buffer_size", 16_384, -1, Integer.MAX_VALUE);
 
-  /** Longest time that the broker buffers output; 0 = until the buffer is full. */
+  /** The maximum time that the broker buffers output; 0 = until the buffer is full. */
   public static final Setting<Duration> OUTPUT_BUFFER_TIMEOUT =
       duration("output_buffer_timeout", "250ms", "0", "1h");
 
   /**
-   * Maximum messages in flight to a consumer, over all connections. go-nsq's default is 1, with
-   * which a consumer is idle until the broker has its answer. Few enough that slow messages are
-   * shared among consumers.
+   * The maximum number of messages in flight to a consumer across all connections. go-nsq defaults
+   * to 1, which leaves the consumer idle for a round trip after each message. This default is still
+   * low enough to spread slow messages across consumers.
    */
   public static final Setting<Integer> MAX_IN_FLIGHT =
       whole("max_in_flight", 16, 0, Integer.MAX_VALUE);
 
-  /** Time after which a message that is not answered is redelivered; 0 = the broker's default. */
+  /** The time after which an unacknowledged message is redelivered; 0 = the broker's default. */
   public static final Setting<Duration> MSG_TIMEOUT = duration("msg_timeout", "0", "0", "24h");
 
   /** The secret for brokers that use an auth server; empty = none. */
   public static final Setting<String> AUTH_SECRET = text("auth_secret", "");
 
-  /** Herald's own: how many threads run a consumer's handler. */
+  /** Herald extension: the number of threads that run a consumer's handler. */
   public static final Setting<Integer> HANDLER_THREADS = whole("handler_threads", 1, 1, 10_000);
 
-  /** Herald's own: whether to touch messages in flight automatically, so that none times out. */
+  /**
+   * Herald extension: whether to touch in-flight messages automatically to keep them from timing
+   * out.
+   */
   public static final Setting<Boolean> TOUCH = flag("touch", true);
 
-  /** Herald's own: how long {@code close} waits for messages in flight. */
+  /** Herald extension: how long {@code close} waits for in-flight messages. */
   public static final Setting<Duration> CLOSE_TIMEOUT =
       duration("close_timeout", "30s", "0", "24h");
 
-  /** Herald's own: the longest pause before reconnecting. */
+  /** Herald extension: the maximum delay before reconnecting. */
   public static final Setting<Duration> MAX_RECONNECT_DELAY =
       duration("max_reconnect_delay", "10s", "1ms", "5m");
 
-  /** Herald's own: time without an OK after which a publish fails. */
+  /** Herald extension: how long a publish waits for confirmation before it fails. */
   public static final Setting<Duration> PUBLISH_TIMEOUT =
       duration("publish_timeout", "30s", "1ms", "24h");
 
-  /** Herald's own: maximum size of all messages that wait for their OK. */
+  /** Herald extension: the maximum total size of unconfirmed messages. */
   public static final Setting<Integer> MAX_PENDING_BYTES =
       whole("max_pending_bytes", 64 << 20, 1, Integer.MAX_VALUE);
 
-  /** Herald's own: whether a publish beyond that waits (true) or fails at once. */
+  /**
+   * Herald extension: whether a publish blocks (true) or fails immediately when {@code
+   * max_pending_bytes} is reached.
+   */
   public static final Setting<Boolean> WAIT_WHEN_FULL = flag("wait_when_full", true);
 
   /**
-   * Herald's own: the largest MPUB that the producer combines messages into; nsqd's limit is 5 MiB.
+   * Herald extension: the maximum size of the MPUB batches that the producer builds. nsqd's limit
+   * is 5 MiB.
    */
   public static final Setting<Integer> MAX_BATCH_BYTES =
       whole("max_batch_bytes", 1 << 20, 1, 1 << 30);
 
   /**
-   * Herald's own: whether publishes carry keys, so that Herald stores a message once even if it is
-   * sent again after a broken connection. nsqd ignores them and stores it again.
+   * Herald extension: whether publishes carry deduplication keys, so that a message resent after a
+   * connection failure is stored only once. nsqd ignores the keys and stores duplicates.
    */
-  public static final Setting<Boolean> PUBLISH_ONCE = flag("publish_once", true);
+  public static final Setting<Boolean> IDEMPOTENT = flag("idempotent", true);
 
   /**
-   * Herald's own: the OpenTelemetry to make spans with, instead of the global one. The noop one
-   * makes none.
+   * Herald extension: the OpenTelemetry instance that creates spans, instead of the global one. Use
+   * the no-op instance to disable spans.
    */
   public static final Setting<Optional<OpenTelemetry>> OPEN_TELEMETRY =
-      object("open_telemetry", "an OpenTelemetry");
+      object("open_telemetry", "an OpenTelemetry instance");
 
   /**
-   * Herald's own: a consumer gets only messages with this header, such as {@code tenant=shop}. The
-   * JSON of an {@code ext_filter} can say more.
+   * Herald extension: the consumer receives only messages with this header, such as {@code
+   * tenant=shop}. For more complex filters, pass the JSON of an {@code ext_filter}.
    */
   public static final Setting<String> HEADER_FILTER =
       add(
@@ -230,9 +252,9 @@ public final class ClientSettings {
           text -> text.isEmpty() || text.startsWith("{") || text.indexOf('=') > 0);
 
   /**
-   * Herald's own: runs the handlers of consumers and the callbacks of publishes, in place of the
-   * client's own threads. With {@code Executors.newVirtualThreadPerTaskExecutor()}, all messages in
-   * flight are handled at the same time. The program shuts it down, after its clients.
+   * Herald extension: the executor that runs consumer handlers and publish callbacks instead of the
+   * client's threads. With {@code Executors.newVirtualThreadPerTaskExecutor()}, all in-flight
+   * messages are handled concurrently. The application must shut it down after closing its clients.
    */
   public static final Setting<Optional<Executor>> EXECUTOR = object("executor", "an Executor");
 
@@ -252,31 +274,34 @@ public final class ClientSettings {
    */
   public static final class Setting<T> {
     private final String name;
-    private final T fallback;
+    private final T defaultValue;
     private final String range;
     private final Function<String, T> parser;
     private final Predicate<T> check;
 
     private Setting(
-        String name, T fallback, String range, Function<String, T> parser, Predicate<T> check) {
+        String name, T defaultValue, String range, Function<String, T> parser, Predicate<T> check) {
       this.name = name;
-      this.fallback = fallback;
+      this.defaultValue = defaultValue;
       this.range = range;
       this.parser = parser;
       this.check = check;
     }
 
-    /** The name that go-nsq and the tools' {@code --consumer-opt} use: {@code max_in_flight}. */
+    /**
+     * The name used by go-nsq and by the tools' {@code --consumer-opt}, such as {@code
+     * max_in_flight}.
+     */
     public String name() {
       return name;
     }
 
     /** The default value. */
-    public T fallback() {
-      return fallback;
+    public T defaultValue() {
+      return defaultValue;
     }
 
-    /** Completes "must be …". */
+    /** Describes the valid values, as a phrase that follows "must be". */
     public String range() {
       return range;
     }
@@ -306,15 +331,16 @@ public final class ClientSettings {
     }
   }
 
-  /** All settings, in the order of this page. */
+  /** All settings, in declaration order. */
   public static Collection<Setting<?>> all() {
     return Collections.unmodifiableCollection(ALL.values());
   }
 
   /**
-   * Returns a copy with another value.
+   * Returns a copy with one setting changed.
    *
-   * @throws IllegalArgumentException if it is out of range; the message says which is right
+   * @throws IllegalArgumentException if the value is out of range; the message states the valid
+   *     range
    */
   public <T> ClientSettings with(Setting<T> setting, T value) {
     Map<Setting<?>, Object> changed = new HashMap<>(values);
@@ -323,13 +349,13 @@ public final class ClientSettings {
   }
 
   /**
-   * Returns a copy with another value, given by name and as text, as go-nsq's {@code Set} and the
-   * tools' {@code --consumer-opt} do.
+   * Returns a copy with one setting changed, parsing the value from a string like go-nsq's {@code
+   * Set} and the tools' {@code --consumer-opt}.
    *
-   * @param name with underscores or dashes
-   * @param text a number, {@code true}, or a duration such as {@code 30s}; a plain number of a
-   *     duration means milliseconds
-   * @throws IllegalArgumentException if there is no such setting, or it cannot have this value
+   * @param name the setting's name, with underscores or dashes
+   * @param text a number, a boolean, or a duration such as {@code 30s}; a duration without a unit
+   *     is in milliseconds
+   * @throws IllegalArgumentException if the setting is unknown or the value is invalid
    */
   public ClientSettings with(String name, String text) {
     Setting<?> setting = ALL.get(name.replace('-', '_'));
@@ -344,9 +370,9 @@ public final class ClientSettings {
   }
 
   /** The value of a setting. */
-  @SuppressWarnings("unchecked") // "with" is the only way in, and its value has the setting's type
+  @SuppressWarnings("unchecked") // "with" only stores values of the setting's type
   public <T> T value(Setting<T> setting) {
-    return (T) values.getOrDefault(setting, setting.fallback);
+    return (T) values.getOrDefault(setting, setting.defaultValue);
   }
 
   long nanos(Setting<Duration> setting) {
@@ -359,9 +385,9 @@ public final class ClientSettings {
   }
 
   /**
-   * Checks for contradictory settings and unusable files.
+   * Validates the settings.
    *
-   * @throws IllegalArgumentException which ones
+   * @throws IllegalArgumentException if settings conflict or a file is unusable
    */
   ClientSettings checked() {
     if (value(SNAPPY) && value(DEFLATE)) {
@@ -375,7 +401,7 @@ public final class ClientSettings {
     }
     if (value(TLS_CERT).isPresent() || value(TLS_ROOT_CA_FILE).isPresent()) {
       try {
-        TlsFiles.context(this); // only to see whether it works; each connection reads them anew
+        TlsFiles.context(this); // validation only; each connection rereads the files
       } catch (IOException e) {
         throw new IllegalArgumentException("TLS: " + e.getMessage(), e);
       }
@@ -384,18 +410,19 @@ public final class ClientSettings {
   }
 
   private static <T> Setting<T> add(
-      String name, T fallback, String range, Function<String, T> parser, Predicate<T> check) {
-    Setting<T> setting = new Setting<>(name, fallback, range, parser, check);
+      String name, T defaultValue, String range, Function<String, T> parser, Predicate<T> check) {
+    Setting<T> setting = new Setting<>(name, defaultValue, range, parser, check);
     ALL.put(setting.name, setting);
     return setting;
   }
 
-  private static Setting<Duration> duration(String name, String fallback, String from, String to) {
+  private static Setting<Duration> duration(
+      String name, String defaultValue, String from, String to) {
     Duration shortest = GoDuration.parse(from);
     Duration longest = GoDuration.parse(to);
     return add(
         name,
-        GoDuration.parse(fallback),
+        GoDuration.parse(defaultValue),
         "a duration from " + from + " to " + to,
         ClientSettings::parseDuration,
         value -> value.compareTo(shortest) >= 0 && value.compareTo(longest) <= 0);
@@ -407,22 +434,22 @@ public final class ClientSettings {
         : GoDuration.parse(text);
   }
 
-  private static Setting<Integer> whole(String name, int fallback, int from, int to) {
-    return number(name, fallback, from, to, Integer::parseInt);
+  private static Setting<Integer> whole(String name, int defaultValue, int from, int to) {
+    return number(name, defaultValue, from, to, Integer::parseInt);
   }
 
   private static <T extends Comparable<T>> Setting<T> number(
-      String name, T fallback, T from, T to, Function<String, T> parser) {
+      String name, T defaultValue, T from, T to, Function<String, T> parser) {
     return add(
         name,
-        fallback,
+        defaultValue,
         "a number from " + from + " to " + to,
         parser,
         value -> value.compareTo(from) >= 0 && value.compareTo(to) <= 0);
   }
 
-  private static Setting<Boolean> flag(String name, boolean fallback) {
-    return add(name, fallback, "true or false", ClientSettings::parseBoolean, value -> true);
+  private static Setting<Boolean> flag(String name, boolean defaultValue) {
+    return add(name, defaultValue, "true or false", ClientSettings::parseBoolean, value -> true);
   }
 
   private static boolean parseBoolean(String text) {
@@ -433,17 +460,17 @@ public final class ClientSettings {
     };
   }
 
-  private static Setting<String> text(String name, String fallback) {
-    return add(name, fallback, "a text", text -> text, value -> true);
+  private static Setting<String> text(String name, String defaultValue) {
+    return add(name, defaultValue, "a text", text -> text, value -> true);
   }
 
-  private static Setting<String> choice(String name, String fallback, String other) {
+  private static Setting<String> choice(String name, String defaultValue, String other) {
     return add(
         name,
-        fallback,
-        fallback + " or " + other,
+        defaultValue,
+        defaultValue + " or " + other,
         text -> text,
-        text -> text.equals(fallback) || text.equals(other));
+        text -> text.equals(defaultValue) || text.equals(other));
   }
 
   private static Setting<Optional<Path>> file(String name) {
@@ -454,7 +481,7 @@ public final class ClientSettings {
     return add(
         name,
         Optional.empty(),
-        kind + "; only a program can set it",
+        kind + "; it can only be set in code",
         text -> {
           throw new IllegalArgumentException();
         },
@@ -465,7 +492,7 @@ public final class ClientSettings {
     try {
       return InetAddress.getLocalHost().getHostName();
     } catch (UnknownHostException e) {
-      return "localhost"; // a name that nothing resolves; it is only shown
+      return "localhost"; // the hostname does not resolve; it is only displayed
     }
   }
 }

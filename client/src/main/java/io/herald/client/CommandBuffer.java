@@ -4,13 +4,16 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.nio.ByteBuffer;
 
-/** Commands that wait to be written together (NSQ protocol V2). Grows as needed. */
+/** A growable buffer of commands to be written together (NSQ protocol V2). */
 final class CommandBuffer {
   private static final int FIN = 0x46494E20; // "FIN "
   private static final int REQ = 0x52455120; // "REQ "
   private static final byte[] TOUCH = "TOUCH ".getBytes(US_ASCII);
 
-  /** A buffer that a burst has made larger than this is replaced by a small one. */
+  /**
+   * The largest buffer that is retained. If a burst grows the buffer beyond this size, it is
+   * replaced with a small one.
+   */
   private static final int KEPT_BYTES = 2 << 20;
 
   private static final int START_BYTES = 4 << 10;
@@ -36,7 +39,9 @@ final class CommandBuffer {
     room(other.size()).put(other.array(), 0, other.size());
   }
 
-  /** A command without a body; {@code text} ends in LF. */
+  /**
+   * Appends a command without a body; {@code text} must end in LF.
+   */
   void line(String text) {
     byte[] line = text.getBytes(US_ASCII);
     room(line.length).put(line);
@@ -54,7 +59,7 @@ final class CommandBuffer {
     room(Integer.BYTES).putInt(number);
   }
 
-  /** FIN of the message whose id has these 16 bytes. */
+  /** Appends FIN for the message with this 16-byte ID. */
   void fin(long idHead, long idTail) {
     room(21).putInt(FIN).putLong(idHead).putLong(idTail).put((byte) '\n');
   }
@@ -63,7 +68,9 @@ final class CommandBuffer {
     room(23).put(TOUCH).putLong(idHead).putLong(idTail).put((byte) '\n');
   }
 
-  /** {@code option} begins with a space, or is empty. */
+  /**
+   * Appends a REQ command. {@code option} must be empty or start with a space.
+   */
   void req(long idHead, long idTail, long delayMillis, String option) {
     room(20).putInt(REQ).putLong(idHead).putLong(idTail);
     line(" " + delayMillis + option + "\n");

@@ -35,9 +35,9 @@ import org.xerial.snappy.SnappyFramedInputStream;
 import org.xerial.snappy.SnappyFramedOutputStream;
 
 /**
- * One TCP connection to a broker, from the handshake to its end. The thread that calls {@link #run}
- * reads; a thread of its own writes whatever has piled up, in one piece. Threads that wait for an
- * answer may do both themselves.
+ * A TCP connection to a broker. The thread that calls {@link #run} reads, and a dedicated thread
+ * writes all queued commands in a single write. Threads that are waiting for a response may also
+ * read and write directly.
  *
  * <pre>
  *   open: connect, IDENTIFY, TLS, snappy or deflate, AUTH ─► run ─► closed
@@ -48,49 +48,53 @@ final class Connection implements AutoCloseable {
   private static final int FRAME_HEADER = 8;
 
   /**
-   * Larger frames mean that the server does not speak this protocol; the letters of "HTTP" are
-   * larger.
+   * The maximum frame size. A larger size means that the server uses another protocol; for
+   * example, "HTTP" read as a size exceeds it.
    */
   private static final int FRAME_BYTES_MAX = 1 << 30;
 
   private static final int READ_BYTES = 64 << 10;
 
   /**
-   * How long the thread of {@link #run} waits for another thread to read, before it reads again
-   * itself.
+   * How long the {@link #run} thread waits for another thread to read before it resumes reading.
    */
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private static final int DEFLATE_BYTES = 8 << 10;
-  private static final int READY_COUNT_UNKNOWN = 2_500; // what nsqd allows if nothing is set
+  private static final int READY_COUNT_UNKNOWN = 2_500; // nsqd's default limit
 
-  /** Handles what arrives on a connection, and provides the commands to send. */
-  interface User {
-    /** Adds the commands that wait; called by one thread at a time after each {@link #wake}. */
+  /** Handles incoming frames and supplies the commands to send. */
+  interface Handler {
+    /** Adds the pending commands. Called by one thread at a time after each {@link #wake}. */
     void fill(CommandBuffer out) throws IOException;
 
-    /** A command was answered, usually with OK. Other text need not be {@link Printable}. */
-    void answered(String answer) throws IOException;
+    /**
+     * Called with the response to a command, usually OK. Any other text may not be {@link
+     * Printable}.
+     */
+    void onResponse(String answer) throws IOException;
 
-    void refused(String error) throws IOException;
+    void onError(String error) throws IOException;
 
-    /** A message: {@code length} bytes from {@code from}, to be copied. */
-    void delivered(byte[] bytes, int from, int length, boolean hasHeaders) throws IOException;
+    /**
+     * Called with a message of {@code length} bytes starting at {@code from}, which must be copied.
+     */
+    void onMessage(byte[] bytes, int from, int length, boolean hasHeaders) throws IOException;
 
-    /** Called when all frames that have arrived are handed over. */
+    /** Called once all received frames have been dispatched. */
     void caughtUp();
 
     /**
-     * Whether the thread that reads may write the waiting commands, too: only if they are so few
-     * that the broker's machine takes them even if the broker does not read.
+     * Whether the reader thread may also write the pending commands. They must be small enough to
+     * fit in the broker's socket buffer even if the broker is not reading.
      */
     default boolean hasLittleToWrite() {
       return false;
     }
 
     /**
-     * Whether no answer is expected, and the next one probably concerns a thread that waits for it
-     * and may as well read it: see {@link #readUntil}.
+     * Whether no response is outstanding, and the next one is probably for a blocked thread that
+     * can read it directly. See {@link #readUntil}.
      */
     default boolean leavesReading() {
       return false;
@@ -110,9 +114,9 @@ final class Connection implements AutoCloseable {
   private OutputStream out;
   private int readyCountMax = READY_COUNT_UNKNOWN;
   private long messageTimeoutMillis;
-  private boolean takesHeaders;
+  private boolean supportsHeaders;
   private volatile Thread writer;
-  private volatile Thread restingReader; // of run, while others may read
+  private volatile Thread restingReader; // the run thread, while other threads may read
   private volatile boolean hasOtherRead; // since that thread last checked
   private volatile boolean heartbeatIsDue;
   private volatile boolean ends;
@@ -130,16 +134,16 @@ final class Connection implements AutoCloseable {
    * Connects, and performs the handshake.
    *
    * @param address host:port
-   * @throws RefusedException if the broker rejects this client
+   * @throws BrokerRejectedException if the broker rejects this client
    */
   static Connection open(String address, ClientSettings settings) throws IOException {
     Connection connection = new Connection(address, settings);
     try {
-      connection.shakeHands();
+      connection.handshake();
       return connection;
     } catch (IOException e) {
       connection.close();
-      throw TlsFiles.explained(e); // TLS 1.3 says after its handshake that a certificate is refused
+      throw TlsFiles.explained(e); // TLS 1.3 reports a rejected certificate after the handshake
     } catch (RuntimeException | Error e) {
       connection.close();
       throw e;
@@ -150,21 +154,23 @@ final class Connection implements AutoCloseable {
     return readyCountMax;
   }
 
-  boolean takesHeaders() {
-    return takesHeaders;
+  boolean supportsHeaders() {
+    return supportsHeaders;
   }
 
-  /** Whether the broker is a Herald, which keeps dead letters and takes its options of REQ. */
-  boolean keepsDeadLetters() {
-    return takesHeaders;
+  /**
+   * Whether the broker is a Herald node, which supports dead letters and the extended REQ options.
+   */
+  boolean supportsDeadLetters() {
+    return supportsHeaders;
   }
 
-  /** Timeout of messages in flight, in milliseconds; 0 = unknown. */
+  /** The in-flight message timeout in milliseconds; 0 = unknown. */
   long messageTimeoutMillis() {
     return messageTimeoutMillis;
   }
 
-  private void shakeHands() throws IOException {
+  private void handshake() throws IOException {
     socket.setTcpNoDelay(true);
     socket.connect(resolved(address), settings.millis(DIAL_TIMEOUT));
     socket.setSoTimeout(settings.millis(READ_TIMEOUT));
@@ -175,7 +181,7 @@ final class Connection implements AutoCloseable {
     JsonNode granted = JSON.readTree(answer.startsWith("{") ? answer : "{}");
     readyCountMax = granted.path("max_rdy_count").asInt(READY_COUNT_UNKNOWN);
     messageTimeoutMillis = granted.path("msg_timeout").asLong();
-    takesHeaders = granted.path("headers").asBoolean();
+    supportsHeaders = granted.path("headers").asBoolean();
     encrypt(granted);
     compress(granted);
     authenticate(granted);
@@ -255,20 +261,25 @@ final class Connection implements AutoCloseable {
       super(compressed, new Inflater(true), DEFLATE_BYTES);
     }
 
-    /** Java's implementation always reports available bytes. */
+    /**
+     * Returns 0, because the JDK implementation always claims that bytes are available.
+     */
     @Override
     public int available() {
       return 0;
     }
   }
 
-  /** A class of its own, so that the library is loaded only if snappy is used. */
+  /**
+   * Creates the snappy streams. This is a separate class so that the library is loaded only if
+   * snappy is used.
+   */
   private static final class Snappy {
     private static final String PURE_JAVA = "org.xerial.snappy.purejava";
 
     static {
-      // The library unpacks its native part there, and if it cannot, as in a container whose files
-      // are read-only, it fails for as long as the JVM runs.
+      // The library extracts its native code to this directory. If that fails, as on a read-only
+      // container file system, the library is unusable until the JVM restarts.
       String directory =
           System.getProperty("org.xerial.snappy.tempdir", System.getProperty("java.io.tmpdir"));
       if (System.getProperty(PURE_JAVA) == null && !Files.isWritable(Path.of(directory))) {
@@ -295,18 +306,23 @@ final class Connection implements AutoCloseable {
   private void expectOk(String layer) throws IOException {
     String answer = answer();
     if (!answer.equals("OK")) {
-      throw new IOException("unexpected answer after starting " + layer + ": " + answer);
+      throw new IOException("unexpected response after starting " + layer + ": " + answer);
     }
   }
 
-  /** Sends a command and waits for its answer: for the handshake, and before {@link #run}. */
+  /**
+   * Sends a command and waits for the response. Only for use before {@link #run}, as in the
+   * handshake.
+   */
   String ask(byte[] command) throws IOException {
     out.write(command);
     out.flush();
     return answer();
   }
 
-  /** Reads no byte beyond the answer, because the next may belong to another layer. */
+  /**
+   * Reads one response and nothing beyond it, because the next byte may belong to another layer.
+   */
   private String answer() throws IOException {
     while (true) {
       ByteBuffer header = ByteBuffer.wrap(exactly(FRAME_HEADER));
@@ -314,7 +330,7 @@ final class Connection implements AutoCloseable {
       int type = header.getInt();
       String text = Printable.of(new String(exactly(length), UTF_8));
       if (type == FrameType.ERROR.code()) {
-        throw new RefusedException(text);
+        throw new BrokerRejectedException(text);
       }
       if (!text.equals("_heartbeat_")) {
         return text;
@@ -334,18 +350,18 @@ final class Connection implements AutoCloseable {
 
   private static int checkedSize(int size) throws IOException {
     if (size < Integer.BYTES || size > FRAME_BYTES_MAX) {
-      throw new IOException("the server does not speak NSQ's protocol");
+      throw new IOException("the server does not speak the NSQ protocol");
     }
     return size;
   }
 
-  /** Serves the connection until the broker closes it, or fails with the reason of its end. */
-  void run(User user) throws IOException {
-    writer = Link.daemon("herald-client-write-" + address, () -> write(user));
+  /** Serves the connection until the broker closes it. Throws if the connection fails. */
+  void run(Handler handler) throws IOException {
+    writer = Link.daemon("herald-client-write-" + address, () -> write(handler));
     writer.start();
     wake();
     try {
-      read(user);
+      read(handler);
     } catch (IOException e) {
       throw failure == null ? explained(e) : failure;
     } finally {
@@ -362,9 +378,9 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * Waits for other threads that are writing or reading. Otherwise, they could still take commands
-   * that the next connection should send, and the loss would go unnoticed; or take an old answer
-   * for one of the next connection. The socket is closed, so this takes a moment only.
+   * Waits for other threads to finish reading and writing. Otherwise, they could silently consume
+   * commands meant for the next connection, or mistake an old response for one from that
+   * connection. The wait is short, because the socket is closed.
    */
   private void awaitOthers() {
     writing.lock();
@@ -381,25 +397,25 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  private void read(User user) throws IOException {
+  private void read(Handler handler) throws IOException {
     boolean isOpen = true;
     while (isOpen) {
       reading.lock();
       try {
-        isOpen = readOnce(user);
+        isOpen = readOnce(handler);
       } finally {
         reading.unlock();
       }
-      rest(user);
+      rest(handler);
     }
   }
 
-  /** Pauses for as long as other threads do the reading. */
-  private void rest(User user) {
-    // First, so that a sender either wakes this thread or is noticed by it.
+  /** Parks while other threads do the reading. */
+  private void rest(Handler handler) {
+    // Set this first, so that a sender either wakes this thread or is noticed by it.
     restingReader = Thread.currentThread();
     boolean doOthersRead = true;
-    while (doOthersRead && !isClosed && user.leavesReading()) {
+    while (doOthersRead && !isClosed && handler.leavesReading()) {
       hasOtherRead = false;
       LockSupport.parkNanos(this, REST_NANOS);
       doOthersRead = hasOtherRead || reading.isLocked();
@@ -407,50 +423,50 @@ final class Connection implements AutoCloseable {
     restingReader = null;
   }
 
-  /** Wakes the reader, for a sender that expects an answer but does not read it itself. */
+  /** Wakes the reader for a sender that expects a response but will not read it directly. */
   void wakeReader() {
     LockSupport.unpark(restingReader);
   }
 
   /**
-   * Reads in this thread until something has arrived that it waits for, which saves waking two
-   * threads. Returns at once if another one reads, or this one is just handing an answer over.
+   * Reads on the calling thread until the awaited response arrives, which saves two thread wakeups.
+   * Returns immediately if another thread is reading, or if this thread is dispatching a response.
    */
-  void readUntil(BooleanSupplier hasArrived, User user) {
+  void readUntil(BooleanSupplier hasArrived, Handler handler) {
     if (restingReader == null || reading.isHeldByCurrentThread() || !reading.tryLock()) {
       return;
     }
     try {
       hasOtherRead = true;
-      while (!isClosed && !hasArrived.getAsBoolean() && readOnce(user)) {}
+      while (!isClosed && !hasArrived.getAsBoolean() && readOnce(handler)) {}
     } catch (IOException e) {
       fail(explained(e));
     } catch (RuntimeException | Error e) {
       fail(new IOException(e.toString(), e));
     } finally {
       reading.unlock();
-      if (!user.leavesReading()) {
+      if (!handler.leavesReading()) {
         wakeReader();
       }
     }
   }
 
   /**
-   * Waits for frames and hands them over; returns false at the end. If only little is to be
-   * written, this thread does that, too, when it has read everything: the answers make others send,
-   * and they need not write or wake the writer.
+   * Waits for frames and dispatches them; returns false at end of stream. Responses prompt other
+   * threads to send, so after draining the input, this thread also writes any small pending output.
+   * The senders then need not write or wake the writer.
    */
-  private boolean readOnce(User user) throws IOException {
+  private boolean readOnce(Handler handler) throws IOException {
     if (!receive()) {
       return false;
     }
-    boolean writes = user.hasLittleToWrite() && writing.tryLock();
+    boolean writes = handler.hasLittleToWrite() && writing.tryLock();
     try {
       do {
-        handOver(user);
+        dispatch(handler);
       } while (writes && in.available() > 0 && receive());
-      if (writes && user.hasLittleToWrite()) {
-        writeWaiting(user);
+      if (writes && handler.hasLittleToWrite()) {
+        writeWaiting(handler);
       }
     } finally {
       if (writes) {
@@ -460,18 +476,18 @@ final class Connection implements AutoCloseable {
     return true;
   }
 
-  /** Waits for bytes; returns false at the end. */
+  /** Waits for bytes; returns false at end of stream. */
   private boolean receive() throws IOException {
     int count = in.read(received, receivedBytes, received.length - receivedBytes);
     receivedBytes += Math.max(0, count);
     return count >= 0;
   }
 
-  /** Hands over all complete frames, and makes room for the rest of the last one. */
-  private void handOver(User user) throws IOException {
+  /** Dispatches all complete frames, and frees buffer space for the rest of a partial frame. */
+  private void dispatch(Handler handler) throws IOException {
     ByteBuffer frames = ByteBuffer.wrap(received, 0, receivedBytes);
-    int needed = handOver(frames, user);
-    user.caughtUp();
+    int needed = dispatch(frames, handler);
+    handler.caughtUp();
     receivedBytes = frames.remaining();
     byte[] next =
         needed <= received.length ? received : new byte[Math.max(needed, 2 * received.length)];
@@ -479,9 +495,9 @@ final class Connection implements AutoCloseable {
     received = next;
   }
 
-  /** Hands over complete frames. Returns the size of the incomplete one; 0 if it is unknown. */
-  @SuppressWarnings("ByteBufferBackingArray") // it begins where its array does
-  private int handOver(ByteBuffer frames, User user) throws IOException {
+  /** Dispatches complete frames. Returns the size of the partial frame, or 0 if unknown. */
+  @SuppressWarnings("ByteBufferBackingArray") // the array offset is 0
+  private int dispatch(ByteBuffer frames, Handler handler) throws IOException {
     while (frames.remaining() >= FRAME_HEADER) {
       int at = frames.position();
       int size = checkedSize(frames.getInt(at));
@@ -492,29 +508,29 @@ final class Connection implements AutoCloseable {
       int length = size - Integer.BYTES;
       boolean hasHeaders = type == FrameType.MESSAGE_WITH_HEADERS.code();
       if (type == FrameType.MESSAGE.code() || hasHeaders) {
-        user.delivered(frames.array(), at + FRAME_HEADER, length, hasHeaders);
+        handler.onMessage(frames.array(), at + FRAME_HEADER, length, hasHeaders);
       } else {
-        received(type, new String(frames.array(), at + FRAME_HEADER, length, UTF_8), user);
+        received(type, new String(frames.array(), at + FRAME_HEADER, length, UTF_8), handler);
       }
       frames.position(at + Integer.BYTES + size);
     }
     return 0;
   }
 
-  private void received(int type, String text, User user) throws IOException {
+  private void received(int type, String text, Handler handler) throws IOException {
     if (type == FrameType.ERROR.code()) {
-      user.refused(Printable.of(text));
+      handler.onError(Printable.of(text));
     } else if (text.equals("_heartbeat_")) {
       heartbeatIsDue = true;
       wake();
     } else {
-      user.answered(text);
+      handler.onResponse(text);
     }
   }
 
   /**
-   * Wakes the writer, because there are commands. Cheap if it is awake already, or if another
-   * thread is writing, which checks for more commands afterwards.
+   * Wakes the writer to send pending commands. This is cheap if the writer is already awake or
+   * another thread is writing, since that thread checks for more commands afterward.
    */
   void wake() {
     if (!isWanted.get() && !isWanted.getAndSet(true) && !writing.isLocked()) {
@@ -523,21 +539,24 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * As {@link #wake}, but writes in this thread if no other thread is writing, which saves waking
-   * another one. For little data, because it blocks if the socket has no room.
+   * Like {@link #wake}, but saves a wakeup by writing on the calling thread if no other thread is
+   * writing. Only for small writes, because it blocks when the socket buffer is full.
    */
-  void writeNow(User user) {
+  void writeNow(Handler handler) {
     isWanted.set(true);
-    if (writing.tryLock()) { // else the other thread checks again after its write
+    if (writing.tryLock()) { // otherwise the other thread rechecks after its write
       try {
-        writeWaiting(user);
+        writeWaiting(handler);
       } finally {
         stopWriting();
       }
     }
   }
 
-  /** The writer writes what others have added meanwhile. */
+  /**
+   * Stops writing on this thread, and leaves any commands added in the meantime to the writer
+   * thread.
+   */
   private void stopWriting() {
     writing.unlock();
     if (isWanted.get()) {
@@ -545,12 +564,12 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  private void write(User user) {
+  private void write(Handler handler) {
     while (!isClosed) {
       if (isWanted.get()) {
         writing.lock();
         try {
-          writeWaiting(user);
+          writeWaiting(handler);
         } finally {
           writing.unlock();
         }
@@ -563,15 +582,15 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  private void writeWaiting(User user) {
+  private void writeWaiting(Handler handler) {
     if (isClosed || !isWanted.getAndSet(false)) {
       return;
     }
     try {
       commands.clear();
-      user.fill(commands);
+      handler.fill(commands);
       if (commands.size() == 0 && heartbeatIsDue) {
-        commands.line("NOP\n"); // any other command is an answer, too
+        commands.line("NOP\n"); // any other command also counts as a heartbeat reply
       }
       heartbeatIsDue = false;
       if (commands.size() > 0) {
@@ -614,26 +633,33 @@ final class Connection implements AutoCloseable {
     close();
   }
 
-  /** Writes waiting commands and ends the output; the broker then closes the connection. */
+  /**
+   * Writes the pending commands and shuts down the output; the broker then closes the connection.
+   */
   void end() {
     ends = true;
     LockSupport.unpark(writer);
   }
 
-  /** Closes the socket itself, because closing TLS waits for a write that may hang. */
+  /**
+   * Closes the underlying socket, because closing the TLS socket waits for a write that may hang.
+   */
   @Override
   public void close() {
     isClosed = true;
     try {
       socket.close();
     } catch (IOException e) {
-      // It is of no use any more, and there is nothing else to close.
+      // The socket is unusable anyway, and there is nothing else to close.
     }
     LockSupport.unpark(writer);
     wakeReader();
   }
 
-  /** Looks the host up each time, because its address may change while the client runs. */
+  /**
+   * Resolves the host. The result is not cached, because the address may change while the client
+   * runs.
+   */
   private static InetSocketAddress resolved(String address) throws IOException {
     int colon = address.lastIndexOf(':');
     String host = address.substring(0, colon).replaceAll("[\\[\\]]", "");
@@ -646,7 +672,7 @@ final class Connection implements AutoCloseable {
   }
 
   /**
-   * Checks an address that a user has given.
+   * Validates a user-supplied address.
    *
    * @throws IllegalArgumentException if it is not host:port
    */

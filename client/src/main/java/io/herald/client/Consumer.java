@@ -30,8 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives the messages of a channel from all brokers that have the topic, until it is closed. The
- * program keeps running as long as a consumer is open.
+ * Consumes a channel from all brokers that host the topic. An open consumer keeps the JVM running.
  *
  * <pre>{@code
  * Consumer consumer =
@@ -40,43 +39,43 @@ import org.slf4j.LoggerFactory;
  *         .start(message -> System.out.println(message.text()));
  * }</pre>
  *
- * <p>A message is finished when the handler returns. If it throws, the message is requeued with a
- * delay, and Herald moves it to the dead letters after some attempts. If many messages fail in a
- * row, the consumer slows down until messages succeed again. Delivery is at least once: a lost
- * connection or a timeout can repeat a message.
+ * <p>A message is finished when the handler returns. If the handler throws, the message is requeued
+ * with a delay, and Herald dead-letters it after repeated failures. If many messages fail in a row,
+ * the consumer backs off until messages succeed again. Delivery is at-least-once: a lost connection
+ * or a timeout can cause a redelivery.
  *
- * <p>Threads: one reads and one writes for each broker; {@code handler_threads} run the handler, by
- * default one, so that messages are handled in the order in which they arrive.
+ * <p>Each broker connection has a reader thread and a writer thread. The handler runs on {@code
+ * handler_threads} threads; with the default of one, messages are handled in arrival order.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // what the clock does cannot fail
+@SuppressWarnings("FutureReturnValueIgnored") // the scheduled tasks cannot fail
 public final class Consumer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Consumer.class);
 
-  /** Interval of the timeout checks; the shortest timeout is a second. */
+  /** The interval between timeout checks. The shortest timeout is one second. */
   private static final long TICK_MILLIS = 200;
 
-  /** Characters that a broker gets of an exception. */
-  private static final int WHY_MAX = 500;
+  /** The maximum number of characters of an exception that are sent to the broker. */
+  private static final int REASON_CHARS_MAX = 500;
 
-  /** Time for closing a connection after its last message is answered. */
-  private static final long GOODBYE_NANOS = Duration.ofSeconds(5).toNanos();
+  /** The time allowed for closing a connection after its last message is acknowledged. */
+  private static final long DISCONNECT_NANOS = Duration.ofSeconds(5).toNanos();
 
   private final String topic;
   private final String channel;
   private final ClientSettings settings;
   private final ClientListener listener;
-  private final MessageHandler handler; // either this
-  private final BatchHandler batchHandler; // or that
+  private final MessageHandler handler; // null for batch consumers
+  private final BatchHandler batchHandler; // null otherwise
   private final Tracing tracing;
   private final Discovery discovery;
   private final List<Thread> handlers = new ArrayList<>();
-  private final Optional<Executor> executor; // runs the handler instead
+  private final Optional<Executor> executor; // if set, runs the handler
   private final ThreadLocal<Boolean> isHandling = ThreadLocal.withInitial(() -> false);
   private final ScheduledExecutorService clock =
       Executors.newSingleThreadScheduledExecutor(
           task -> Link.daemon("herald-consumer-clock", task));
 
-  private final DeadLetters deadLetters; // for brokers without dead letters of their own
+  private final DeadLetters deadLetters; // for brokers without dead-letter support
   private final LongAdder received = new LongAdder();
   private final LongAdder finished = new LongAdder();
   private final LongAdder requeued = new LongAdder();
@@ -87,15 +86,15 @@ public final class Consumer implements AutoCloseable {
   private final ReadyCounts readyCounts;
   private final Backoff backoff;
   private int maxInFlight;
-  private volatile boolean isFailing; // successes count
+  private volatile boolean isFailing; // while set, successes update the backoff
   private volatile boolean isClosing;
   private volatile boolean hasFailedBatch; // redelivered messages are handled one by one
-  private volatile Throwable lastFailure; // whose stack trace has been logged
+  private volatile Throwable lastFailure; // its stack trace has already been logged
 
-  /** Messages that no handler has taken yet; guarded by itself. */
+  /** Messages waiting for a handler. Guarded by its own monitor. */
   private final ArrayDeque<Message> waiting = new ArrayDeque<>();
 
-  private volatile boolean isClosed; // handlers end
+  private volatile boolean isClosed; // stops the handler threads
 
   private Consumer(Builder builder, MessageHandler handler, BatchHandler batchHandler) {
     this.topic = builder.topic;
@@ -123,7 +122,7 @@ public final class Consumer implements AutoCloseable {
       thread.start();
     }
     every(TICK_MILLIS, this::tick);
-    every(Math.max(1, settings.millis(RDY_REDISTRIBUTE_INTERVAL)), this::divide);
+    every(Math.max(1, settings.millis(RDY_REDISTRIBUTE_INTERVAL)), this::redistribute);
     builder.brokers.forEach(address -> subscribe(address, true));
     this.discovery =
         builder.lookups.isEmpty()
@@ -137,9 +136,9 @@ public final class Consumer implements AutoCloseable {
   }
 
   /**
-   * A consumer of a channel, which is created if it does not exist.
+   * Returns a builder for a consumer of the given channel, which is created if it does not exist.
    *
-   * @throws IllegalArgumentException if a name breaks the rules
+   * @throws IllegalArgumentException if a name is invalid
    */
   public static Builder of(String topic, String channel) {
     return new Builder(new TopicName(topic).value(), new ChannelName(channel).value());
@@ -160,7 +159,7 @@ public final class Consumer implements AutoCloseable {
       this.channel = channel;
     }
 
-    /** Finds brokers with these lookups: host:port of nsqlookupds or Herald nodes, or URLs. */
+    /** Discovers brokers through these lookups: host:port or URLs of nsqlookupd or Herald nodes. */
     public Builder lookup(String... addresses) {
       for (String address : addresses) {
         lookups.add(Lookup.checkedAddress(address));
@@ -168,7 +167,7 @@ public final class Consumer implements AutoCloseable {
       return this;
     }
 
-    /** Connects to these brokers: host:port of nsqds or Herald nodes. */
+    /** Connects to these brokers: host:port of nsqd or Herald nodes. */
     public Builder brokers(String... addresses) {
       for (String address : addresses) {
         brokers.add(Connection.checkedAddress(address));
@@ -182,24 +181,27 @@ public final class Consumer implements AutoCloseable {
       return this;
     }
 
-    /** Sets the listener for connections and for messages that fail {@code max_attempts} times. */
-    public Builder listener(ClientListener hears) {
-      listener = hears;
+    /**
+     * Sets the listener for connection events and for messages that fail {@code max_attempts}
+     * times.
+     */
+    public Builder listener(ClientListener newListener) {
+      listener = newListener;
       return this;
     }
 
     /**
-     * Starts to consume.
+     * Starts consuming.
      *
-     * @throws IllegalArgumentException if settings contradict each other
+     * @throws IllegalArgumentException if the settings conflict
      */
     public Consumer start(MessageHandler handler) {
       return start(handler, null);
     }
 
     /**
-     * Starts to consume for a stream: with a single thread, regardless of the settings, and without
-     * spans, because the handler waits for those who do the work.
+     * Starts consuming for a stream. Always uses a single thread and creates no spans, because the
+     * handler only waits for downstream stages to do the work.
      */
     Consumer startStream(MessageHandler handler) {
       isStream = true;
@@ -207,36 +209,39 @@ public final class Consumer implements AutoCloseable {
       return start(handler);
     }
 
-    /** Starts to consume in batches of all waiting messages, up to {@code max_in_flight}. */
+    /**
+     * Starts consuming in batches. Each batch contains all buffered messages, up to {@code
+     * max_in_flight}.
+     */
     public Consumer startBatches(BatchHandler handler) {
       return start(null, handler);
     }
 
     private Consumer start(MessageHandler handler, BatchHandler batchHandler) {
       if (brokers.isEmpty() && lookups.isEmpty()) {
-        throw new IllegalArgumentException("no brokers and no lookups given");
+        throw new IllegalArgumentException("at least one broker or lookup address is required");
       }
       return new Consumer(this, handler, batchHandler);
     }
   }
 
-  /** Statistics since the start. */
+  /** Returns statistics since the consumer started. */
   public Stats stats() {
     List<Session> open = sessions();
-    int held = open.stream().mapToInt(Session::held).sum();
-    return new Stats(received.sum(), finished.sum(), requeued.sum(), held, open.size());
+    int inFlight = open.stream().mapToInt(Session::inFlight).sum();
+    return new Stats(received.sum(), finished.sum(), requeued.sum(), inFlight, open.size());
   }
 
   private synchronized List<Session> sessions() {
     return List.copyOf(sessions);
   }
 
-  /** Changes {@code max_in_flight} while it runs; 0 = pause. */
+  /** Changes {@code max_in_flight} at runtime; 0 pauses the consumer. */
   public void maxInFlight(int count) {
     synchronized (this) {
       maxInFlight = count;
     }
-    divide();
+    redistribute();
   }
 
   // Brokers
@@ -256,7 +261,10 @@ public final class Consumer implements AutoCloseable {
     addresses.forEach(address -> subscribe(address, false));
   }
 
-  /** Stops reconnecting to brokers that no lookup lists any more; open connections stay. */
+  /**
+   * Stops reconnecting to brokers that are no longer listed by any lookup. Existing connections
+   * stay open.
+   */
   private synchronized void forgetAllBut(Set<String> addresses) {
     for (Subscription subscription : subscriptions.values()) {
       if (!subscription.isFixed
@@ -274,22 +282,22 @@ public final class Consumer implements AutoCloseable {
     private volatile boolean isConnected;
     private Session session; // used by the link's thread only
 
-    /** {@code isFixed}: given by the user, and not by a lookup. */
+    /** {@code isFixed}: configured by the user rather than discovered through a lookup. */
     Subscription(String address, boolean isFixed) {
       super(address, settings);
       this.isFixed = isFixed;
     }
 
     @Override
-    Connection.User opened(Connection opened) throws IOException {
-      if (!settings.value(HEADER_FILTER).isEmpty() && !opened.takesHeaders()) {
-        throw new IOException("the broker knows no headers, but header_filter is set");
+    Connection.Handler opened(Connection opened) throws IOException {
+      if (!settings.value(HEADER_FILTER).isEmpty() && !opened.supportsHeaders()) {
+        throw new IOException("the broker does not support headers, but header_filter is set");
       }
       opened.ask(CommandEncoder.line("SUB", topic, channel));
       session = new Session(opened, address());
       synchronized (Consumer.this) {
-        if (isStopped()) { // by a lookup, while this was connecting
-          throw new IOException("no longer wanted");
+        if (isStopped()) { // stopped by a lookup result while connecting
+          throw new IOException("the connection is no longer needed");
         }
         sessions.add(session);
         isConnected = true;
@@ -297,7 +305,7 @@ public final class Consumer implements AutoCloseable {
       worked();
       LOG.info("{}/{}: consuming from {}", topic, channel, address());
       notifyListener(LOG, () -> listener.connected(address()));
-      divide();
+      redistribute();
       return session;
     }
 
@@ -314,7 +322,7 @@ public final class Consumer implements AutoCloseable {
           waiting.removeIf(message -> !message.isAwaited());
         }
         session = null;
-        divide();
+        redistribute();
       }
       if (!isClosing) {
         logLoss(LOG, topic + "/" + channel + ": ", reason);
@@ -330,7 +338,7 @@ public final class Consumer implements AutoCloseable {
    * Redistributes the ready counts. Decreases are sent first, so that the sum stays within the
    * limit.
    */
-  private synchronized void divide() {
+  private synchronized void redistribute() {
     long now = System.nanoTime();
     readyCounts.divide(
         sessions.stream().map(session -> session.share).toList(),
@@ -349,8 +357,8 @@ public final class Consumer implements AutoCloseable {
     }
   }
 
-  /** A subscribed connection and its messages in flight. */
-  final class Session implements Connection.User, Message.Holder {
+  /** A subscribed connection and its in-flight messages. */
+  final class Session implements Connection.Handler, Message.Holder {
     private final Connection connection;
     private final String address;
     private final ReadyCounts.Share share;
@@ -362,7 +370,7 @@ public final class Consumer implements AutoCloseable {
     private final CommandBuffer commands = new CommandBuffer();
     private Message oldest;
     private Message newest;
-    private int held;
+    private int inFlight;
     private volatile boolean hasEnded;
 
     private Session(Connection connection, String address) {
@@ -411,18 +419,18 @@ public final class Consumer implements AutoCloseable {
     }
 
     @Override
-    public void answered(String answer) {
+    public void onResponse(String answer) {
       LOG.debug("{}/{}: {} sent {}", topic, channel, address, Printable.of(answer)); // CLOSE_WAIT
     }
 
-    /** Needs no action: after a fatal error, the broker closes the connection. */
+    /** Only logs the error, because the broker closes the connection after a fatal one. */
     @Override
-    public void refused(String error) {
+    public void onError(String error) {
       LOG.info("{}/{}: {} sent the error {}", topic, channel, address, error);
     }
 
     @Override
-    public void delivered(byte[] bytes, int from, int length, boolean hasHeaders) {
+    public void onMessage(byte[] bytes, int from, int length, boolean hasHeaders) {
       arrived.add(new Message(this, bytes, from, length, hasHeaders));
     }
 
@@ -439,7 +447,7 @@ public final class Consumer implements AutoCloseable {
           message.touchedAt = now;
           append(message);
         }
-        held += arrived.size();
+        inFlight += arrived.size();
       }
       received.add(arrived.size());
       synchronized (waiting) {
@@ -450,8 +458,9 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Whether this is a redelivery of a message that this consumer still holds: TOUCH helps only up
-     * to the broker's max-msg-timeout. The answer to the first delivery also settles this one.
+     * Whether this is a redelivery of a message that the consumer still holds, which happens
+     * because TOUCH only works up to the broker's max-msg-timeout. Acknowledging the first delivery
+     * also settles this one.
      */
     private boolean isHeld(Message message, long now) {
       for (Message each = oldest; each != null; each = each.newer) {
@@ -489,28 +498,28 @@ public final class Consumer implements AutoCloseable {
       }
     }
 
-    /** Whether the connection has ended; then the broker redelivers its messages. */
+    /** Whether the connection has closed, in which case the broker redelivers its messages. */
     @Override
     public boolean hasEnded() {
       return hasEnded;
     }
 
-    private boolean take(Message message, Message.Answer answer) {
-      if (hasEnded || message.answer != Message.Answer.NONE) {
+    private boolean take(Message message, Message.Outcome answer) {
+      if (hasEnded || message.outcome != Message.Outcome.NONE) {
         return false;
       }
-      message.answer = answer;
+      message.outcome = answer;
       remove(message);
-      held--;
+      inFlight--;
       return true;
     }
 
     @Override
     public boolean finish(Message message) {
-      return finish(message, Message.Answer.FINISHED, true);
+      return finish(message, Message.Outcome.FINISHED, true);
     }
 
-    private boolean finish(Message message, Message.Answer answer, boolean hasSucceeded) {
+    private boolean finish(Message message, Message.Outcome answer, boolean hasSucceeded) {
       synchronized (this) {
         if (!take(message, answer)) {
           return false;
@@ -524,10 +533,10 @@ public final class Consumer implements AutoCloseable {
 
     @Override
     public boolean requeue(Message message, Duration delay, boolean backsOff) {
-      return requeue(message, Message.Answer.REQUEUED, delay, backsOff, "");
+      return requeue(message, Message.Outcome.REQUEUED, delay, backsOff, "");
     }
 
-    /** Requeues a message because of what its handler has thrown, or gives it up. */
+    /** Requeues or dead-letters a message whose handler threw an exception. */
     @Override
     public void failed(Message message, Throwable thrown, boolean isLogged) {
       if (!isLogged) {
@@ -536,13 +545,13 @@ public final class Consumer implements AutoCloseable {
       Throwable failure = Message.causeOf(thrown);
       int attemptsMax = settings.value(MAX_ATTEMPTS);
       if (failure instanceof NotRetryableException) {
-        Consumer.this.giveUp(message, String.valueOf(failure.getMessage()), false);
+        Consumer.this.deadLetter(message, String.valueOf(failure.getMessage()), false);
       } else if (attemptsMax > 0 && message.attempts() >= attemptsMax) {
-        Consumer.this.giveUp(message, failure.toString(), true);
+        Consumer.this.deadLetter(message, failure.toString(), true);
       } else {
         requeue(
             message,
-            Message.Answer.REQUEUED,
+            Message.Outcome.REQUEUED,
             delayAfter(message.attempts()),
             true,
             option("why", failure.toString()));
@@ -550,35 +559,35 @@ public final class Consumer implements AutoCloseable {
     }
 
     @Override
-    public void giveUp(Message message, String why, boolean backsOff) {
-      if (connection.keepsDeadLetters()) {
+    public void deadLetter(Message message, String why, boolean backsOff) {
+      if (connection.supportsDeadLetters()) {
         String option = option("dead", why);
-        requeue(message, Message.Answer.GIVEN_UP, Duration.ZERO, backsOff, option);
+        requeue(message, Message.Outcome.DEAD_LETTERED, Duration.ZERO, backsOff, option);
         return;
       }
-      message.answerLater();
+      message.finishLater();
       deadLetters
           .keep(message, why)
           .whenComplete(
               (done, failure) -> {
                 if (failure == null) {
-                  finish(message, Message.Answer.GIVEN_UP, !backsOff);
+                  finish(message, Message.Outcome.DEAD_LETTERED, !backsOff);
                 } else {
                   requeue(message, delayAfter(message.attempts()), backsOff);
                 }
               });
     }
 
-    /** An option of REQ, which only Herald gets. */
+    /** Formats a REQ option, which is sent only to Herald brokers. */
     private String option(String name, String why) {
-      String text = why.substring(0, Math.min(WHY_MAX, why.length()));
-      return connection.keepsDeadLetters()
+      String text = why.substring(0, Math.min(REASON_CHARS_MAX, why.length()));
+      return connection.supportsDeadLetters()
           ? " " + name + "=" + URLEncoder.encode(text, StandardCharsets.UTF_8)
           : "";
     }
 
     private boolean requeue(
-        Message message, Message.Answer answer, Duration delay, boolean backsOff, String option) {
+        Message message, Message.Outcome answer, Duration delay, boolean backsOff, String option) {
       synchronized (this) {
         if (!take(message, answer)) {
           return false;
@@ -586,7 +595,7 @@ public final class Consumer implements AutoCloseable {
         commands.req(message.idHead, message.idTail, Math.max(0, delay.toMillis()), option);
       }
       requeued.increment();
-      if (backsOff) { // what comes again at once counts each time
+      if (backsOff) { // an immediate redelivery counts as a new failure
         boolean isSoon = delay.isNegative() || delay.isZero();
         afterAnswer(isSoon ? message.id() + " " + message.attempts() : message.id());
       } else {
@@ -596,8 +605,8 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Updates the backoff after an answer; {@code failed}: the message if that was a failure, else
-     * empty.
+     * Updates the backoff after a FIN or REQ. {@code failed} identifies the failed message, and is
+     * empty on success.
      */
     private void afterAnswer(String failed) {
       connection.wake();
@@ -613,7 +622,7 @@ public final class Consumer implements AutoCloseable {
 
     @Override
     public synchronized boolean touch(Message message) {
-      if (hasEnded || message.answer != Message.Answer.NONE) {
+      if (hasEnded || message.outcome != Message.Outcome.NONE) {
         return false;
       }
       message.touchedAt = System.nanoTime();
@@ -624,7 +633,7 @@ public final class Consumer implements AutoCloseable {
       return true;
     }
 
-    /** Touches messages that were not answered for a while, so that they do not time out. */
+    /** Touches messages that have been in flight for a while, to keep them from timing out. */
     private synchronized void touchOld(long now) {
       while (touchAfterNanos > 0 && oldest != null && now - oldest.touchedAt > touchAfterNanos) {
         touch(oldest);
@@ -638,13 +647,13 @@ public final class Consumer implements AutoCloseable {
       return delay.compareTo(longest) < 0 ? delay : longest;
     }
 
-    private synchronized int held() {
-      return held;
+    private synchronized int inFlight() {
+      return inFlight;
     }
 
     private synchronized void over() {
       hasEnded = true;
-      held = 0;
+      inFlight = 0;
       oldest = null;
       newest = null;
     }
@@ -657,7 +666,8 @@ public final class Consumer implements AutoCloseable {
     while (take(taken)) {
       try {
         handleAll(taken);
-      } catch (RuntimeException | Error e) { // such as no memory to log what a handler has thrown
+      } catch (RuntimeException
+          | Error e) { // e.g. out of memory while logging a handler's exception
         taken.forEach(Message::requeue);
       }
     }
@@ -673,7 +683,7 @@ public final class Consumer implements AutoCloseable {
       return;
     }
     taken.removeIf(message -> !isWanted(message));
-    if (hasFailedBatch) { // so that one message does not fail all the others again
+    if (hasFailedBatch) { // keep one bad message from failing the batch again
       taken.stream().filter(message -> message.attempts() > 1).map(List::of).forEach(this::run);
       taken.removeIf(message -> message.attempts() > 1);
     }
@@ -686,7 +696,7 @@ public final class Consumer implements AutoCloseable {
     run(batch, () -> handle(batch));
   }
 
-  /** Handles messages on this thread, or on the program's executor. */
+  /** Handles messages on this thread, or on the application's executor. */
   private void run(List<Message> messages, Runnable work) {
     if (executor.isEmpty()) {
       work.run();
@@ -695,7 +705,7 @@ public final class Consumer implements AutoCloseable {
     try {
       executor.get().execute(() -> runOnExecutor(messages, work));
     } catch (RejectedExecutionException e) {
-      LOG.warn("{}/{}: the executor takes no more work; requeueing", topic, channel, e);
+      LOG.warn("{}/{}: the executor rejected the task; requeueing", topic, channel, e);
       messages.forEach(Message::requeue);
     }
   }
@@ -713,7 +723,7 @@ public final class Consumer implements AutoCloseable {
     }
   }
 
-  /** Skips the message if its connection ended while earlier messages were handled. */
+  /** Skips the message if its connection closed while earlier messages were being handled. */
   private void handleIfWanted(Message message) {
     if (isWanted(message)) {
       handle(message);
@@ -721,10 +731,10 @@ public final class Consumer implements AutoCloseable {
   }
 
   private boolean isWanted(Message message) {
-    return !isClosed && message.isAwaited() && !isGivenUp(message);
+    return !isClosed && message.isAwaited() && !deadLetterIfExhausted(message);
   }
 
-  /** Waits for messages and moves them to {@code taken}; false at the end. */
+  /** Waits for messages and moves them to {@code taken}; returns false on shutdown. */
   private boolean take(List<Message> taken) {
     taken.clear();
     synchronized (waiting) {
@@ -739,7 +749,7 @@ public final class Consumer implements AutoCloseable {
         return false;
       }
       if (batchHandler == null && handlers.size() > 1) {
-        taken.add(waiting.remove()); // the others are for the other threads
+        taken.add(waiting.remove()); // leave the rest to the other threads
       } else {
         taken.addAll(waiting);
         waiting.clear();
@@ -748,28 +758,28 @@ public final class Consumer implements AutoCloseable {
     return true;
   }
 
-  /** Gives up messages that timed out unanswered. */
-  private boolean isGivenUp(Message message) {
+  /** Dead-letters messages that used up their attempts by timing out. */
+  private boolean deadLetterIfExhausted(Message message) {
     int attemptsMax = settings.value(MAX_ATTEMPTS);
     if (attemptsMax == 0 || message.attempts() <= attemptsMax) {
       return false;
     }
-    giveUp(message, "not finished in " + attemptsMax + " deliveries", true);
+    deadLetter(message, "not finished in " + attemptsMax + " deliveries", true);
     return true;
   }
 
-  private void giveUp(Message message, String why, boolean backsOff) {
+  private void deadLetter(Message message, String why, boolean backsOff) {
     LOG.warn(
-        "{}/{}: moving message {} to the dead letters after attempt {}",
+        "{}/{}: dead-lettering message {} after attempt {}",
         topic,
         channel,
         message.id(),
         message.attempts());
     try {
-      listener.givenUp(message);
+      listener.deadLettered(message);
     } catch (RuntimeException | Error e) {
       LOG.warn(
-          "{}/{}: the givenUp listener threw an exception for message {}; requeueing it",
+          "{}/{}: the dead-letter listener threw an exception for message {};" + " requeueing it",
           topic,
           channel,
           message.id(),
@@ -777,7 +787,7 @@ public final class Consumer implements AutoCloseable {
       message.requeue();
       return;
     }
-    message.giveUp(why, backsOff);
+    message.deadLetter(why, backsOff);
   }
 
   private void handle(Message message) {
@@ -788,19 +798,19 @@ public final class Consumer implements AutoCloseable {
             try {
               handler.handle(message);
             } catch (Exception | Error e) {
-              logFailure(nameOf(message), e); // here, because the log may add the trace
+              logFailure(nameOf(message), e); // log here, where the trace context is still set
               throw e;
             }
             return null;
           });
     } catch (Exception | Error e) {
-      if (e != lastFailure) { // by the tracing
+      if (e != lastFailure) { // thrown by the tracing code
         logFailure(nameOf(message), e);
       }
-      message.failed(e); // also after answerLater(): the handler may not have passed it on
+      message.failed(e); // even after finishLater(): the handler may not have handed it off
       return;
     }
-    if (!message.isAnsweredLater()) {
+    if (!message.isFinishedLater()) {
       message.finish();
     }
   }
@@ -845,10 +855,10 @@ public final class Consumer implements AutoCloseable {
       }
       return;
     }
-    messages.stream().filter(message -> !message.isAnsweredLater()).forEach(Message::finish);
+    messages.stream().filter(message -> !message.isFinishedLater()).forEach(Message::finish);
   }
 
-  /** Slows down if many messages fail in a row, and speeds up again after successes. */
+  /** Backs off if many messages fail in a row, and recovers after successes. */
   private void adjust(String failed) {
     synchronized (this) {
       long pause = failed.isEmpty() ? backoff.succeeded() : backoff.failed(failed);
@@ -865,28 +875,28 @@ public final class Consumer implements AutoCloseable {
         clock.schedule(this::resume, pause, TimeUnit.NANOSECONDS);
       }
     }
-    divide();
+    redistribute();
   }
 
   private void resume() {
     synchronized (this) {
       backoff.resume();
     }
-    divide();
+    redistribute();
   }
 
-  // The end
+  // Shutdown
 
   /**
-   * Stops receiving, and waits up to {@code close_timeout} until all messages in flight are
-   * answered. The broker redelivers the others. If a handler calls this, it returns at once.
+   * Stops receiving and waits up to {@code close_timeout} for in-flight messages to be finished or
+   * requeued. The broker redelivers any that remain. Returns immediately if called from a handler.
    */
   @Override
   public void close() {
     close(settings.value(CLOSE_TIMEOUT));
   }
 
-  /** The same, but waits no longer than {@code limit}. */
+  /** Like {@link #close()}, but waits at most {@code limit}. */
   public void close(Duration limit) {
     if (isHandling.get() || handlers.contains(Thread.currentThread())) {
       new Thread(() -> finish(limit), "herald-consumer-close").start();
@@ -912,12 +922,12 @@ public final class Consumer implements AutoCloseable {
     try {
       awaitAnswers(System.nanoTime() + limit.toNanos());
       sessions().forEach(session -> session.connection.end());
-      long deadline = System.nanoTime() + GOODBYE_NANOS;
+      long deadline = System.nanoTime() + DISCONNECT_NANOS;
       for (Link link : links) {
         link.awaitEnd(deadline - System.nanoTime());
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the caller wants to close at once
+      Thread.currentThread().interrupt(); // the caller wants to close immediately
     } finally {
       links.forEach(Link::cut);
       clock.shutdownNow();
@@ -927,12 +937,11 @@ public final class Consumer implements AutoCloseable {
   }
 
   private synchronized void awaitAnswers(long deadline) throws InterruptedException {
-    while (sessions.stream().anyMatch(session -> session.held() > 0)) {
+    while (sessions.stream().anyMatch(session -> session.inFlight() > 0)) {
       long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
       if (left <= 0) {
         LOG.warn(
-            "{}/{}: closed before all messages in flight were answered; the broker will redeliver"
-                + " them",
+            "{}/{}: closed with messages still in flight; the broker will redeliver them",
             topic,
             channel);
         return;
@@ -949,19 +958,19 @@ public final class Consumer implements AutoCloseable {
     }
     for (Thread thread : handlers) {
       if (thread != Thread.currentThread()) {
-        thread.interrupt(); // one that still works has had its time
+        thread.interrupt(); // the close timeout has expired for any running handler
       }
     }
   }
 
   /**
-   * Statistics of a consumer since its start.
+   * Consumer statistics since startup.
    *
-   * @param received messages, repeats included
-   * @param finished messages
-   * @param requeued messages, or moved to the dead letters
-   * @param held messages in flight
+   * @param received messages received, including redeliveries
+   * @param finished messages finished
+   * @param requeued messages requeued or dead-lettered
+   * @param inFlight messages in flight
    * @param connections open connections
    */
-  public record Stats(long received, long finished, long requeued, int held, int connections) {}
+  public record Stats(long received, long finished, long requeued, int inFlight, int connections) {}
 }

@@ -13,18 +13,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Publishes dead letters for brokers that have no dead letters of their own, such as nsqd: to the
- * topic that Herald would use, at the broker that the message came from.
+ * Publishes dead letters on behalf of brokers without dead-letter support, such as nsqd. They go to
+ * the topic that Herald would use, on the broker that delivered the message.
  */
 final class DeadLetters implements AutoCloseable {
   private final ClientSettings settings;
-  private final Map<String, Producer> producers = new HashMap<>(); // by address, as needed
+  private final Map<String, Producer> producers = new HashMap<>(); // by address, created lazily
 
   DeadLetters(ClientSettings settings) {
     this.settings = settings;
   }
 
-  /** Completes when the broker has stored the letter. */
+  /** Completes when the broker has stored the dead letter. */
   CompletionStage<?> keep(Message message, String reason) {
     TopicName topic = new TopicName(message.topic());
     ChannelName channel = new ChannelName(message.channel());
@@ -39,13 +39,13 @@ final class DeadLetters implements AutoCloseable {
             reason,
             Instant.now(),
             message.body(),
-            DeadLetterTopic.isDefault(topic)); // nsqd does not say who has published it
+            DeadLetterTopic.isDefault(topic)); // nsqd does not report the publisher
     Producer producer = producer(message.broker());
     return producer
         .send(target, letter.toJson())
-        .exceptionallyCompose( // it may be larger than brokers allow
+        .exceptionallyCompose( // it may exceed the broker's size limit
             failure ->
-                failure instanceof RefusedException
+                failure instanceof BrokerRejectedException
                     ? producer.send(target, message.body())
                     : CompletableFuture.failedStage(failure));
   }

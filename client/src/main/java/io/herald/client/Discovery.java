@@ -19,51 +19,54 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the lookups for brokers, on its own thread. While no broker is known, it asks more often,
- * so that a new topic is found quickly.
+ * Polls the lookups for brokers on a dedicated thread. It polls more often while no broker is
+ * known, to find new topics quickly.
  */
 final class Discovery {
   private static final Logger LOG = LoggerFactory.getLogger(Discovery.class);
   private static final Duration SOON = Duration.ofSeconds(1);
 
-  interface Question {
+  interface Query {
     Set<String> ask(Lookup lookup) throws IOException;
   }
 
   interface Listener {
     /**
-     * The brokers that were found, as host:port.
+     * Called with the discovered brokers, as host:port.
      *
-     * @param isComplete whether all lookups have answered; if not, others may exist
+     * @param isComplete whether all lookups responded; if not, there may be more brokers
      */
     void found(Set<String> addresses, boolean isComplete);
   }
 
   private final List<Lookup> lookups;
-  private final Question question;
+  private final Query query;
   private final ClientSettings settings;
   private final Listener listener;
   private final Map<Lookup, String> problems = new ConcurrentHashMap<>(); // as last logged
   private final Semaphore isWanted = new Semaphore(0);
   private final CountDownLatch stopped = new CountDownLatch(1);
 
-  /** {@code addresses}: of nsqlookupds or Herald nodes: host:port, or a URL. */
-  Discovery(List<String> addresses, Question question, ClientSettings settings, Listener listener) {
+  /**
+   * Creates an instance that polls {@code addresses}, each of which is the host:port or URL of
+   * an nsqlookupd or Herald node.
+   */
+  Discovery(List<String> addresses, Query query, ClientSettings settings, Listener listener) {
     this.lookups = addresses.stream().map(address -> new Lookup(address, settings)).toList();
-    this.question = question;
+    this.query = query;
     this.settings = settings;
     this.listener = listener;
     Link.daemon("herald-client-lookup", this::run).start();
   }
 
-  /** Asks the lookups again after a connection was lost, at most once a second. */
+  /** Polls the lookups again after a lost connection, at most once a second. */
   void recheck() {
     if (isWanted.availablePermits() == 0) {
       isWanted.release();
     }
   }
 
-  /** The reason why no broker is known. */
+  /** Explains why no broker is known. */
   String problem() {
     return problems.isEmpty()
         ? "no lookup lists a broker"
@@ -112,7 +115,7 @@ final class Discovery {
     boolean isComplete = true;
     for (Lookup lookup : lookups) {
       try {
-        addresses.addAll(question.ask(lookup));
+        addresses.addAll(query.ask(lookup));
         if (problems.remove(lookup) != null) {
           LOG.info("lookup {} is reachable again", lookup);
         }

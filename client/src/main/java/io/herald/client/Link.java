@@ -12,8 +12,8 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 
 /**
- * Maintains the connection to one broker, on its own thread. Reconnects after a pause, which grows
- * while connections fail.
+ * Maintains the connection to one broker on a dedicated thread, and reconnects with increasing
+ * backoff.
  */
 abstract class Link {
   private static final long FIRST_PAUSE_NANOS = Duration.ofMillis(100).toNanos();
@@ -26,26 +26,28 @@ abstract class Link {
   private volatile boolean hasWorked;
   private volatile String lastReason = "";
   private CompletableFuture<Void> notified =
-      CompletableFuture.completedFuture(null); // by this thread
+      CompletableFuture.completedFuture(null); // set by this thread
 
   Link(String address, ClientSettings settings) {
     this.address = address;
     this.settings = settings;
   }
 
-  /** Called after the handshake; returns the connection's user. */
-  abstract Connection.User opened(Connection opened) throws IOException;
+  /**
+   * Called after the handshake; returns the handler for the connection.
+   */
+  abstract Connection.Handler opened(Connection opened) throws IOException;
 
-  /** Called when a connection has ended or could not be opened: once for each attempt. */
+  /** Called once per attempt, when the connection closes or cannot be opened. */
   abstract void lost(IOException reason);
 
-  /** Marks the connection as useful, so that the next attempt follows soon. */
+  /** Marks the connection as working, which resets the reconnect backoff. */
   final void worked() {
     hasWorked = true;
     lastReason = "";
   }
 
-  /** Logs why the connection was lost, but not the same reason at each attempt. */
+  /** Logs why the connection was lost, unless the reason is the same as last time. */
   final void logLoss(Logger log, String subject, IOException reason) {
     String text = String.valueOf(reason.getMessage());
     if (text.equals(lastReason)) {
@@ -56,15 +58,15 @@ abstract class Link {
     lastReason = text;
   }
 
-  /** The broker's address and its last problem; empty if the connection has worked since. */
+  /** The broker's address and last error; empty if the connection has recovered. */
   final String problem() {
     String reason = lastReason;
     return reason.isEmpty() ? "" : address + ": " + reason;
   }
 
   /**
-   * Calls the listener, one event after the other, in a thread of its own: it may block, and wait
-   * for what this link has to receive.
+   * Calls the listener sequentially on a separate thread, because the listener may block waiting
+   * for data from this link.
    */
   final void notifyListener(Logger log, Runnable event) {
     notified =
@@ -83,12 +85,12 @@ abstract class Link {
     return address;
   }
 
-  /** Starts to connect; call it once. */
+  /** Starts connecting. Call this only once. */
   final void start() {
     daemon("herald-client-link-" + address, this::run).start();
   }
 
-  /** A thread that does not keep the program running. */
+  /** Creates a daemon thread. */
   static Thread daemon(String name, Runnable code) {
     Thread thread = new Thread(code, name);
     thread.setDaemon(true);
@@ -111,29 +113,29 @@ abstract class Link {
     try (Connection opened = Connection.open(address, settings)) {
       connection = opened;
       if (isStopped()) {
-        return new EOFException("no longer wanted");
+        return new EOFException("the connection is no longer needed");
       }
       opened.run(opened(opened));
       return new EOFException("the broker closed the connection");
     } catch (IOException e) {
       return e;
-    } catch (RuntimeException | Error e) { // such as a snappy library that is not for this machine
+    } catch (RuntimeException | Error e) { // e.g. a snappy library built for another platform
       return new IOException(e.toString(), e);
     } finally {
       connection = null;
     }
   }
 
-  /** Waits, unless the link is stopped meanwhile. */
+  /** Sleeps, returning early if the link is stopped. */
   private void rest(long nanos) {
     try {
       var unused = stopped.await(nanos, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
-      stop(); // an interrupt ends this thread
+      stop(); // an interrupt stops this thread
     }
   }
 
-  /** Stops reconnecting. An open connection stays until {@link #cut}. */
+  /** Stops reconnecting. An existing connection stays open until {@link #cut}. */
   final void stop() {
     stopped.countDown();
   }
@@ -142,7 +144,7 @@ abstract class Link {
     return stopped.getCount() == 0;
   }
 
-  /** Stops reconnecting and closes the connection at once. */
+  /** Stops reconnecting and closes the connection immediately. */
   final void cut() {
     stop();
     Connection open = connection;
@@ -158,7 +160,7 @@ abstract class Link {
     }
   }
 
-  /** Waits for the end of the connection after {@link #stop}; false if it takes too long. */
+  /** Waits for the connection to close after {@link #stop}; returns false on timeout. */
   final boolean awaitEnd(long nanos) throws InterruptedException {
     return ended.await(nanos, TimeUnit.NANOSECONDS);
   }

@@ -27,20 +27,20 @@ import java.util.regex.Pattern;
 import javax.net.ssl.HttpsURLConnection;
 
 /**
- * Asks one nsqlookupd or Herald node which topics and brokers there are (nsqlookupd, HTTP). With an
- * {@code https://} address, the settings for TLS apply, whether {@code tls_v1} is set or not.
+ * Queries one nsqlookupd or Herald node for topics and brokers, using the nsqlookupd HTTP API. The
+ * TLS settings apply to {@code https://} addresses regardless of {@code tls_v1}.
  */
 public final class Lookup {
   private static final JsonMapper JSON = JsonMapper.builder().build();
   private static final int REASON_BYTES_MAX = 500;
   private static final String PORTS =
-      "; check the port: by default, it is 4161 for lookups and 4151 for a broker's HTTP";
+      "; check the port: the defaults are 4161 for lookups and 4151 for a" + " broker's HTTP API";
 
-  /** How Herald's own endpoints refuse, as {@link #reason} has it. */
+  /** Matches an error from a Herald-specific endpoint, as formatted by {@link #reason}. */
   private static final Pattern REFUSAL =
       Pattern.compile(": \\{\"code\":\"(\\w+)\",\"message\":\"(.*)\"}");
 
-  /** Java's messages if the server closes the connection instead of answering. */
+  /** The JDK's error messages for a server that closes the connection without responding. */
   private static final Pattern HUNG_UP =
       Pattern.compile(
           "Unexpected end of file.*|Error writing to server|Connection reset.*|Broken pipe.*");
@@ -60,7 +60,7 @@ public final class Lookup {
   }
 
   /**
-   * Checks an address that a user has given, and returns it as a URL.
+   * Validates a user-supplied address and returns it as a URL.
    *
    * @throws IllegalArgumentException if it is neither host:port nor a URL
    */
@@ -72,13 +72,13 @@ public final class Lookup {
         return url;
       }
     } catch (URISyntaxException e) {
-      // refused below, like any other address that is no URL
+      // rejected below, like any other invalid URL
     }
     throw new IllegalArgumentException(
         address + " must be host:port, or a URL with http:// or https://");
   }
 
-  /** The names of all topics; what cannot be one is left out. */
+  /** The names of all topics, excluding invalid names. */
   public Set<String> topics() throws IOException {
     Set<String> topics = new TreeSet<>();
     ask("/topics").path("topics").forEach(topic -> topics.add(topic.asText()));
@@ -86,19 +86,19 @@ public final class Lookup {
     return topics;
   }
 
-  /** The brokers that have a topic, as host:port. */
+  /** The TCP addresses (host:port) of the brokers that host a topic. */
   public Set<String> brokersOf(String topic) throws IOException {
     return brokers(topic, "tcp_port");
   }
 
-  /** The same with their HTTP ports. */
+  /** The HTTP addresses (host:port) of the brokers that host a topic. */
   public Set<String> httpAddressesOf(String topic) throws IOException {
     return brokers(topic, "http_port");
   }
 
   /**
-   * The brokers that accept publishes, as host:port, each with the topics that it has. nsqlookupd
-   * names all that are up.
+   * The brokers that accept publishes, as host:port, with their topics. nsqlookupd lists every
+   * running broker.
    */
   public Map<String, Set<String>> brokersToPublish() throws IOException {
     Map<String, Set<String>> brokers = new TreeMap<>();
@@ -115,7 +115,8 @@ public final class Lookup {
   }
 
   private Set<String> brokers(String topic, String port) throws IOException {
-    String query = "/lookup?topic=" + topic.replace("#", "%23"); // all others are plain in a URL
+    String query =
+        "/lookup?topic=" + topic.replace("#", "%23"); // all other characters are URL-safe
     Set<String> brokers = new TreeSet<>();
     for (JsonNode producer : ask(query).path("producers")) {
       address(producer, port).ifPresent(brokers::add);
@@ -123,7 +124,10 @@ public final class Lookup {
     return brokers;
   }
 
-  /** Empty if it has none: anybody who reaches an nsqlookupd can register anything. */
+  /**
+   * A producer's address; empty if it is invalid, since anyone can register arbitrary data with
+   * nsqlookupd.
+   */
   private static Optional<String> address(JsonNode producer, String portName) {
     String host = producer.path("broadcast_address").asText();
     int port = producer.path(portName).asInt();
@@ -132,7 +136,7 @@ public final class Lookup {
         : Optional.empty();
   }
 
-  /** The answer; empty if the lookup knows nothing of this. */
+  /** Returns the response, which is empty if the lookup has no matching entry. */
   JsonNode ask(String query) throws IOException {
     Optional<HttpURLConnection> http = open("GET", query);
     if (http.isEmpty()) {
@@ -142,15 +146,15 @@ public final class Lookup {
       JsonNode json = JSON.readTree(answer);
       return json.has("data") ? json.path("data") : json; // before NSQ 1.0
     } catch (JsonProcessingException e) {
-      throw new IOException("its answer to " + query + " is not JSON" + PORTS, e);
+      throw new IOException("its response to " + query + " is not JSON" + PORTS, e);
     }
   }
 
   /**
-   * Sends a change to a Herald node; false if the lookup does not support it.
+   * Sends a change to a Herald node; returns false if the lookup does not support it.
    *
-   * @param subject what is changed, for the exception
-   * @throws RefusedException if the change is wrong, or not allowed
+   * @param subject describes the change in exception messages
+   * @throws BrokerRejectedException if the change is invalid or not permitted
    */
   boolean change(String subject, String query, byte[] body) throws IOException {
     HttpURLConnection http = request("POST", query);
@@ -163,28 +167,28 @@ public final class Lookup {
     String reason = reason(http);
     if (status / 100 == 4 && status != HttpURLConnection.HTTP_NOT_FOUND) {
       Matcher refusal = REFUSAL.matcher(reason);
-      throw new RefusedException(
+      throw new BrokerRejectedException(
           refusal.matches()
               ? refusal.group(1) + " " + subject + ": " + refusal.group(2)
               : status + " " + subject + reason);
     } else if (status != HttpURLConnection.HTTP_NOT_FOUND) {
-      throw new IOException("it answers " + status + " to " + query + reason);
+      throw new IOException("it returned " + status + " for " + query + reason);
     }
     return false;
   }
 
-  /** A connection that has been answered with 200; empty if there is no such topic. */
+  /** Returns a connection with a 200 response; empty if the topic does not exist. */
   Optional<HttpURLConnection> open(String method, String query) throws IOException {
     HttpURLConnection http = request(method, query);
     int status = status(http, new byte[0]);
     if (status != HttpURLConnection.HTTP_OK) {
-      String reason = reason(http); // reading it frees the connection, which would stay open
+      String reason = reason(http); // reading the body releases the connection
       boolean isNotFound = status == HttpURLConnection.HTTP_NOT_FOUND;
       if (isNotFound && reason.contains("TOPIC_NOT_FOUND")) {
         return Optional.empty();
       }
       String hint = isNotFound ? PORTS : "";
-      throw new IOException("it answers " + status + " to " + query + reason + hint);
+      throw new IOException("it returned " + status + " for " + query + reason + hint);
     }
     return Optional.of(http);
   }
@@ -204,7 +208,7 @@ public final class Lookup {
     return http;
   }
 
-  /** The reason that the lookup gives, such as UNAUTHORIZED. */
+  /** The error reported by the lookup, such as UNAUTHORIZED. */
   private static String reason(HttpURLConnection http) throws IOException {
     try (InputStream answer = http.getErrorStream()) {
       return answer == null
@@ -213,7 +217,10 @@ public final class Lookup {
     }
   }
 
-  /** Java's own messages are a host's name without a word, or how a socket has ended. */
+  /**
+   * Returns the HTTP status. On failure, replaces the JDK's unhelpful error message, which is
+   * just a hostname or a socket state.
+   */
   private static int status(HttpURLConnection http, byte[] body) throws IOException {
     IOException reason = null;
     try {

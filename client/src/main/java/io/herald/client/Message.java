@@ -13,8 +13,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A message that a consumer holds until it is answered. Its answers may come from any thread; the
- * first one counts.
+ * A delivered message, which stays in flight until it is finished, requeued or dead-lettered. Any
+ * thread may do this; only the first call takes effect.
  *
  * <pre>
  *   0        8         10             26
@@ -22,21 +22,20 @@ import java.util.concurrent.TimeUnit;
  *   | ns     | attempt | id           | body
  * </pre>
  *
- * <p>If there are headers, a byte, their length in two bytes, and their JSON are in front of the
- * body.
+ * <p>Headers, if present, precede the body: a format byte, a two-byte length, and the JSON.
  */
 public final class Message {
-  /** What has become of a message. */
-  public enum Answer {
-    /** It was not answered yet, or its connection was lost before. */
+  /** The outcome of handling a message. */
+  public enum Outcome {
+    /** The message has not been acknowledged yet, or its connection was lost first. */
     NONE,
     FINISHED,
     REQUEUED,
-    /** It moves to the dead letters. */
-    GIVEN_UP
+    /** The message was dead-lettered. */
+    DEAD_LETTERED
   }
 
-  /** The connection that awaits the answer. */
+  /** The connection on which the message is in flight. */
   interface Holder {
     String topic();
 
@@ -50,7 +49,7 @@ public final class Message {
 
     boolean requeue(Message message, Duration delay, boolean backsOff);
 
-    void giveUp(Message message, String reason, boolean backsOff);
+    void deadLetter(Message message, String reason, boolean backsOff);
 
     void failed(Message message, Throwable failure, boolean isLogged);
 
@@ -68,13 +67,13 @@ public final class Message {
   final long idTail;
   private final String headers; // as JSON
   private final byte[] body;
-  private volatile boolean isAnsweredLater;
+  private volatile boolean isFinishedLater;
 
-  // Guarded by the session, which holds its messages in the order in which they time out.
+  // Guarded by the session, which keeps its messages in timeout order.
   Message older;
   Message newer;
   long touchedAt;
-  volatile Answer answer = Answer.NONE;
+  volatile Outcome outcome = Outcome.NONE;
 
   Message(Holder session, byte[] bytes, int from, int length, boolean hasHeaders) {
     ByteBuffer data = ByteBuffer.wrap(bytes, from, length);
@@ -99,10 +98,10 @@ public final class Message {
   }
 
   /**
-   * A message that comes from no broker, to test a handler with. {@link #answer} says what the
-   * handler has done with it.
+   * Creates a message without a broker, for testing handlers. {@link #outcome} reports what the
+   * handler did with it.
    *
-   * @param attempts 1 = delivered for the first time
+   * @param attempts the delivery count; 1 for the first delivery
    */
   public static Message of(Publication publication, int attempts) {
     return new Message(publication, attempts);
@@ -124,38 +123,38 @@ public final class Message {
       return false;
     }
 
-    private static boolean answer(Message message, Answer answer) {
+    private static boolean outcome(Message message, Outcome outcome) {
       synchronized (message) {
-        boolean isFirst = message.answer == Answer.NONE;
-        message.answer = isFirst ? answer : message.answer;
+        boolean isFirst = message.outcome == Outcome.NONE;
+        message.outcome = isFirst ? outcome : message.outcome;
         return isFirst;
       }
     }
 
     @Override
     public boolean finish(Message message) {
-      return answer(message, Answer.FINISHED);
+      return outcome(message, Outcome.FINISHED);
     }
 
     @Override
     public boolean requeue(Message message, Duration delay, boolean backsOff) {
-      return answer(message, Answer.REQUEUED);
+      return outcome(message, Outcome.REQUEUED);
     }
 
     @Override
-    public void giveUp(Message message, String reason, boolean backsOff) {
-      answer(message, Answer.GIVEN_UP);
+    public void deadLetter(Message message, String reason, boolean backsOff) {
+      outcome(message, Outcome.DEAD_LETTERED);
     }
 
     @Override
     public void failed(Message message, Throwable failure, boolean isLogged) {
       boolean isHopeless = causeOf(failure) instanceof NotRetryableException;
-      answer(message, isHopeless ? Answer.GIVEN_UP : Answer.REQUEUED);
+      outcome(message, isHopeless ? Outcome.DEAD_LETTERED : Outcome.REQUEUED);
     }
 
     @Override
     public boolean touch(Message message) {
-      return message.answer == Answer.NONE;
+      return message.outcome == Outcome.NONE;
     }
 
     @Override
@@ -164,46 +163,46 @@ public final class Message {
     }
   }
 
-  /** Reads headers that are in front of a body. */
+  /** Reads the headers that precede the body. */
   static String headers(ByteBuffer data) {
-    data.get(); // that they are JSON
+    data.get(); // the format byte (JSON)
     byte[] json = new byte[Short.toUnsignedInt(data.getShort())];
     data.get(json);
     return new String(json, UTF_8);
   }
 
-  /** The names and texts that were published beside the body; empty with nsqd. */
+  /** The key-value pairs published with the body; always empty with nsqd. */
   public Map<String, String> headers() {
     return headers.isEmpty() ? Map.of() : Headers.parse(headers);
   }
 
-  /** The id: 16 hex digits. */
+  /** The message ID, as 16 hex digits. */
   public String id() {
     byte[] id = ByteBuffer.allocate(16).putLong(idHead).putLong(idTail).array();
     return new String(id, US_ASCII);
   }
 
-  /** The bytes that were published. Not a copy. */
+  /** The published bytes. The array is not copied. */
   public byte[] body() {
     return body;
   }
 
-  /** The body as UTF-8. */
+  /** The body decoded as UTF-8. */
   public String text() {
     return new String(body, UTF_8);
   }
 
-  /** How often it was delivered on this channel, this time included: 1 to 65535. */
+  /** The number of deliveries on this channel, including this one: 1 to 65535. */
   public int attempts() {
     return attempts;
   }
 
-  /** When it was published. */
+  /** The publish time. */
   public Instant publishedAt() {
     return Instant.ofEpochSecond(0, timestampNanos);
   }
 
-  /** When it was published, in nanoseconds since 1970. */
+  /** The publish time, in nanoseconds since the Unix epoch. */
   public long timestampNanos() {
     return timestampNanos;
   }
@@ -213,7 +212,7 @@ public final class Message {
     return session.topic();
   }
 
-  /** The channel it came through. */
+  /** The channel it was delivered on. */
   public String channel() {
     return session.channel();
   }
@@ -224,10 +223,10 @@ public final class Message {
   }
 
   /**
-   * Finishes the message (FIN): the channel does not deliver it again.
+   * Finishes the message (FIN), so that the channel does not deliver it again.
    *
-   * @return false if the message was answered already, or its connection was lost; then it is
-   *     redelivered
+   * @return false if the message was already acknowledged, or if its connection was lost, in which
+   *     case it is redelivered
    */
   public boolean finish() {
     return session.finish(this);
@@ -237,15 +236,15 @@ public final class Message {
    * Requeues the message (REQ) with a delay that grows with {@link #attempts}. Counts as a failure
    * for the consumer's backoff.
    *
-   * @return false as for {@link #finish}
+   * @return false in the same cases as {@link #finish}
    */
   public boolean requeue() {
     return session.requeue(this, session.delayAfter(attempts), true);
   }
 
   /**
-   * Requeues the message with this delay; none if it is negative. Counts as a failure for the
-   * consumer's backoff.
+   * Requeues the message with the given delay; a negative delay counts as zero. Counts as a failure
+   * for the consumer's backoff.
    */
   public boolean requeue(Duration delay) {
     return session.requeue(this, delay, true);
@@ -257,51 +256,54 @@ public final class Message {
   }
 
   /**
-   * Moves the message to the dead letters of its channel, because it will never succeed. Does not
-   * count as a failure for the consumer's backoff.
+   * Dead-letters a message that can never be processed. Does not count as a failure for the
+   * consumer's backoff.
    *
-   * @param reason for people, who find it with the dead letter
+   * @param reason a human-readable explanation, stored with the dead letter
    */
-  public void giveUp(String reason) {
-    giveUp(reason, false);
+  public void deadLetter(String reason) {
+    deadLetter(reason, false);
   }
 
-  void giveUp(String reason, boolean backsOff) {
-    session.giveUp(this, reason, backsOff);
+  void deadLetter(String reason, boolean backsOff) {
+    session.deadLetter(this, reason, backsOff);
   }
 
-  /** What a future has failed with. */
+  /** Unwraps the cause of a failed future. */
   static Throwable causeOf(Throwable failure) {
     boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
     return isWrapped ? failure.getCause() : failure;
   }
 
-  /** Handles an exception of the handler, which has already been logged. */
+  /** Handles an exception thrown by the handler. It has already been logged. */
   void failed(Throwable failure) {
     session.failed(this, failure, true);
   }
 
-  /** What was done with it so far. */
-  public Answer answer() {
-    return answer;
+  /** The outcome so far. */
+  public Outcome outcome() {
+    return outcome;
   }
 
   /**
-   * Restarts the timeout of the message (TOUCH). Consumers do that automatically unless {@code
-   * touch} is off.
+   * Resets the message's timeout (TOUCH). Consumers do this automatically unless {@code touch} is
+   * off.
    */
   public boolean touch() {
     return session.touch(this);
   }
 
-  /** Keeps the message in flight when the handler returns. Answer it later, from any thread. */
-  public void answerLater() {
-    isAnsweredLater = true;
+  /**
+   * Keeps the message in flight after the handler returns. Finish or requeue it later, from any
+   * thread.
+   */
+  public void finishLater() {
+    isFinishedLater = true;
   }
 
   /** Finishes the message when {@code work} completes, and requeues it if that fails. */
   public void finishAfter(CompletionStage<?> work) {
-    answerLater();
+    finishLater();
     work.whenComplete(
         (done, failure) -> {
           if (failure == null) {
@@ -309,20 +311,20 @@ public final class Message {
           } else {
             try {
               session.failed(this, failure, false);
-            } catch (RuntimeException | Error e) { // such as a failure whose text cannot be made
+            } catch (RuntimeException | Error e) { // e.g. an exception whose toString() throws
               requeue();
             }
           }
         });
   }
 
-  /** Whether an answer still reaches the broker. */
+  /** Whether an acknowledgment can still reach the broker. */
   boolean isAwaited() {
     return !session.hasEnded();
   }
 
-  boolean isAnsweredLater() {
-    return isAnsweredLater;
+  boolean isFinishedLater() {
+    return isFinishedLater;
   }
 
   @Override

@@ -4,8 +4,9 @@ package io.herald.client;
 @FunctionalInterface
 public interface MessageHandler {
   /**
-   * Handles a message. It is finished when this returns, and requeued if it throws. To answer it
-   * later, or from another thread, call {@link Message#answerLater} or {@link Message#finishAfter}.
+   * Handles a message. The message is finished when this method returns, and requeued if it throws.
+   * To acknowledge it later or from another thread, call {@link Message#finishLater} or {@link
+   * Message#finishAfter}.
    */
   void handle(Message message) throws Exception;
 }

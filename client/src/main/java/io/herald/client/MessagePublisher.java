@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.concurrent.Flow;
 
 /**
- * A channel's messages for any library that speaks Reactive Streams. Each subscriber is a consumer
- * of its own, and holds {@code max_in_flight} messages at most. It answers each message itself,
- * with {@link Message#finish} or {@link Message#requeue}.
+ * Exposes a channel as a Reactive Streams publisher. Each subscriber gets a separate consumer with
+ * at most {@code max_in_flight} messages, and must acknowledge each message with {@link
+ * Message#finish} or {@link Message#requeue}.
  */
 public final class MessagePublisher implements Flow.Publisher<Message> {
   private final Consumer.Builder consumer;
@@ -42,7 +42,7 @@ public final class MessagePublisher implements Flow.Publisher<Message> {
 
     @Override
     public void handle(Message message) throws InterruptedException {
-      message.answerLater();
+      message.finishLater();
       synchronized (this) {
         while (wanted == 0 && !isCancelled) {
           wait();
@@ -69,7 +69,10 @@ public final class MessagePublisher implements Flow.Publisher<Message> {
       }
     }
 
-    /** Messages that the subscriber still holds may be answered during {@code close_timeout}. */
+    /**
+     * Cancels the subscription. The subscriber can still acknowledge its outstanding messages
+     * within {@code close_timeout}.
+     */
     @Override
     public void cancel() {
       Consumer started;

@@ -1,18 +1,18 @@
 package io.herald.client;
 
 /**
- * A handler throws this if its message will never succeed. The message moves to the dead letters at
- * once, with this text as the reason, and the consumer does not slow down.
+ * Thrown by a handler when a message can never be processed. The message is dead-lettered
+ * immediately, with the exception message as the reason, and the consumer does not back off.
  */
 public class NotRetryableException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /** {@code reason}: for people, who find it with the dead letter. */
+  /** Creates an exception with a human-readable reason, which is stored with the dead letter. */
   public NotRetryableException(String reason) {
     super(reason);
   }
 
-  /** The same, with what has caused it. */
+  /** Creates an exception with a reason and a cause. */
   public NotRetryableException(String reason, Throwable cause) {
     super(reason, cause);
   }

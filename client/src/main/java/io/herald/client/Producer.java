@@ -4,10 +4,10 @@ import static io.herald.client.ClientSettings.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.protocol.error.ErrorCode;
-import io.herald.protocol.error.PartitionAway;
+import io.herald.protocol.error.PartitionUnavailable;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
 import java.io.IOException;
@@ -36,70 +36,75 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes messages. One producer is enough for a program: it may be used by many threads, and is
- * fastest then.
+ * Publishes messages. A producer is thread-safe and performs best when shared, so one per
+ * application is enough.
  *
  * <pre>{@code
  * try (Producer producer = Producer.to("127.0.0.1:4150")) {
- *   producer.publish("greetings", "hello".getBytes(UTF_8)); // returns when it is stored
- *   producer.send("greetings", "again".getBytes(UTF_8));    // returns at once, with a future
+ *   producer.publish("greetings", "hello".getBytes(UTF_8)); // blocks until stored
+ *   producer.send("greetings", "again".getBytes(UTF_8));    // returns a future
  * }
  * }</pre>
  *
- * <p>Messages that queue up while the producer waits for an OK are sent together (NSQ protocol,
- * MPUB). With several brokers, each message goes to the least busy one; with a lookup, to one that
- * has the topic. If a connection breaks, its messages are sent again, to another broker if that one
- * does not come back; Herald recognizes such repeats and stores them once ({@code publish_once}),
- * nsqd stores them again. While a partition of a topic is unreachable, new messages go to the other
- * partitions, and messages that it may have stored wait for it.
+ * <p>Messages that queue up while the producer waits for an OK are batched into one MPUB. With
+ * several brokers, each message goes to the least busy one. With a lookup, only brokers that host
+ * the topic are considered. If a connection breaks, its messages are resent, to another broker if
+ * the first stays down. Herald deduplicates these retries ({@code idempotent}), whereas nsqd stores
+ * duplicates. While a partition is unreachable, new messages go to other partitions, and messages
+ * that it may already have stored wait for it to recover.
  *
  * <pre>
- *   send ──► the TopicQueue ─────► Batch ──written──► unanswered ──OK──► future completes
+ *   send ──► TopicQueue ─────────► Batch ──written──► unanswered ──OK──► future completes
  *                                    ▲                    │
- *                                    └──── repeats ◄──────┘ connection broke
+ *                                    └──── retries ◄──────┘ connection broke
  * </pre>
  */
-@SuppressWarnings("FutureReturnValueIgnored") // what the clock does cannot fail
+@SuppressWarnings("FutureReturnValueIgnored") // the scheduled tasks cannot fail
 public final class Producer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Producer.class);
 
-  /** Approximate memory of a message besides its body. */
+  /** The approximate memory overhead per message, excluding the body. */
   private static final int OVERHEAD_BYTES = 100;
 
-  /** Unanswered batches of a topic; further messages wait until they fill a batch. */
+  /**
+   * The limit on unconfirmed batches per topic. Beyond it, messages wait until they fill a batch.
+   */
   private static final int UNANSWERED_MAX = 2;
 
   /**
-   * If so many threads wait for the OK of one batch, those that come after them wait for it, too.
-   * Then they all go on together, and their next messages fit into one batch, which saves both
-   * sides a third of the work.
+   * The number of threads waiting for one batch's OK at which later senders also wait for it.
+   * They then resume together and their next messages fit into one batch, which reduces the work
+   * of both client and broker by a third.
    */
   private static final int TOGETHER = 8;
 
-  private static final long GOODBYE_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long DISCONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private static final int WRITE_BYTES = 256 << 10;
 
   /**
-   * While all unanswered messages of a broker are no larger than this, its machine has room for
-   * them. So no thread that waits for an OK anyway can block when it writes, and another one need
-   * not wake up.
+   * The number of unconfirmed bytes that fit in the broker's socket buffer. Below this limit, a
+   * thread that will wait for an OK anyway can write without blocking, instead of waking the
+   * writer.
    */
   private static final int LITTLE_BYTES = 64 << 10;
 
-  /** The same for senders that do not wait, because the socket has room for so much at once. */
+  /**
+   * The corresponding limit for asynchronous senders: the socket accepts this much without
+   * blocking.
+   */
   private static final int WRITTEN_AT_ONCE_BYTES = 4 << 10;
 
   private static final long TICK_MILLIS = 100;
 
-  /** Ends Herald's OK to a message with a partition key that does not keep it in order. */
+  /** The suffix of Herald's OK when a message has a partition key but the topic is not ordered. */
   private static final String NOT_ORDERED = " not ordered";
 
-  /** In Herald's OK, behind the id of the first message. */
+  /** Marks a duplicate in Herald's OK, after the ID of the first message. */
   private static final String DUPLICATE = " duplicate";
 
-  /** Errors after which another broker, or the same one later, may accept the message. */
-  private static final Set<String> PASSING =
+  /** Transient errors: a retry on the same or another broker may succeed. */
+  private static final Set<String> TRANSIENT_ERRORS =
       Set.of(
           ErrorCode.E_PUB_FAILED.name(),
           ErrorCode.E_MPUB_FAILED.name(),
@@ -107,13 +112,13 @@ public final class Producer implements AutoCloseable {
           ErrorCode.E_AUTH_FAILED.name());
 
   /**
-   * How long publishes avoid a partition that does not answer. Then one of them tries it again,
-   * which costs a connection. Until it runs elsewhere, that happens a few times.
+   * How long publishes avoid an unresponsive partition. One publish then probes it, at the cost of
+   * a connection. This repeats a few times until the partition has failed over.
    */
   private static final long AVOID_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** Errors that a single message of a batch can have caused. */
-  private static final Set<String> FOR_ONE =
+  /** Errors that may be caused by a single message in a batch. */
+  private static final Set<String> PER_MESSAGE_ERRORS =
       Set.of(
           ErrorCode.E_BAD_MESSAGE.name(),
           ErrorCode.E_BAD_BODY.name(),
@@ -125,7 +130,7 @@ public final class Producer implements AutoCloseable {
   private final long pendingBytesMax;
   private final boolean waitsWhenFull;
   private final long timeoutNanos;
-  private final boolean publishesOnce;
+  private final boolean isIdempotent;
   private final String keyPrefix =
       Long.toString(ThreadLocalRandom.current().nextLong() >>> 1, Character.MAX_RADIX) + "-";
   private final Tracing tracing;
@@ -133,16 +138,17 @@ public final class Producer implements AutoCloseable {
   private final Map<Lookup, Map<String, Set<String>>> named = new ConcurrentHashMap<>();
   private final LongAdder confirmed = new LongAdder();
   private final LongAdder failed = new LongAdder();
-  private final LongAdder repeated = new LongAdder();
+  private final LongAdder resent = new LongAdder();
   private final AtomicLong ended = new AtomicLong(); // accepted messages that have an outcome
-  private final Set<String> unordered = ConcurrentHashMap.newKeySet(); // topics already warned of
+  private final Set<String> unordered =
+      ConcurrentHashMap.newKeySet(); // topics already warned about
   private final ScheduledExecutorService clock =
       Executors.newSingleThreadScheduledExecutor(
           task -> Link.daemon("herald-producer-clock", task));
 
   private final Callbacks callbacks;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition isRoomier = lock.newCondition();
+  private final Condition hasSpace = lock.newCondition();
 
   // Guarded by the lock.
   private final List<Broker> brokers = new ArrayList<>();
@@ -163,7 +169,7 @@ public final class Producer implements AutoCloseable {
     pendingBytesMax = settings.value(MAX_PENDING_BYTES);
     waitsWhenFull = settings.value(WAIT_WHEN_FULL);
     timeoutNanos = settings.nanos(PUBLISH_TIMEOUT);
-    publishesOnce = settings.value(PUBLISH_ONCE);
+    isIdempotent = settings.value(IDEMPOTENT);
     tracing = Tracing.of(settings);
     callbacks = new Callbacks(settings.value(EXECUTOR), this::addAnswered);
     clock.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
@@ -174,12 +180,14 @@ public final class Producer implements AutoCloseable {
             : new Discovery(builder.lookups, this::ask, settings, this::found);
   }
 
-  /** A producer with default settings for these brokers: host:port of nsqds or Herald nodes. */
+  /**
+   * Creates a producer with default settings for these brokers: host:port of nsqd or Herald nodes.
+   */
   public static Producer to(String... brokers) {
     return builder().brokers(brokers).start();
   }
 
-  /** Configures a producer with settings, or with lookups that find the brokers. */
+  /** Returns a builder for a producer with custom settings or lookup-based discovery. */
   public static Builder builder() {
     return new Builder();
   }
@@ -193,7 +201,7 @@ public final class Producer implements AutoCloseable {
 
     private Builder() {}
 
-    /** Finds brokers with these lookups: host:port of nsqlookupds or Herald nodes, or URLs. */
+    /** Discovers brokers through these lookups: host:port or URLs of nsqlookupd or Herald nodes. */
     public Builder lookup(String... addresses) {
       for (String address : addresses) {
         lookups.add(Lookup.checkedAddress(address));
@@ -201,7 +209,7 @@ public final class Producer implements AutoCloseable {
       return this;
     }
 
-    /** Publishes to these brokers: host:port of nsqds or Herald nodes. */
+    /** Publishes to these brokers: host:port of nsqd or Herald nodes. */
     public Builder brokers(String... addresses) {
       for (String address : addresses) {
         brokers.add(Connection.checkedAddress(address));
@@ -215,20 +223,20 @@ public final class Producer implements AutoCloseable {
       return this;
     }
 
-    /** Sets the listener for connections. */
-    public Builder listener(ClientListener hears) {
-      listener = hears;
+    /** Sets the listener for connection events. */
+    public Builder listener(ClientListener newListener) {
+      listener = newListener;
       return this;
     }
 
     /**
-     * Starts the producer, which connects in the background. Messages may be sent at once.
+     * Starts the producer, which connects in the background. Messages can be sent immediately.
      *
-     * @throws IllegalArgumentException if settings contradict each other
+     * @throws IllegalArgumentException if the settings conflict
      */
     public Producer start() {
       if (brokers.isEmpty() && lookups.isEmpty()) {
-        throw new IllegalArgumentException("no brokers and no lookups given");
+        throw new IllegalArgumentException("at least one broker or lookup address is required");
       }
       return new Producer(this);
     }
@@ -237,10 +245,10 @@ public final class Producer implements AutoCloseable {
   // Publishing
 
   /** An unconfirmed message, and the future that its sender holds. */
-  private static final class Pending extends CompletableFuture<Stored> {
+  private static final class Pending extends CompletableFuture<PublishResult> {
     private final Publication publication;
     private final long deadline;
-    private final boolean isAwaited; // its sender waits for it, and no other thread has the future
+    private final boolean isAwaited; // the sender is blocked on it, and the future is not shared
     private final byte[] headers; // as JSON; empty = none
 
     Pending(Publication publication, long deadline, boolean isAwaited) {
@@ -259,7 +267,7 @@ public final class Producer implements AutoCloseable {
       return isExtended ? Short.BYTES + headers.length + body : body;
     }
 
-    /** The body; in an extended command with the headers and their length in front. */
+    /** Writes the body. In an extended command, the headers and their length come first. */
     void write(CommandBuffer out, boolean isExtended) {
       out.int32(writtenBytes(isExtended));
       if (isExtended) {
@@ -269,36 +277,40 @@ public final class Producer implements AutoCloseable {
       out.bytes(publication.body());
     }
 
-    /** Whether it needs a command of its own. */
+    /** Whether it must be sent in a separate command. */
     boolean isAlone() {
-      return !publication.delay().isZero() || !publication.publishKey().isEmpty();
+      return !publication.delay().isZero() || !publication.dedupKey().isEmpty();
     }
   }
 
   /**
-   * A message that is stored.
+   * The result of a successful publish.
    *
-   * @param number the id as a number; negative if the broker does not name it, as nsqd
-   * @param isDuplicate whether a message with the same publish key was already stored, so that this
-   *     one was not stored again. That can be this one itself, if its first OK was lost
+   * @param number the message ID as a number; negative if the broker does not return IDs, as with
+   *     nsqd
+   * @param isDuplicate whether the message was skipped because one with the same deduplication key
+   *     was already stored. This includes a retry of this message after its first OK was lost
    */
-  public record Stored(long number, boolean isDuplicate) {
+  public record PublishResult(long number, boolean isDuplicate) {
     private static final int AT = "OK ".length();
 
-    /** {@code answer}: OK, and from Herald the id of the first of its messages. */
-    private static Stored first(String answer, boolean hasPublishKey) {
+    /** Parses an OK response, to which Herald appends the ID of the first message. */
+    private static PublishResult first(String answer, boolean hasDedupKey) {
       byte[] text = answer.getBytes(US_ASCII);
-      return new Stored(
+      return new PublishResult(
           text.length < AT + MessageId.LENGTH ? MessageId.NONE : MessageId.decode(text, AT),
-          hasPublishKey && answer.contains(DUPLICATE));
+          hasDedupKey && answer.contains(DUPLICATE));
     }
 
-    /** The one that was published in the same batch, so many messages later. */
-    private Stored plus(int messages) {
-      return number < 0 || messages == 0 ? this : new Stored(number + messages, isDuplicate);
+    /** The result for the message that is {@code messages} positions later in the same batch. */
+    private PublishResult plus(int messages) {
+      return number < 0 || messages == 0 ? this : new PublishResult(number + messages, isDuplicate);
     }
 
-    /** The id, as {@link Message#id()} has it; empty if the broker does not name it, as nsqd. */
+    /**
+     * The message ID in the format of {@link Message#id()}; empty if the broker does not return
+     * IDs, as with nsqd.
+     */
     public String id() {
       return number < 0 ? "" : MessageId.toString(number); // created on demand
     }
@@ -309,9 +321,11 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** Messages that end together: {@code first} is stored, or there is a failure; either is null. */
-  private record Answer(List<Pending> messages, Stored first, Exception failure)
-      implements Callbacks.Answer {
+  /**
+   * Messages that complete together. Exactly one of {@code first} and {@code failure} is non-null.
+   */
+  private record Completion(List<Pending> messages, PublishResult first, Exception failure)
+      implements Callbacks.Completion {
     @Override
     public int size() {
       return messages.size();
@@ -334,20 +348,20 @@ public final class Producer implements AutoCloseable {
   }
 
   /**
-   * Publishes a message and waits until it is stored. An interrupt may be noticed only when the
-   * answer comes, or after {@code publish_timeout}.
+   * Publishes a message and blocks until it is stored. An interrupt may not take effect until the
+   * response arrives or {@code publish_timeout} expires.
    *
-   * @return its id, and whether it was a duplicate
-   * @throws RefusedException if the broker refuses it
-   * @throws UnconfirmedException if not confirmed by a broker within {@code publish_timeout}
-   * @throws RejectedExecutionException as {@link #send(Publication)}
+   * @return the message ID, and whether it was a duplicate
+   * @throws BrokerRejectedException if the broker rejects the message
+   * @throws UnconfirmedException if no broker confirms it within {@code publish_timeout}
+   * @throws RejectedExecutionException see {@link #send(Publication)}
    */
-  public Stored publish(String topic, byte[] body) throws IOException, InterruptedException {
+  public PublishResult publish(String topic, byte[] body) throws IOException, InterruptedException {
     return publish(Publication.of(topic, body));
   }
 
-  /** The same with a delay, keys or headers. */
-  public Stored publish(Publication publication) throws IOException, InterruptedException {
+  /** Like {@link #publish(String, byte[])}, but supports a delay, keys and headers. */
+  public PublishResult publish(Publication publication) throws IOException, InterruptedException {
     try {
       return tracing.send(publication, message -> accept(message, true)).get();
     } catch (ExecutionException e) {
@@ -359,26 +373,27 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** Publishes a message. As {@link #send(Publication)}. */
-  public CompletableFuture<Stored> send(String topic, byte[] body) {
+  /** Publishes a message asynchronously; see {@link #send(Publication)}. */
+  public CompletableFuture<PublishResult> send(String topic, byte[] body) {
     return send(Publication.of(topic, body));
   }
 
   /**
-   * Publishes a message. If too many bytes wait for their OK ({@code max_pending_bytes}), this
-   * waits, or fails at once if {@code wait_when_full} is off.
+   * Publishes a message asynchronously. If unconfirmed messages exceed {@code max_pending_bytes},
+   * this blocks, or fails immediately if {@code wait_when_full} is off.
    *
-   * @return completes when the message is stored, with its id. It fails with a {@link
-   *     RefusedException}, an {@link UnconfirmedException}, or a {@link RejectedExecutionException}
-   *     if there is no room or the producer is closed. Its callbacks may block, and publish. They
-   *     run one after the other, except while one takes long; with an {@code executor}, as that
-   *     does it.
+   * <p>Callbacks on the future may block and may publish. They run sequentially unless one is slow.
+   * If {@code executor} is set, they run there instead.
+   *
+   * @return a future that completes with the message ID once the message is stored. It fails with a
+   *     {@link BrokerRejectedException}, an {@link UnconfirmedException}, or, if the buffer is full
+   *     or the producer is closed, a {@link RejectedExecutionException}
    */
-  public CompletableFuture<Stored> send(Publication publication) {
+  public CompletableFuture<PublishResult> send(Publication publication) {
     return tracing.send(publication, message -> accept(message, false));
   }
 
-  private CompletableFuture<Stored> accept(Publication publication, boolean isAwaited) {
+  private CompletableFuture<PublishResult> accept(Publication publication, boolean isAwaited) {
     Pending message = new Pending(publication, System.nanoTime() + timeoutNanos, isAwaited);
     Broker broker;
     boolean isWrittenHere;
@@ -403,7 +418,7 @@ public final class Producer implements AutoCloseable {
     return message;
   }
 
-  /** Waits for room. Returns why there is none, or null. */
+  /** Waits for buffer space. Returns null on success, or the reason for rejecting the message. */
   private String refusal(Pending message) {
     long taken;
     while (!isClosed && (taken = taken()) > 0 && taken + message.bytes() > pendingBytesMax) {
@@ -412,7 +427,7 @@ public final class Producer implements AutoCloseable {
         return taken + " bytes are already waiting for their OK (max_pending_bytes)";
       }
       try {
-        isRoomier.awaitNanos(left);
+        hasSpace.awaitNanos(left);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return "interrupted while waiting for memory";
@@ -421,7 +436,7 @@ public final class Producer implements AutoCloseable {
     return isClosed ? "the producer is closed" : null;
   }
 
-  /** A callback that publishes does not wait for other callbacks, which may wait for it. */
+  /** A callback that publishes must not wait for other callbacks, which may be waiting for it. */
   private long taken() {
     return Callbacks.isRunningHere() ? pendingBytes : pendingBytes + answeredBytes;
   }
@@ -437,9 +452,9 @@ public final class Producer implements AutoCloseable {
   }
 
   /**
-   * The same one for the same key as long as it is connected; else the one with least to do. Only
-   * brokers that have the topic are asked, because its consumers are there. For a new topic, all
-   * producers choose the same one.
+   * Picks the same broker for the same key while it is connected, and otherwise the least busy one.
+   * Only brokers that host the topic are considered, because its consumers connect to them. For a
+   * new topic, all producers pick the same broker.
    */
   private Broker brokerFor(String topic, String partitionKey) {
     if (connected.size() < 2) {
@@ -464,16 +479,16 @@ public final class Producer implements AutoCloseable {
 
   private void release(int bytes) {
     pendingBytes -= bytes;
-    isRoomier.signalAll();
+    hasSpace.signalAll();
   }
 
   private void fail(List<Pending> messages, Exception reason) {
     failed.add(messages.size());
-    end(new Answer(messages, null, reason));
+    end(new Completion(messages, null, reason));
   }
 
-  /** Completes futures, but never runs callbacks in this thread, which others need. */
-  private void end(Answer answer) {
+  /** Completes futures without running callbacks on this thread, which must not block. */
+  private void end(Completion answer) {
     for (int i = 0; i < answer.size(); i++) {
       if (answer.messages.get(i).isAwaited) {
         answer.complete(i);
@@ -490,7 +505,7 @@ public final class Producer implements AutoCloseable {
     lock.lock();
     try {
       answeredBytes += bytes;
-      isRoomier.signalAll();
+      hasSpace.signalAll();
     } finally {
       lock.unlock();
     }
@@ -534,13 +549,13 @@ public final class Producer implements AutoCloseable {
     broker.start();
   }
 
-  /** The messages of one topic that wait for a broker. */
+  /** The messages of one topic that are queued for a broker. */
   private static final class TopicQueue {
     private final String topic;
     private final ArrayDeque<Pending> waiting = new ArrayDeque<>();
     private int bytes;
     private int unanswered;
-    private int newestSize; // messages in the batch that was made last
+    private int newestSize; // messages in the most recent batch
     private boolean isReady;
 
     TopicQueue(String topic) {
@@ -548,21 +563,21 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** A partition that does not answer, and the batches that must wait for it. */
-  private record Avoided(PartitionAway partition, long endNanos, List<Batch> waiting) {
+  /** An unresponsive partition and the batches that must wait for it. */
+  private record Avoided(PartitionUnavailable partition, long endNanos, List<Batch> waiting) {
     boolean concerns(Batch batch) {
-      return !batch.key.isEmpty() && partition.concerns(PublishKey.of(batch.key));
+      return !batch.key.isEmpty() && partition.concerns(DedupKey.of(batch.key));
     }
   }
 
   /**
-   * Messages that go in one command. A repeat is the same to the byte, so that it is recognized.
+   * Messages sent in one command. A retry is byte-identical, so that the broker can deduplicate it.
    */
   private static final class Batch {
     private final List<Pending> messages = new ArrayList<>();
     private String options;
-    private String key = ""; // if it says which partition gets the messages
-    private boolean keepsKey; // because the user has chosen it, or because they may be stored
+    private String key = ""; // set if it determines the partition
+    private boolean keepsKey; // set by the user, or the messages may already be stored
     private TopicQueue queue;
     private int bytes;
 
@@ -606,33 +621,33 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** A broker, with the messages that were given to it. Its fields are guarded by the lock. */
-  private final class Broker extends Link implements Connection.User {
+  /** A broker and the messages assigned to it. Its fields are guarded by the lock. */
+  private final class Broker extends Link implements Connection.Handler {
     private final boolean isFixed;
     private final Map<String, TopicQueue> queues = new HashMap<>();
     private final ArrayDeque<TopicQueue> ready = new ArrayDeque<>();
-    private final ArrayDeque<Batch> repeats = new ArrayDeque<>();
+    private final ArrayDeque<Batch> retries = new ArrayDeque<>();
     private final ArrayDeque<Batch> unanswered = new ArrayDeque<>();
     private long bytes;
-    private boolean wasForOneThread; // the last answer
+    private boolean wasForOneThread; // refers to the last response
     private int failures;
     private volatile Connection connection;
 
-    /** {@code isFixed}: given by the user, and not by a lookup. */
+    /** {@code isFixed}: configured by the user rather than discovered through a lookup. */
     Broker(String address, boolean isFixed) {
       super(address, settings);
       this.isFixed = isFixed;
     }
 
-    /** Rendezvous hashing: when a broker comes or goes, only its own keys move. */
+    /** Rendezvous hashing: when a broker joins or leaves, only its keys move. */
     int weight(String key) {
       int mixed = (address() + ' ' + key).hashCode() * 0x9E3779B9;
       return mixed ^ mixed >>> 15;
     }
 
     /**
-     * Whether a lookup lists the topic on this broker; always true for a broker that the user has
-     * named.
+     * Whether a lookup lists the topic on this broker; always true for an explicitly configured
+     * broker.
      */
     boolean has(String topic) {
       return isFixed
@@ -647,7 +662,9 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** Sends what waits and, if the sender of this message waits for the answer, reads it. */
+    /**
+     * Sends the queued messages, and reads the response directly if the sender is blocked on it.
+     */
     private void send(Pending message, boolean isWrittenHere) {
       Connection open = connection;
       if (open == null) {
@@ -665,12 +682,15 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** Such a thread closes the socket, which all threads use, if it is interrupted there. */
+    /** Interrupting a virtual thread during socket I/O would close the shared socket. */
     private static boolean isInVirtualThread() {
       return Thread.currentThread().getThreadGroup().getName().equals("VirtualThreads"); // JEP 444
     }
 
-    /** Whether no answer will come: a message that waits for its partition may go elsewhere. */
+    /**
+     * Whether no response is expected. A message that is waiting for its partition may be routed
+     * elsewhere.
+     */
     private boolean isIdle() {
       lock.lock();
       try {
@@ -711,11 +731,11 @@ public final class Producer implements AutoCloseable {
     }
 
     @Override
-    Connection.User opened(Connection opened) throws IOException {
+    Connection.Handler opened(Connection opened) throws IOException {
       lock.lock();
       try {
-        if (isStopped()) { // by a lookup, while this was connecting
-          throw new IOException("no longer wanted");
+        if (isStopped()) { // stopped by a lookup result while connecting
+          throw new IOException("the connection is no longer needed");
         }
         connection = opened;
         failures = 0;
@@ -741,15 +761,15 @@ public final class Producer implements AutoCloseable {
         while (!unanswered.isEmpty()) {
           Batch batch = unanswered.removeLast();
           batch.keepsKey = true;
-          repeated.add(batch.messages.size());
-          repeats.addFirst(batch);
+          resent.add(batch.messages.size());
+          retries.addFirst(batch);
         }
         failures++;
         if (failures > 1) {
-          reassignAll(); // it does not come back soon
+          reassignAll(); // the broker is unlikely to be back soon
         }
         if (isClosed && (isStopped() || pendingBytes == 0)) {
-          return; // nobody waits for it
+          return; // no messages are waiting for it
         }
       } finally {
         lock.unlock();
@@ -761,31 +781,33 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** Passes the refused batch on to another broker. */
+    /** Reassigns the rejected batch to another broker. */
     private void reassignFirst() {
       lock.lock();
       try {
-        connected.remove(this); // the connection ends now
+        connected.remove(this); // the connection is about to close
         if (unanswered.isEmpty() || connected.isEmpty()) {
           return;
         }
         Batch batch = unanswered.remove();
         leave(batch);
-        repeated.add(batch.messages.size());
+        resent.add(batch.messages.size());
         handOn(batch).wake();
       } finally {
         lock.unlock();
       }
     }
 
-    /** Passes its messages on to the connected brokers; false if there are none. */
+    /**
+     * Reassigns this broker's messages to the connected brokers; returns false if there are none.
+     */
     private boolean reassignAll() {
       if (connected.isEmpty()) {
         return false;
       }
       Set<Broker> heirs = new HashSet<>();
-      repeats.forEach(batch -> heirs.add(handOn(batch)));
-      repeats.clear();
+      retries.forEach(batch -> heirs.add(handOn(batch)));
+      retries.clear();
       List<TopicQueue> left = new ArrayList<>(queues.values());
       queues.clear();
       ready.clear();
@@ -806,7 +828,7 @@ public final class Producer implements AutoCloseable {
       batch.queue = heir.queue(batch.queue.topic);
       batch.queue.unanswered++;
       heir.bytes += batch.bytes;
-      heir.repeats.add(batch);
+      heir.retries.add(batch);
       return heir;
     }
 
@@ -816,8 +838,8 @@ public final class Producer implements AutoCloseable {
       lock.lock();
       try {
         int size = 0;
-        while (size < WRITE_BYTES && !(repeats.isEmpty() && ready.isEmpty())) {
-          Batch batch = repeats.isEmpty() ? gather(ready.remove()) : repeats.remove();
+        while (size < WRITE_BYTES && !(retries.isEmpty() && ready.isEmpty())) {
+          Batch batch = retries.isEmpty() ? gather(ready.remove()) : retries.remove();
           if (isToWait(batch)) {
             continue;
           }
@@ -825,14 +847,14 @@ public final class Producer implements AutoCloseable {
           next.add(batch);
           size += batch.bytes;
         }
-        if (!(repeats.isEmpty() && ready.isEmpty())) {
+        if (!(retries.isEmpty() && ready.isEmpty())) {
           wake();
         }
       } finally {
         lock.unlock();
       }
       Connection open = connection;
-      boolean takesHeaders = open != null && open.takesHeaders();
+      boolean takesHeaders = open != null && open.supportsHeaders();
       next.forEach(batch -> batch.write(out, takesHeaders));
     }
 
@@ -859,14 +881,14 @@ public final class Producer implements AutoCloseable {
       return batch;
     }
 
-    /** Herald's options behind the topic; nsqd ignores them. */
+    /** Appends Herald's options after the topic name; nsqd ignores them. */
     private void addOptions(Batch batch) {
       Publication first = batch.messages.get(0).publication;
       boolean isAnywhere = first.partitionKey().isEmpty();
-      String once = first.publishKey();
+      String once = first.dedupKey();
       batch.keepsKey = !once.isEmpty();
       batch.key = isAnywhere ? once : "";
-      if (once.isEmpty() && publishesOnce) {
+      if (once.isEmpty() && isIdempotent) {
         Avoided avoid = avoided.get(batch.queue.topic);
         do {
           once = keyPrefix + batches++;
@@ -879,7 +901,10 @@ public final class Producer implements AutoCloseable {
               + "\n";
     }
 
-    /** Whether the batch must wait for a partition that does not answer; others avoid it. */
+    /**
+     * Whether the batch must wait for an unresponsive partition. Other batches avoid that
+     * partition.
+     */
     private boolean isToWait(Batch batch) {
       Avoided avoid = avoided.get(batch.queue.topic);
       if (avoid == null || !avoid.concerns(batch)) {
@@ -894,18 +919,18 @@ public final class Producer implements AutoCloseable {
       return batch.keepsKey;
     }
 
-    /** Avoids a partition that does not answer, and repeats the batch that it refused. */
-    private void avoid(PartitionAway partition) {
+    /** Avoids an unresponsive partition and retries the rejected batch. */
+    private void avoid(PartitionUnavailable partition) {
       lock.lock();
       try {
-        Batch refused = unanswered.poll();
-        if (refused != null) {
+        Batch onError = unanswered.poll();
+        if (onError != null) {
           Avoided next = new Avoided(partition, System.nanoTime() + AVOID_NANOS, new ArrayList<>());
-          Avoided before = avoided.put(refused.queue.topic, next);
+          Avoided before = avoided.put(onError.queue.topic, next);
           if (before != null) {
             next.waiting.addAll(before.waiting);
           }
-          repeats.addFirst(refused);
+          retries.addFirst(onError);
         }
       } finally {
         lock.unlock();
@@ -913,21 +938,22 @@ public final class Producer implements AutoCloseable {
     }
 
     @Override
-    public void answered(String answer) throws IOException {
+    public void onResponse(String answer) throws IOException {
       Batch batch = settled();
       if (batch == null || !answer.startsWith("OK")) {
-        throw new IOException("unexpected answer from the broker: " + Printable.of(answer));
+        throw new IOException("unexpected response from the broker: " + Printable.of(answer));
       }
       if (answer.endsWith(NOT_ORDERED) && unordered.add(batch.queue.topic)) {
         LOG.warn(
-            "topic {} is not ordered: messages with the same partition key can overtake each other;"
-                + " only a new topic can be ordered, for example by a TopicDeclaration",
+            "topic {} is not ordered: messages with the same partition key may be"
+                + " delivered out of order; ordering can only be enabled when a topic is"
+                + " created, for example with a TopicDeclaration",
             batch.queue.topic);
       }
       worked();
       confirmed.add(batch.messages.size());
-      boolean hasPublishKey = !batch.messages.get(0).publication.publishKey().isEmpty();
-      end(new Answer(batch.messages, Stored.first(answer, hasPublishKey), null));
+      boolean hasDedupKey = !batch.messages.get(0).publication.dedupKey().isEmpty();
+      end(new Completion(batch.messages, PublishResult.first(answer, hasDedupKey), null));
     }
 
     private Batch settled() {
@@ -961,28 +987,28 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** The broker closes the connection after every error, so the others are sent again. */
+    /** The broker closes the connection after any error, so the remaining batches are resent. */
     @Override
-    public void refused(String error) throws IOException {
-      RefusedException refusal = new RefusedException(error);
-      if (!PASSING.contains(refusal.code())) {
+    public void onError(String error) throws IOException {
+      BrokerRejectedException refusal = new BrokerRejectedException(error);
+      if (!TRANSIENT_ERRORS.contains(refusal.code())) {
         worked();
         Batch batch = isSplit(refusal.code()) ? null : settled();
         if (batch != null) {
           fail(batch.messages, refusal);
         }
       } else if (!error.contains(ErrorCode.OUTCOME_UNKNOWN)) {
-        PartitionAway.in(error).ifPresentOrElse(this::avoid, this::reassignFirst);
+        PartitionUnavailable.in(error).ifPresentOrElse(this::avoid, this::reassignFirst);
       }
       throw refusal;
     }
 
-    /** Splits a refused batch into single publishes, so that only the invalid message fails. */
+    /** Splits a rejected batch into single publishes, so that only the invalid message fails. */
     private boolean isSplit(String code) {
       lock.lock();
       try {
         Batch batch = unanswered.peek();
-        if (batch == null || batch.messages.size() == 1 || !FOR_ONE.contains(code)) {
+        if (batch == null || batch.messages.size() == 1 || !PER_MESSAGE_ERRORS.contains(code)) {
           return false;
         }
         unanswered.remove();
@@ -1003,7 +1029,7 @@ public final class Producer implements AutoCloseable {
     }
 
     @Override
-    public void delivered(byte[] bytes, int from, int length, boolean hasHeaders)
+    public void onMessage(byte[] bytes, int from, int length, boolean hasHeaders)
         throws IOException {
       throw new IOException("unexpected message from the broker");
     }
@@ -1031,7 +1057,7 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** Removes expired messages. If one awaits its OK, the connection is closed first. */
+    /** Removes expired messages. If one has already been sent, the connection is closed first. */
     private void expire(long now, List<Pending> expired) {
       Batch first = unanswered.peek();
       if (first != null && now - first.last().deadline > 0 && connection != null) {
@@ -1041,8 +1067,8 @@ public final class Producer implements AutoCloseable {
                     + GoDuration.format(settings.value(PUBLISH_TIMEOUT))
                     + "; reconnecting"));
       }
-      while (!repeats.isEmpty() && now - repeats.peek().last().deadline > 0) {
-        Batch batch = repeats.remove();
+      while (!retries.isEmpty() && now - retries.peek().last().deadline > 0) {
+        Batch batch = retries.remove();
         expired.addAll(batch.messages);
         drop(batch);
       }
@@ -1063,7 +1089,7 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** Removes messages that have waited too long; returns their bytes. */
+  /** Removes messages that have waited too long, and returns their size in bytes. */
   private int removeOld(ArrayDeque<Pending> waiting, long now, List<Pending> expired) {
     int bytes = 0;
     while (!waiting.isEmpty() && now - waiting.peek().deadline > 0) {
@@ -1119,7 +1145,7 @@ public final class Producer implements AutoCloseable {
     return true;
   }
 
-  /** The brokers' last problems, for the message of an exception. */
+  /** The brokers' most recent errors, for use in exception messages. */
   private String problems() {
     List<String> known;
     lock.lock();
@@ -1134,14 +1160,14 @@ public final class Producer implements AutoCloseable {
     return known.isEmpty() ? "" : " (" + String.join("; ", known) + ")";
   }
 
-  /** Statistics since the start. */
+  /** Returns statistics since the producer started. */
   public Stats stats() {
     lock.lock();
     try {
       return new Stats(
           confirmed.sum(),
           failed.sum(),
-          repeated.sum(),
+          resent.sum(),
           pendingBytes,
           connected.size(),
           longestWait());
@@ -1154,13 +1180,13 @@ public final class Producer implements AutoCloseable {
     List<Pending> first = new ArrayList<>(stranded.stream().limit(1).toList());
     for (Broker broker : brokers) {
       broker.unanswered.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
-      broker.repeats.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
+      broker.retries.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
       broker.queues.values().forEach(queue -> queue.waiting.stream().limit(1).forEach(first::add));
     }
     avoided
         .values()
         .forEach(each -> each.waiting.forEach(batch -> first.add(batch.messages.get(0))));
-    if (callbacks.next() instanceof Answer answer) {
+    if (callbacks.next() instanceof Completion answer) {
       first.add(answer.messages.get(0));
     }
     long now = System.nanoTime();
@@ -1178,7 +1204,7 @@ public final class Producer implements AutoCloseable {
     lock.lock();
     try {
       isClosed = true;
-      isRoomier.signalAll(); // for senders that wait for room: there will be none
+      hasSpace.signalAll(); // wakes senders that are waiting for buffer space
       open = List.copyOf(brokers);
     } finally {
       lock.unlock();
@@ -1189,7 +1215,7 @@ public final class Producer implements AutoCloseable {
     }
     clock.shutdownNow();
     open.forEach(Link::cut);
-    long deadline = System.nanoTime() + GOODBYE_NANOS;
+    long deadline = System.nanoTime() + DISCONNECT_NANOS;
     awaitEnd(open, deadline);
     abandon();
     awaitAll(deadline); // the futures of the last messages complete before this returns
@@ -1206,7 +1232,7 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /** Waits until all messages are answered and their callbacks have run. */
+  /** Waits until all messages have completed and their callbacks have run. */
   private void awaitAll(long deadline) {
     lock.lock();
     try {
@@ -1214,10 +1240,10 @@ public final class Producer implements AutoCloseable {
       // A message's memory is released before its outcome is recorded, so memory alone is not
       // enough.
       while ((taken() > 0 || ended.get() < accepted) && left > 0) {
-        left = isRoomier.awaitNanos(left);
+        left = hasSpace.awaitNanos(left);
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the caller wants to close at once
+      Thread.currentThread().interrupt(); // the caller wants to close immediately
     } finally {
       lock.unlock();
     }
@@ -1231,10 +1257,10 @@ public final class Producer implements AutoCloseable {
       stranded.clear();
       for (Broker broker : brokers) {
         broker.unanswered.forEach(batch -> left.addAll(batch.messages));
-        broker.repeats.forEach(batch -> left.addAll(batch.messages));
+        broker.retries.forEach(batch -> left.addAll(batch.messages));
         broker.queues.values().forEach(queue -> left.addAll(queue.waiting));
         broker.unanswered.clear();
-        broker.repeats.clear();
+        broker.retries.clear();
         broker.ready.clear();
         broker.queues.clear();
       }
@@ -1253,20 +1279,20 @@ public final class Producer implements AutoCloseable {
   }
 
   /**
-   * Statistics of a producer since its start.
+   * Producer statistics since startup.
    *
-   * @param confirmed messages that a broker has confirmed
-   * @param failed messages that were refused, or not confirmed in time
-   * @param repeated messages that were sent again after a broken connection
-   * @param pendingBytes size of the messages that wait for their OK now
+   * @param confirmed messages confirmed by a broker
+   * @param failed messages that were rejected or not confirmed in time
+   * @param resent messages resent after a connection failure
+   * @param pendingBytes the current size of unconfirmed messages
    * @param connections open connections
-   * @param longestWait how long the oldest message has waited for its OK, or for a thread that runs
-   *     its callbacks; it stays below a second or so while all is well
+   * @param longestWait how long the oldest message has been waiting for confirmation or for a
+   *     callback thread; normally under about a second
    */
   public record Stats(
       long confirmed,
       long failed,
-      long repeated,
+      long resent,
       long pendingBytes,
       int connections,
       Duration longestWait) {}

@@ -1,7 +1,7 @@
 package io.herald.client;
 
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -16,27 +16,27 @@ import java.util.Objects;
  * }</pre>
  *
  * @param topic the topic to publish to
- * @param body at least one byte; not copied
- * @param delay time before the first delivery (NSQ protocol, DPUB)
- * @param partitionKey Herald keeps messages with the same key in order, if they go to one broker;
- *     empty = none
- * @param publishKey Herald stores only the first message with the same key; empty = only this
- *     producer's own repeats are recognized
- * @param headers names and texts beside the body; nsqd does not get them
+ * @param body the message body, which must not be empty and is not copied
+ * @param delay the delay before the first delivery (DPUB)
+ * @param partitionKey the partition key, or empty for none. Herald keeps messages with the same
+ * key in order if they are sent to the same broker
+ * @param dedupKey the deduplication key. Herald stores only the first message with a given key.
+ * If empty, only this producer's retries are deduplicated
+ * @param headers key-value pairs sent with the body; not sent to nsqd
  */
-@SuppressWarnings("ArrayRecordComponent") // two publications are never compared
+@SuppressWarnings("ArrayRecordComponent") // publications are never compared
 public record Publication(
     String topic,
     byte[] body,
     Duration delay,
     String partitionKey,
-    String publishKey,
+    String dedupKey,
     Map<String, String> headers) {
 
   /**
-   * Checks everything that a broker would refuse.
+   * Validates the message as a broker would.
    *
-   * @throws IllegalArgumentException says what is wrong
+   * @throws IllegalArgumentException if a component is invalid
    */
   public Publication {
     if (!TopicName.isValid(topic)) {
@@ -49,40 +49,43 @@ public record Publication(
       throw new IllegalArgumentException("a delay cannot be negative: " + delay);
     }
     checkKey(partitionKey);
-    checkKey(publishKey);
+    checkKey(dedupKey);
     headers = Map.copyOf(headers);
     if (Headers.encode(headers).length > Headers.BYTES_MAX) {
-      throw new IllegalArgumentException("headers may have at most 65535 bytes as JSON");
+      throw new IllegalArgumentException("headers must not exceed 65535 bytes as JSON");
     }
   }
 
   private static void checkKey(String key) {
-    if (!key.isEmpty() && !PublishKey.isValid(key)) {
-      throw new IllegalArgumentException("a key must have " + PublishKey.RULE + ": " + key);
+    if (!key.isEmpty() && !DedupKey.isValid(key)) {
+      throw new IllegalArgumentException("a key must have " + DedupKey.RULE + ": " + key);
     }
   }
 
-  /** A plain message. */
+  /** Creates a message without options. */
   public static Publication of(String topic, byte[] body) {
     return new Publication(topic, body, Duration.ZERO, "", "", Map.of());
   }
 
-  /** Delays the delivery: up to an hour with nsqd, up to 30 days with Herald. */
+  /** Delays delivery by up to one hour with nsqd, or up to 30 days with Herald. */
   public Publication after(Duration longer) {
-    return new Publication(topic, body, longer, partitionKey, publishKey, headers);
+    return new Publication(topic, body, longer, partitionKey, dedupKey, headers);
   }
 
-  /** Keeps messages with the same key in order. */
+  /** Sets the partition key, which keeps messages with the same key in order. */
   public Publication withPartitionKey(String key) {
-    return new Publication(topic, body, delay, key, publishKey, headers);
+    return new Publication(topic, body, delay, key, dedupKey, headers);
   }
 
-  /** Stores the message only once, even if another program or a later run publishes it again. */
-  public Publication withPublishKey(String key) {
+  /**
+   * Sets the deduplication key. The message is stored only once, even if another process or a later
+   * run publishes it again.
+   */
+  public Publication withDedupKey(String key) {
     return new Publication(topic, body, delay, partitionKey, key, headers);
   }
 
-  /** Adds a header. Herald takes 4 KiB of them (--max-header-size). */
+  /** Adds a header. Herald accepts up to 4 KiB of headers by default (--max-header-size). */
   public Publication withHeader(String name, String value) {
     Objects.requireNonNull(value, () -> "header " + name + " has no value");
     return withHeaders(Map.of(name, value));
@@ -95,6 +98,6 @@ public record Publication(
     }
     Map<String, String> all = new LinkedHashMap<>(headers);
     all.putAll(more);
-    return new Publication(topic, body, delay, partitionKey, publishKey, all);
+    return new Publication(topic, body, delay, partitionKey, dedupKey, all);
   }
 }

@@ -5,17 +5,20 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Divides the messages that a consumer may hold among its connections: how many each broker may
- * send (NSQ protocol, RDY). Plain rules without a clock.
+ * Divides a consumer's in-flight limit among its connections as ready counts (RDY). This class
+ * does not read the clock.
  *
- * <p>With more connections than messages, they take turns. A connection yields its turn when it has
- * been idle for a while, or at the latest after some time.
+ * <p>If there are more connections than the limit, they take turns. A connection's turn ends
+ * when it has been idle for a while or has reached the maximum duration.
  */
 final class ReadyCounts {
   private final long idleNanos;
   private final long turnNanos;
 
-  /** A turn ends after {@code idleNanos} without a message, or after {@code turnNanos}. */
+  /**
+   * Creates an instance in which a connection's turn ends after {@code idleNanos} without a
+   * message, or after {@code turnNanos} in total.
+   */
   ReadyCounts(long idleNanos, long turnNanos) {
     this.idleNanos = idleNanos;
     this.turnNanos = turnNanos;
@@ -28,7 +31,9 @@ final class ReadyCounts {
     private long since;
     private volatile long lastMessage;
 
-    /** Starts at 0. {@code limit} is the broker's maximum. */
+    /**
+     * Creates a share with a ready count of 0. {@code limit} is the broker's maximum.
+     */
     Share(int limit, long now) {
       this.limit = limit;
       this.since = now;
@@ -75,7 +80,8 @@ final class ReadyCounts {
     }
     others.sort(
         Comparator.comparing((Share share) -> share.count > 0)
-            .thenComparing(share -> share.since - now)); // the difference, because nanoTime wraps
+            .thenComparing(
+                share -> share.since - now)); // compare differences, because nanoTime wraps
     for (Share share : others) {
       share.set(free > 0 ? 1 : 0, now);
       free--;

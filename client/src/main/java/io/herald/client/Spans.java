@@ -1,6 +1,6 @@
 package io.herald.client;
 
-import io.herald.client.Producer.Stored;
+import io.herald.client.Producer.PublishResult;
 import io.opentelemetry.api.GlobalOpenTelemetry;
 import io.opentelemetry.api.OpenTelemetry;
 import io.opentelemetry.api.common.AttributeKey;
@@ -23,9 +23,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Makes spans as OpenTelemetry's semantic conventions for messaging describe them (1.38): "send"
- * until the message is stored, "process" while a handler runs. A channel is what they call a
- * subscription.
+ * Creates spans that follow the OpenTelemetry messaging semantic conventions (1.38): "send" lasts
+ * until the message is stored, and "process" covers the handler. A channel maps to a subscription
+ * in those conventions.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // ending a span cannot fail
 final class Spans extends Tracing {
@@ -47,17 +47,22 @@ final class Spans extends Tracing {
 
   private final Optional<OpenTelemetry> given;
 
-  /** {@code given}: instead of the global one, which may also be installed later. */
+  /**
+   * Creates an instance that uses {@code given} if present, and otherwise the global instance,
+   * which may be installed later.
+   */
   Spans(Optional<OpenTelemetry> given) {
     this.given = given;
-    openTelemetry(); // fails here if the API is too old, and not with a message
+    openTelemetry(); // fail now, not on the first message, if the API is too old
   }
 
   private OpenTelemetry openTelemetry() {
     return given.isPresent() ? given.get() : GlobalOpenTelemetry.getOrNoop();
   }
 
-  /** The trace's headers are always those of W3C, and also those that the program has chosen. */
+  /**
+   * Always propagates W3C trace headers, in addition to those that the application has configured.
+   */
   private static TextMapPropagator propagator(OpenTelemetry openTelemetry) {
     return TextMapPropagator.composite(
         W3CTraceContextPropagator.getInstance(),
@@ -74,10 +79,13 @@ final class Spans extends Tracing {
         .setAttribute("messaging.destination.name", topic);
   }
 
-  /** A message that has a trace already keeps it, and the span has a link to it. */
+  /**
+   * Sends a message in a new span. If the message already has a trace context, it is preserved,
+   * and the span links to that trace.
+   */
   @Override
-  CompletableFuture<Stored> send(
-      Publication publication, Function<Publication, CompletableFuture<Stored>> sender) {
+  CompletableFuture<PublishResult> send(
+      Publication publication, Function<Publication, CompletableFuture<PublishResult>> sender) {
     OpenTelemetry openTelemetry = openTelemetry();
     if (openTelemetry == OpenTelemetry.noop()) {
       return super.send(publication, sender);
@@ -93,7 +101,7 @@ final class Spans extends Tracing {
       span = builder.setSpanKind(SpanKind.PRODUCER).startSpan();
       propagator.inject(Context.current().with(span), headers, Map::put);
     }
-    CompletableFuture<Stored> sent = sender.apply(publication.withHeaders(headers));
+    CompletableFuture<PublishResult> sent = sender.apply(publication.withHeaders(headers));
     sent.whenComplete((stored, failure) -> end(span, failure));
     return sent;
   }
@@ -163,8 +171,9 @@ final class Spans extends Tracing {
 
   private static void end(Span span, Throwable failure) {
     if (failure != null) {
-      boolean isRefused = failure instanceof RefusedException;
-      String type = isRefused ? ((RefusedException) failure).code() : failure.getClass().getName();
+      boolean isRefused = failure instanceof BrokerRejectedException;
+      String type =
+          isRefused ? ((BrokerRejectedException) failure).code() : failure.getClass().getName();
       span.setAttribute("error.type", type);
       span.recordException(failure);
       span.setStatus(StatusCode.ERROR, failure.toString());

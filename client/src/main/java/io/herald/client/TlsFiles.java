@@ -50,15 +50,15 @@ public final class TlsFiles {
   private static final Pattern KEY =
       Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END PRIVATE KEY-----");
 
-  /** What Java 25 writes in front of its messages, such as "(certificate_unknown) ". */
+  /** The prefix that Java 25 adds to TLS error messages, such as "(certificate_unknown) ". */
   private static final Pattern ALERT = Pattern.compile("^\\([a-z_]+\\) ");
 
   private TlsFiles() {}
 
   /**
-   * Begins TLS as a client.
+   * Starts TLS as a client.
    *
-   * @throws IOException says in a sentence why the server is not trusted
+   * @throws IOException with a readable explanation if the server is not trusted
    */
   public static Socket encrypt(Socket plain, InetSocketAddress broker, ClientSettings settings)
       throws IOException {
@@ -76,7 +76,7 @@ public final class TlsFiles {
       parameters.setEndpointIdentificationAlgorithm("HTTPS");
     }
     encrypted.setSSLParameters(parameters);
-    shakeHands(encrypted);
+    handshake(encrypted);
     return encrypted;
   }
 
@@ -93,8 +93,8 @@ public final class TlsFiles {
     return given.isPresent() ? given.get() : context(settings);
   }
 
-  /** Shakes hands; a failure says in a sentence why the other side is not trusted. */
-  public static void shakeHands(SSLSocket socket) throws IOException {
+  /** Performs the handshake, and explains any failure to trust the peer. */
+  public static void handshake(SSLSocket socket) throws IOException {
     try {
       socket.startHandshake();
     } catch (SSLException e) {
@@ -102,7 +102,7 @@ public final class TlsFiles {
     }
   }
 
-  /** Explains common TLS failures and their remedy, instead of the names of Java classes. */
+  /** Replaces common TLS exceptions with messages that state the cause and the fix. */
   public static IOException explained(IOException failure) {
     String problem = ALERT.matcher(String.valueOf(failure.getMessage())).replaceFirst("");
     if (!(failure instanceof SSLException)) {
@@ -138,9 +138,10 @@ public final class TlsFiles {
   }
 
   /**
-   * Shows {@code tls_cert} and trusts {@code tls_root_ca_file}; for servers, too.
+   * Creates a client or server context that presents {@code tls_cert} and trusts {@code
+   * tls_root_ca_file}.
    *
-   * @throws IOException says which file cannot be used, and why
+   * @throws IOException if a file is unusable; the message names the file and the reason
    */
   public static SSLContext context(ClientSettings settings) throws IOException {
     try {
@@ -171,7 +172,7 @@ public final class TlsFiles {
   private static TrustManager[] trust(ClientSettings settings)
       throws IOException, GeneralSecurityException {
     if (settings.value(TLS_INSECURE_SKIP_VERIFY)) {
-      return new TrustManager[] {new Everybody()};
+      return new TrustManager[] {new TrustAll()};
     }
     if (settings.value(TLS_ROOT_CA_FILE).isEmpty()) {
       return null;
@@ -195,7 +196,7 @@ public final class TlsFiles {
               .generateCertificates(new ByteArrayInputStream(bytes))
               .toArray(Certificate[]::new);
       if (found.length == 0) {
-        throw new CertificateException("the file has none");
+        throw new CertificateException("no certificate found");
       }
       return found;
     } catch (CertificateException e) {
@@ -229,7 +230,7 @@ public final class TlsFiles {
       PrivateKey key =
           KeyFactory.getInstance(other.getAlgorithm())
               .generatePrivate(new PKCS8EncodedKeySpec(bytes));
-      if (!KeyPairs.belongTogether(other, key)) {
+      if (!KeyPairs.keysMatch(other, key)) {
         throw new InvalidKeySpecException("it belongs to another certificate");
       }
       return key;
@@ -244,8 +245,10 @@ public final class TlsFiles {
     return store;
   }
 
-  /** For {@code tls_insecure_skip_verify}. */
-  private static final class Everybody extends X509ExtendedTrustManager {
+  /**
+   * Trusts every certificate; used for {@code tls_insecure_skip_verify}.
+   */
+  private static final class TrustAll extends X509ExtendedTrustManager {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String type) {}
 

@@ -12,9 +12,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The desired state of a topic. Every program that uses the topic may declare it at its start;
- * whatever already matches is left unchanged. A channel gets messages from its creation on, so
- * declare all of them before the first message.
+ * The desired state of a topic. Every program that uses the topic may declare it at startup;
+ * anything that already matches is left unchanged. A channel only receives messages published after
+ * it was created, so declare all channels before publishing.
  *
  * <pre>{@code
  * TopicDeclaration.of("orders")
@@ -41,22 +41,25 @@ public final class TopicDeclaration {
   }
 
   /**
-   * A topic with any settings.
+   * Declares a topic without specifying any settings.
    *
-   * @throws IllegalArgumentException if the name breaks the rules
+   * @throws IllegalArgumentException if the name is invalid
    */
   public static TopicDeclaration of(String topic) {
     return new TopicDeclaration(new TopicName(topic).value(), Map.of(), Map.of());
   }
 
-  /** Messages with the same partition key are delivered in their order, one at a time. */
+  /**
+   * Makes the topic ordered: messages with the same partition key are delivered in order, one at a
+   * time.
+   */
   public TopicDeclaration ordered() {
     return with("ordered", true);
   }
 
   /**
-   * Sets {@code partitions}, or any setting that {@code herald topic config} lists: what a file for
-   * {@code herald topic apply} has.
+   * Sets {@code partitions} or any setting listed by {@code herald topic config}, as in a file for
+   * {@code herald topic apply}.
    */
   public TopicDeclaration with(String setting, Object value) {
     return new TopicDeclaration(topic, plus(wanted, setting, value), channels);
@@ -68,9 +71,9 @@ public final class TopicDeclaration {
   }
 
   /**
-   * Adds a channel with settings that {@code herald channel config} lists.
+   * Adds a channel with any of the settings listed by {@code herald channel config}.
    *
-   * @throws IllegalArgumentException if the name breaks the rules
+   * @throws IllegalArgumentException if the name is invalid
    */
   public TopicDeclaration withChannel(String channel, Map<String, ?> settings) {
     String name = new ChannelName(channel).value();
@@ -84,25 +87,28 @@ public final class TopicDeclaration {
   }
 
   /**
-   * Creates what is missing, and changes settings that differ.
+   * Creates any missing topic or channels, and updates settings that differ.
    *
-   * @param lookups of one cluster, of which the first that answers is enough: host:port, or URLs
-   * @throws RefusedException if the declaration is wrong or contradicts the topic, or if the caller
-   *     lacks the role admin
-   * @throws IOException if no lookup answers, or all are nsqlookupds
+   * @param lookups lookup addresses (host:port or URLs) of one cluster; the first one that responds
+   *     is used
+   * @throws BrokerRejectedException if the declaration is invalid or conflicts with the existing
+   *     topic, or if the caller lacks the admin role
+   * @throws IOException if no lookup responds, or none is a Herald node
    */
   public void apply(ClientSettings settings, String... lookups) throws IOException {
     byte[] body =
         JSON.writeValueAsBytes(channels.isEmpty() ? wanted : plus(wanted, CHANNELS, channels));
-    IOException failure = new IOException("no lookups given");
+    IOException failure = new IOException("at least one lookup address is required");
     for (String lookup : lookups) {
       try {
         String query = "/topic/apply?cluster=true&topic=" + topic.replace("#", "%23");
         if (new Lookup(lookup, settings).change("topic " + topic, query, body)) {
           return;
         }
-        failure = new IOException(lookup + " is no Herald, which topics can be declared to");
-      } catch (RefusedException refusal) {
+        failure =
+            new IOException(
+                lookup + " does not support topic declarations: it is not a Herald node");
+      } catch (BrokerRejectedException refusal) {
         throw refusal;
       } catch (IOException e) {
         failure = new IOException(lookup + ": " + e.getMessage(), e);
@@ -112,10 +118,11 @@ public final class TopicDeclaration {
   }
 
   /**
-   * Only creates the channels, as consumers do: without the role admin, and with nsqd as well.
+   * Creates only the channels, the way consumers do. This does not require the admin role and also
+   * works with nsqd.
    *
-   * @param lookups that name the brokers; may be empty
-   * @param brokers on which to create them in any case: host:port
+   * @param lookups the lookups for discovering brokers; may be empty
+   * @param brokers brokers (host:port) on which to always create the channels
    */
   public void createChannels(ClientSettings settings, List<String> lookups, List<String> brokers)
       throws IOException {
@@ -127,11 +134,11 @@ public final class TopicDeclaration {
         Lookup lookup = new Lookup(address, settings);
         holders.addAll(lookup.brokersOf(topic));
         others.addAll(lookup.brokersToPublish().keySet());
-      } catch (IOException e) { // another one may know the same brokers
+      } catch (IOException e) { // another lookup may list the same brokers
         failure = new IOException(address + ": " + e.getMessage(), e);
       }
     }
-    if (holders.isEmpty()) { // a new topic; other brokers take over its channels
+    if (holders.isEmpty()) { // a new topic; other brokers inherit its channels
       others.stream().limit(1).forEach(holders::add);
     }
     if (holders.isEmpty()) {

@@ -2,7 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.OPEN_TELEMETRY;
 
-import io.herald.client.Producer.Stored;
+import io.herald.client.Producer.PublishResult;
 import io.herald.protocol.text.Printable;
 import java.util.HashMap;
 import java.util.List;
@@ -12,17 +12,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Keeps a message in the trace of the program that publishes it, by the headers of W3C's Trace
- * Context. Without OpenTelemetry, these headers only pass through: what a handler publishes gets
- * those of the message that it handles. {@link Spans} is used instead if OpenTelemetry's API is on
- * the class path.
+ * Propagates the publisher's trace in W3C Trace Context headers. Without OpenTelemetry, the headers
+ * are only passed through: messages published by a handler inherit them from the message being
+ * handled. If the OpenTelemetry API is on the class path, {@link Spans} is used instead.
  */
 class Tracing {
   private static final String TRACEPARENT = "traceparent";
 
   private static final List<String> HEADERS = List.of(TRACEPARENT, "tracestate");
 
-  /** Those of the message that this thread handles; shared by all consumers and producers. */
+  /**
+   * The trace headers of the message that this thread is handling; shared by all consumers and
+   * producers.
+   */
   private static final ThreadLocal<Map<String, String>> HANDLED = ThreadLocal.withInitial(Map::of);
 
   static Tracing of(ClientSettings settings) {
@@ -33,21 +35,21 @@ class Tracing {
     }
   }
 
-  /** The id of the message's trace; empty if it has none. */
+  /** The message's trace ID; empty if it has none. */
   static String traceOf(Message message) {
     String[] parts = message.headers().getOrDefault(TRACEPARENT, "").split("-", -1);
     return parts.length < 3 ? "" : Printable.of(parts[1]);
   }
 
-  /** Sends the message with the headers of its trace. */
-  CompletableFuture<Stored> send(
-      Publication publication, Function<Publication, CompletableFuture<Stored>> sender) {
+  /** Sends the message with its trace headers. */
+  CompletableFuture<PublishResult> send(
+      Publication publication, Function<Publication, CompletableFuture<PublishResult>> sender) {
     Map<String, String> handled = HANDLED.get();
     boolean isContinued = !handled.isEmpty() && !publication.headers().containsKey(TRACEPARENT);
     return sender.apply(isContinued ? publication.withHeaders(handled) : publication);
   }
 
-  /** Handles the message as a part of its trace. */
+  /** Handles the message within its trace. */
   void handle(Message message, Callable<Void> handler) throws Exception {
     Map<String, String> headers = message.headers();
     if (!headers.containsKey(TRACEPARENT)) {
@@ -64,7 +66,7 @@ class Tracing {
     }
   }
 
-  /** Handles messages as a part of their trace, if all have the same. */
+  /** Handles messages within their trace, if they all belong to the same one. */
   void handle(List<Message> messages, Callable<Void> handler) throws Exception {
     if (areOneTrace(messages)) {
       handle(messages.get(0), handler);

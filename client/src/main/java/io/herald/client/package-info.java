@@ -1,11 +1,12 @@
 /**
- * Publishes to and consumes from Herald and nsqd. Begin with {@link io.herald.client.Producer} and
- * {@link io.herald.client.Consumer}; {@link io.herald.client.ClientSettings} has go-nsq's names.
+ * The Java client for Herald and nsqd. Start with {@link io.herald.client.Producer} and {@link
+ * io.herald.client.Consumer}. {@link io.herald.client.ClientSettings} uses the same setting names
+ * as go-nsq.
  *
  * <pre>
- *   Producer, Consumer ──► Link (connects again and again) ──► Connection (handshake, frames)
+ *   Producer, Consumer ──► Link (reconnects automatically) ──► Connection (handshake, frames)
  *            │                   ▲
- *            └──► Discovery ─────┘ which brokers there are
+ *            └──► Discovery ─────┘ broker addresses
  * </pre>
  */
 package io.herald.client;

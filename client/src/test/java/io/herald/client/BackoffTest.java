@@ -33,7 +33,7 @@ class BackoffTest {
   }
 
   @Test
-  void singleMessagesThatFailDoNotSlowDown() {
+  void isolatedFailuresDoNotTriggerBackoff() {
     Backoff backoff = new Backoff(1, 10, () -> 1);
     for (int n = 0; n < 100; n++) {
       fail(backoff, 9);
@@ -49,9 +49,11 @@ class BackoffTest {
     }
   }
 
-  /** In an ordered topic, for example, no other comes until they are dead letters. */
+  /**
+   * In an ordered topic, for example, no other message is delivered until they are dead-lettered.
+   */
   @Test
-  void aFewMessagesThatFailAgainAndAgainDoNotSlowDown() {
+  void repeatedFailuresOfAFewMessagesDoNotTriggerBackoff() {
     Backoff backoff = new Backoff(1, 10, () -> 1);
     for (int n = 0; n < 10; n++) {
       fail(backoff, 9);
@@ -60,7 +62,7 @@ class BackoffTest {
   }
 
   @Test
-  void withoutAPauseNothingSlowsDown() {
+  void aZeroMaximumDisablesBackoff() {
     Backoff never = new Backoff(1, 0, () -> 1);
     assertThat(never.failed("last")).isEqualTo(-1);
     assertThat(never.allowed(5)).isEqualTo(5);

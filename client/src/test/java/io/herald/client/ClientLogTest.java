@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
-/** What the log and exceptions say about brokers and lookups that are away. */
+/** Tests the log lines and exceptions for unavailable brokers and lookups. */
 @Isolated("reads or changes the log of the whole JVM")
 class ClientLogTest {
   private interface Action {
@@ -40,29 +40,30 @@ class ClientLogTest {
     }
   }
 
-  /** As a command does that publishes its input and ends. */
+  /** Like a command that publishes its input and exits. */
   @Test
-  void aProducerThatIsBeingClosedSaysWhyItWaits() throws Exception {
-    String nobody = FreePort.address();
+  void aClosingProducerLogsWhyItIsWaiting() throws Exception {
+    String unusedAddress = FreePort.address();
     ClientSettings settings =
         ClientSettings.DEFAULTS.with(ClientSettings.CLOSE_TIMEOUT, Duration.ofSeconds(2));
     List<String> lines =
         logged(
             Producer.class,
             () -> {
-              Producer producer = Producer.builder().brokers(nobody).settings(settings).start();
+              Producer producer =
+                  Producer.builder().brokers(unusedAddress).settings(settings).start();
               var unused = producer.send(Publication.of("t", "hello".getBytes(UTF_8)));
               producer.close();
             });
-    // Later attempts are at level debug, which this module's tests have on.
+    // Later attempts are logged at debug level, which this module's tests enable.
     assertThat(lines)
         .hasSizeGreaterThan(1)
-        .startsWith(nobody + ": Connection refused; reconnecting");
+        .startsWith(unusedAddress + ": Connection refused; reconnecting");
   }
 
-  /** What Herald answers is shown by its own tests. */
+  /** The broker's tests cover the response that Herald sends. */
   @Test
-  void aKeyThatKeepsNoOrderIsWarnedOfOnce() throws Exception {
+  void aPartitionKeyOnAnUnorderedTopicLogsOneWarning() throws Exception {
     try (ServerSocket broker = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
       Thread answering =
           new Thread(
@@ -94,7 +95,7 @@ class ClientLogTest {
     }
   }
 
-  /** Reads up to the end of a command, and answers it. */
+  /** Reads one command and responds to it. */
   private static void answer(Socket client, String end, String text) throws IOException {
     StringBuilder command = new StringBuilder();
     while (command.indexOf(end) < 0) {
@@ -105,9 +106,9 @@ class ClientLogTest {
     client.getOutputStream().write(frame.put(answer).array());
   }
 
-  /** Else it could write lines of its own into the log of its clients. */
+  /** Otherwise, a broker could inject lines into its clients' logs. */
   @Test
-  void theErrorOfABrokerIsOneLine() throws Exception {
+  void aBrokerErrorIsLoggedOnOneLine() throws Exception {
     byte[] error = "E_INVALID no\n[app] ERROR: forged\r\u001b[2J\u009b\u2028".getBytes(UTF_8);
     byte[] frame =
         ByteBuffer.allocate(8 + error.length).putInt(4 + error.length).putInt(1).put(error).array();
@@ -118,7 +119,7 @@ class ClientLogTest {
                 try (Socket client = broker.accept()) {
                   client.getOutputStream().write(frame);
                   client.getInputStream().readAllBytes();
-                  broker.accept().close(); // the client has told why it tries again
+                  broker.accept().close(); // the client has logged why it is retrying
                 } catch (IOException e) {
                   throw new UncheckedIOException(e);
                 }
@@ -139,16 +140,17 @@ class ClientLogTest {
     }
   }
 
-  /** Many programs that try this client out have no log. */
+  /** Many programs that try out this client have no logging configured. */
   @Test
-  void theExceptionSaysWhyNobodyHasConfirmed() {
-    String nobody = FreePort.address();
-    assertThat(failure(Producer.builder().brokers(nobody)))
-        .isEqualTo("not confirmed by a broker within 5s (" + nobody + ": Connection refused)");
-    assertThat(failure(Producer.builder().lookup(nobody)))
+  void theExceptionExplainsWhyNoBrokerConfirmed() {
+    String unusedAddress = FreePort.address();
+    assertThat(failure(Producer.builder().brokers(unusedAddress)))
+        .isEqualTo(
+            "not confirmed by a broker within 5s (" + unusedAddress + ": Connection refused)");
+    assertThat(failure(Producer.builder().lookup(unusedAddress)))
         .isEqualTo(
             "not confirmed by a broker within 5s (lookup http://"
-                + nobody
+                + unusedAddress
                 + ": Connection refused)");
   }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ClientSettingsTest {
-  /** Names, defaults and ranges of go-nsq 1.1. Where Herald's differ, ClientSettings says why. */
+  /** The names, defaults and ranges of go-nsq 1.1. ClientSettings explains where Herald differs. */
   @ParameterizedTest
   @CsvSource({
     "dial_timeout, PT1S, 1s, ",
@@ -45,14 +45,14 @@ class ClientSettingsTest {
     "msg_timeout, PT0S, 5s, ",
     "auth_secret, '', s3cret, ",
   })
-  void namesDefaultsAndRangesAreThoseOfGoNsq(
+  void namesDefaultsAndRangesMatchGoNsq(
       String name, String fallback, String valid, String invalid) {
     ClientSettings.Setting<?> setting =
         ClientSettings.all().stream()
             .filter(each -> each.name().equals(name))
             .findAny()
             .orElseThrow();
-    assertThat(setting.fallback()).hasToString(fallback);
+    assertThat(setting.defaultValue()).hasToString(fallback);
     ClientSettings.DEFAULTS.with(name, valid);
     if (invalid != null) {
       assertThatIllegalArgumentException()
@@ -69,7 +69,7 @@ class ClientSettingsTest {
   }
 
   @Test
-  void contradictionsAreRefused() {
+  void conflictingSettingsAreRejected() {
     ClientSettings both = ClientSettings.DEFAULTS.with("snappy", "true").with("deflate", "true");
     assertThatIllegalArgumentException().isThrownBy(both::checked).withMessageContaining("snappy");
     assertThatIllegalArgumentException()
@@ -77,9 +77,9 @@ class ClientSettingsTest {
         .withMessage("unknown setting colour");
   }
 
-  /** At the start, when somebody looks, and not in the log at each attempt to connect. */
+  /** Fails at startup, where it is noticed, instead of logging on every connection attempt. */
   @Test
-  void filesThatCannotBeUsedAreRefused(@TempDir Path directory) {
+  void unusableFilesAreRejected(@TempDir Path directory) {
     TestCertificates authority = TestCertificates.create("ours");
     authority.issue("client", KeyKind.EC_P256).writeTo(directory);
     Path certificate = directory.resolve("cert.pem");

@@ -24,13 +24,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** What producers and consumers still do once they are closed. */
+/** Tests the behavior of producers and consumers during and after close. */
 class ClosingTest {
   private static final int FRAME_RESPONSE = 0;
   private static final int FRAME_MESSAGE = 2;
 
   @Test
-  void closingAProducerEndsTheWaitForRoom() throws Exception {
+  void closingAProducerUnblocksSendersWaitingForBufferSpace() throws Exception {
     ClientSettings settings =
         DEFAULTS
             .with(MAX_PENDING_BYTES, 1)
@@ -53,7 +53,7 @@ class ClosingTest {
     assertThat(first).isCompletedExceptionally();
   }
 
-  /** As when a signal ends a program that is closing its producer already. */
+  /** This happens when a signal stops a program that is already closing its producer. */
   @Test
   void twoThreadsThatCloseAProducerBothWaitForItsMessages() throws Exception {
     ClientSettings settings = DEFAULTS.with(CLOSE_TIMEOUT, Duration.ofMinutes(10));
@@ -97,7 +97,10 @@ class ClosingTest {
     assertThat(handled).hasValue(1);
   }
 
-  /** A broker that answers IDENTIFY and SUB, delivers messages, and waits for the client to end. */
+  /**
+   * A fake broker that responds to IDENTIFY and SUB, delivers messages, and waits for the client to
+   * disconnect.
+   */
   private static void deliver(ServerSocket broker, int messages) {
     try (Socket client = broker.accept()) {
       DataOutputStream out = new DataOutputStream(client.getOutputStream());

@@ -30,9 +30,9 @@ import org.slf4j.LoggerFactory;
 class DiscoveryTest {
   private static final int TRIES = 20;
 
-  /** A consumer asks once a second until its topic exists. */
+  /** A consumer polls once a second until its topic exists. */
   @Test
-  void askingForAnUnknownTopicLeavesNoConnectionOpen() throws Exception {
+  void lookingUpAnUnknownTopicLeaksNoConnection() throws Exception {
     Set<InetSocketAddress> connections = ConcurrentHashMap.newKeySet();
     HttpServer server =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -54,9 +54,9 @@ class DiscoveryTest {
     assertThat(connections).hasSize(1);
   }
 
-  /** As port 4151 and the console answer, which are easily taken for a lookup. */
+  /** Responds like port 4151 and the console, which are easily mistaken for a lookup. */
   @Test
-  void aServerThatIsNoLookupIsAnError() throws Exception {
+  void aServerThatIsNotALookupIsAnError() throws Exception {
     HttpServer server =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext("/", exchange -> answer(exchange, 404, "{\"message\":\"NOT_FOUND\"}"));
@@ -66,7 +66,7 @@ class DiscoveryTest {
       Lookup lookup = new Lookup("127.0.0.1:" + server.getAddress().getPort(), DEFAULTS);
       assertThatIOException()
           .isThrownBy(() -> lookup.brokersOf("orders"))
-          .withMessageContaining("404 to /lookup?topic=orders")
+          .withMessageContaining("404 for /lookup?topic=orders")
           .withMessageContaining("check the port");
       assertThatIOException()
           .isThrownBy(lookup::brokersToPublish)
@@ -82,9 +82,9 @@ class DiscoveryTest {
     exchange.close();
   }
 
-  /** Anybody who reaches an nsqlookupd can register such things there. */
+  /** Any client that can reach nsqlookupd can register such entries. */
   @Test
-  void whatIsNoAddressAndNoTopicIsLeftOut() throws Exception {
+  void invalidAddressesAndTopicsAreIgnored() throws Exception {
     String answer =
         """
         {"topics": ["good", "no topic", "", "x/../y", "worse\\nthan that"],
@@ -110,7 +110,7 @@ class DiscoveryTest {
   }
 
   @Test
-  void itAsksAtMostOnceASecondHoweverOftenConnectionsBreak() throws Exception {
+  void pollsAtMostOnceASecondHoweverOftenConnectionsFail() throws Exception {
     AtomicInteger asked = new AtomicInteger();
     Discovery discovery =
         new Discovery(
@@ -134,7 +134,7 @@ class DiscoveryTest {
   }
 
   @Test
-  void aLookupThatIsAwayIsLoggedOnce() throws Exception {
+  void anUnreachableLookupIsLoggedOnce() throws Exception {
     Logger log = (Logger) LoggerFactory.getLogger(Discovery.class);
     ListAppender<ILoggingEvent> seen = new ListAppender<>();
     seen.start();

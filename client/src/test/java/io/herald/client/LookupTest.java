@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A lookup that speaks HTTPS and wants to see certificates, as Herald's can. */
+/** Tests a lookup that uses HTTPS and requires client certificates, as Herald's can. */
 class LookupTest {
   private static final byte[] ANSWER =
       "{\"producers\":[{\"broadcast_address\":\"broker\",\"tcp_port\":4150}]}".getBytes(UTF_8);
@@ -69,18 +69,18 @@ class LookupTest {
   }
 
   @Test
-  void httpsUsesTheCertificatesOfTheSettings() throws Exception {
+  void httpsUsesTheConfiguredCertificates() throws Exception {
     assertThat(lookup("https://", complete).brokersOf("orders")).containsExactly("broker:4150");
   }
 
   @Test
-  void whatIsWrongIsSaidInASentence() {
+  void tlsFailuresHaveReadableMessages() {
     assertThatIOException()
         .isThrownBy(() -> lookup("https://", ClientSettings.DEFAULTS).brokersOf("orders"))
         .withMessageStartingWith("its certificate is signed by an unknown CA");
     assertThatIOException()
         .isThrownBy(() -> lookup("https://", trusting).brokersOf("orders"))
-        .withMessageContaining("certificate (tls-cert, tls-key)"); // sometimes after a plain end
+        .withMessageContaining("certificate (tls-cert, tls-key)"); // sometimes after a plain close
     assertThatIOException()
         .isThrownBy(() -> lookup("", complete).brokersOf("orders"))
         .withMessageStartingWith("it did not send an HTTP response");

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Which messages go in one command, and who reads the answer, with a broker that answers when the
- * test says so.
+ * Tests how messages are batched and which thread reads the response, using a broker whose
+ * responses the test controls.
  */
 class PublishTogetherTest {
   private static final byte[] BODY = "hello".getBytes(US_ASCII);
@@ -52,7 +52,7 @@ class PublishTogetherTest {
   }
 
   @Test
-  void threadsThatWaitGoOnTogetherAfterALargeBatch() throws Exception {
+  void waitingThreadsResumeTogetherAfterALargeBatch() throws Exception {
     try (Producer producer = start(ClientSettings.DEFAULTS)) {
       var unused = producer.send("t", BODY);
       expectBatch(1);
@@ -75,12 +75,12 @@ class PublishTogetherTest {
   }
 
   @Test
-  void aThreadThatReadsItsAnswerLeavesTheNextOnesToOthers() throws Exception {
+  void aThreadReadsOnlyUpToItsOwnResponse() throws Exception {
     try (Producer producer = start(ClientSettings.DEFAULTS)) {
       for (int n = 1; n < 100; n += 2) {
         CompletableFuture<Void> waiting = publishAndWait(producer, 1);
         expectBatch(1);
-        CompletableFuture<Producer.Stored> sent = producer.send("t", BODY);
+        CompletableFuture<Producer.PublishResult> sent = producer.send("t", BODY);
         expectBatch(1);
         confirm(producer, n);
         waiting.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
@@ -91,7 +91,7 @@ class PublishTogetherTest {
   }
 
   @Test
-  void aMessageIsSentAgainIfTheConnectionBreaksWhileItsThreadReads() throws Exception {
+  void aMessageIsResentIfTheConnectionFailsWhileItsThreadReads() throws Exception {
     try (Producer producer = start(ClientSettings.DEFAULTS)) {
       for (int n = 1; n < 10; n += 2) {
         CompletableFuture<Void> first = publishAndWait(producer, 1);
@@ -108,9 +108,9 @@ class PublishTogetherTest {
     }
   }
 
-  /** It would read the answer that it is being called for once more. */
+  /** The callback must not reread the response that triggered it. */
   @Test
-  void aCallbackMayPublishAndWaitEvenIfTheExecutorRunsItAtOnce() throws Exception {
+  void aCallbackMayPublishAndWaitEvenOnADirectExecutor() throws Exception {
     ClientSettings atOnce =
         ClientSettings.DEFAULTS.with(ClientSettings.EXECUTOR, Optional.of(Runnable::run));
     try (Producer producer = start(atOnce)) {
@@ -118,7 +118,7 @@ class PublishTogetherTest {
       expectBatch(1);
       confirm(producer, 1);
       waiting.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
-      waiting = publishAndWait(producer, 1); // reads the next answers
+      waiting = publishAndWait(producer, 1); // reads the next responses
       expectBatch(1);
       CompletableFuture<Void> published = producer.send("t", BODY).thenRun(() -> publish(producer));
       expectBatch(1);
@@ -144,7 +144,10 @@ class PublishTogetherTest {
     assertThat(batches.poll(20, TimeUnit.SECONDS)).isEqualTo(messages);
   }
 
-  /** Returns when the producer has the message; {@code messages} are unconfirmed then. */
+  /**
+   * Returns once the producer has accepted the message and {@code messages} messages are
+   * unconfirmed.
+   */
   private static CompletableFuture<Void> publishAndWait(Producer producer, int messages) {
     CompletableFuture<Void> published =
         CompletableFuture.runAsync(() -> publish(producer), task -> new Thread(task).start());
@@ -153,7 +156,7 @@ class PublishTogetherTest {
     return published;
   }
 
-  /** Answers one command, after which so many messages are confirmed. */
+  /** Responds to one command and waits until {@code messages} messages are confirmed. */
   private void confirm(Producer producer, int messages) throws IOException {
     answers.write(FrameEncoder.response("OK"));
     Await.until("OK", producer::stats, stats -> stats.confirmed() == messages);
@@ -181,7 +184,7 @@ class PublishTogetherTest {
         }
       }
     } catch (IOException ended) {
-      // the connection, by the producer or the test
+      // Closed by the producer or the test.
     }
   }
 }

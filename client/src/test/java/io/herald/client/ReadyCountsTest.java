@@ -26,7 +26,7 @@ class ReadyCountsTest {
   }
 
   @Test
-  void allConnectionsGetTheSameUpToTheBrokersLimit() {
+  void allConnectionsGetAnEqualShareUpToTheBrokerLimit() {
     assertThat(divided(shares(2500, 2500, 2500), 200, 1)).containsExactly(67, 67, 66);
     assertThat(divided(shares(50, 2500), 200, 1)).containsExactly(50, 100);
     assertThat(divided(shares(2500, 2500), 0, 1)).containsExactly(0, 0);
@@ -34,7 +34,7 @@ class ReadyCountsTest {
   }
 
   @Test
-  void withMoreConnectionsThanMessagesAllHaveTheirTurn() {
+  void withMoreConnectionsThanMessagesEachGetsATurn() {
     List<Share> shares = shares(9, 9, 9, 9, 9);
     Set<Integer> served = new HashSet<>();
     for (long now = 1; now < 100; now++) {

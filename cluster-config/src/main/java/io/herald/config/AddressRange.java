@@ -5,10 +5,10 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Optional;
 
-/** IP addresses whose first bits are the same: {@code 10.0.0.0/8} or {@code fd00::/8}. */
+/** An IP address range in CIDR notation, such as {@code 10.0.0.0/8} or {@code fd00::/8}. */
 public record AddressRange(InetAddress first, int prefixBits) {
 
-  /** Parses a range; an IllegalArgumentException if it is none. */
+  /** Parses a range; throws IllegalArgumentException if it is invalid. */
   public static AddressRange parse(String text) {
     return find(text).orElseThrow(() -> new IllegalArgumentException("not a range: " + text));
   }
@@ -19,7 +19,7 @@ public record AddressRange(InetAddress first, int prefixBits) {
 
   private static Optional<AddressRange> find(String text) {
     if (!text.matches("[0-9a-fA-F:.]*[:.][0-9a-fA-F:.]*/[0-9]{1,3}")) {
-      return Optional.empty(); // a name, which would be looked up
+      return Optional.empty(); // a host name would trigger a DNS lookup
     }
     int slash = text.indexOf('/');
     int bits = Integer.parseInt(text.substring(slash + 1));

@@ -5,7 +5,7 @@ import static io.herald.config.ValueType.DURATION;
 import java.time.Duration;
 import java.util.List;
 
-/** The auth servers behind the AUTH command. Sizes are in bytes. */
+/** Settings for the auth servers that the AUTH command queries. */
 public record AuthSettings(
     List<String> authHttpAddress,
     RequestMethod authHttpRequestMethod,
@@ -15,28 +15,28 @@ public record AuthSettings(
 
   static final Setting<List<String>> AUTH_HTTP_ADDRESS =
       Setting.ofNsqd("auth-http-address", ValueType.listOf(ValueType.SERVER), List.<String>of())
-          .meaning(
-              "Auth server as host:port or URL; may be repeated. If one is given, clients must send"
-                  + " AUTH before they publish or subscribe.");
+          .describedAs(
+              "Auth server as host:port or URL; may be repeated. If set, clients must"
+                  + " send AUTH before they publish or subscribe.");
 
   static final Setting<RequestMethod> AUTH_HTTP_REQUEST_METHOD =
       Setting.ofNsqd(
               "auth-http-request-method", ValueType.words(RequestMethod.class), RequestMethod.GET)
-          .meaning(
-              "HTTP method of requests to auth servers: get sends a query string, post a JSON"
-                  + " body.");
+          .describedAs(
+              "HTTP method for requests to auth servers: get sends a query string, post"
+                  + " sends a JSON body.");
 
   static final Setting<Duration> HTTP_CLIENT_CONNECT_TIMEOUT =
       Setting.ofNsqd("http-client-connect-timeout", DURATION, Duration.ofSeconds(2))
           .within(Duration.ofMillis(1), HOUR)
-          .meaning("How long to wait for a connection to an auth server.");
+          .describedAs("Timeout for connecting to an auth server.");
 
   static final Setting<Duration> HTTP_CLIENT_REQUEST_TIMEOUT =
       Setting.ofNsqd("http-client-request-timeout", DURATION, Duration.ofSeconds(5))
           .within(Duration.ofMillis(1), HOUR)
-          .meaning(
-              "How long to wait for the complete answer of an auth server, or of an nsqlookupd that"
-                  + " is asked for a new topic's channels.");
+          .describedAs(
+              "Timeout for a complete response from an auth server, or from an nsqlookupd"
+                  + " that is queried for a new topic's channels.");
 
   public AuthSettings {
     authHttpAddress = List.copyOf(authHttpAddress);
@@ -49,9 +49,9 @@ public record AuthSettings(
 
   /** HTTP method of a request to an auth server. */
   public enum RequestMethod {
-    /** Secret and client in the query string. */
+    /** Sends the secret and client details in the query string. */
     GET,
-    /** The same in a JSON body. */
+    /** Sends them in a JSON body. */
     POST
   }
 }

@@ -13,7 +13,7 @@ public final class ByteSize {
 
   private ByteSize() {}
 
-  /** Parses digits with an optional KiB, MiB or GiB; upper or lower case. */
+  /** Parses digits with an optional KiB, MiB or GiB suffix, ignoring case. */
   public static long parse(String text) {
     Matcher size = SIZE.matcher(text.toLowerCase(Locale.ROOT));
     if (!size.matches()) {
@@ -23,7 +23,7 @@ public final class ByteSize {
     return Math.multiplyExact(Long.parseLong(size.group(1)), 1L << (10 * power));
   }
 
-  /** Writes a size with the largest suffix that divides it: {@code 64KiB}. */
+  /** Formats a size with the largest unit that divides it evenly: {@code 64KiB}. */
   public static String format(long bytes) {
     if (bytes == 0 || bytes % KIB != 0) {
       return Long.toString(bytes);

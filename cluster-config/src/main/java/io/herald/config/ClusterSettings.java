@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How the nodes of a cluster find each other and share partitions. Without a seed the node starts a
- * cluster of its own.
+ * How cluster nodes discover each other and share partitions. A node without a seed forms a new
+ * cluster.
  */
 public record ClusterSettings(
     Optional<Endpoint> clusterAddress,
@@ -28,7 +28,7 @@ public record ClusterSettings(
     String clusterSecret,
     boolean clusterOpen,
     String clusterTlsPath) {
-  /** How many nodes can share a store with {@code --store=replicated}. */
+  /** The maximum cluster size with {@code --store=replicated}. */
   public static final int REPLICATED_NODES_MAX = 9;
 
   static final Duration YEAR = Duration.ofDays(365);
@@ -37,20 +37,21 @@ public record ClusterSettings(
 
   static final Setting<Optional<Endpoint>> CLUSTER_ADDRESS =
       Setting.of("cluster-address", ENDPOINT_OR_NONE, Optional.empty())
-          .meaning(
-              "Address on which other Herald nodes reach this one; must name a host or an IP"
-                  + " address. Port 0 takes a free port. Empty = a free port of 127.0.0.1, or none"
-                  + " if the node has its own disk and no other nodes to join, or the"
-                  + " --cluster-seed that is this machine with --store=replicated, which also uses"
-                  + " the next port.");
+          .describedAs(
+              "Address that this node advertises to other Herald nodes; must include a"
+                  + " host name or an IP address. Port 0 picks a free port. The replicated"
+                  + " store also uses the next port. If empty: with --store=replicated, the"
+                  + " --cluster-seed that refers to this machine; with the embedded store and"
+                  + " no seeds, no address; otherwise a free port on 127.0.0.1.");
 
   static final Setting<Optional<Endpoint>> CLUSTER_BIND_ADDRESS =
       Setting.of("cluster-bind-address", ENDPOINT_OR_NONE, Optional.empty())
-          .meaning(
-              "Address on which this node listens for other nodes, if they reach it by another one:"
-                  + " behind address translation, published ports or a load balancer. :4550 = all"
-                  + " interfaces. Port 0 = that of --cluster-address. Empty = --cluster-address."
-                  + " With --store=replicated, it also listens on the next port.");
+          .describedAs(
+              "Address on which this node listens for other nodes, if it differs from"
+                  + " --cluster-address, for example behind NAT, published container ports or a"
+                  + " load balancer. :4550 = all interfaces; port 0 = the port of"
+                  + " --cluster-address; empty = --cluster-address. The replicated store also"
+                  + " listens on the next port.");
 
   static final Setting<String> CLUSTER_SECRET =
       Setting.of("cluster-secret", SECRET, "")
@@ -58,86 +59,93 @@ public record ClusterSettings(
               word -> word.isEmpty() || !SecretStrength.isWeak(word),
               "at least "
                   + SecretStrength.LENGTH_MIN
-                  + " characters long and hard to guess, without repetitions, sequences or common"
-                  + " words. Make one with: openssl rand -hex 16")
-          .meaning(
-              "Random word, the same on all nodes, without which nobody can use the ports for other"
-                  + " nodes. Make one with: openssl rand -hex 16. Prefer the variable"
-                  + " HERALD_CLUSTER_SECRET or a file: flags show in the process list.");
+                  + " characters long and hard to guess, without repetitions, sequences or"
+                  + " common words. Generate one with: openssl rand -hex 16")
+          .describedAs(
+              "Shared secret that nodes need to connect to the cluster ports; must be the"
+                  + " same on all nodes. Generate one with: openssl rand -hex 16. Prefer the"
+                  + " environment variable HERALD_CLUSTER_SECRET or a config file, because"
+                  + " flags are visible in the process list.");
 
   static final Setting<Boolean> CLUSTER_OPEN =
       Setting.of("cluster-open", SWITCH, false)
-          .meaning(
-              "Whether the ports for other nodes may be open to everybody who reaches them, who can"
-                  + " then read and delete all messages. Without it, a node that other machines can"
-                  + " reach needs --cluster-secret or --cluster-tls-path.");
+          .describedAs(
+              "Allow unauthenticated access to the cluster ports. Anyone who can reach"
+                  + " them can then read and delete all messages. Without this flag, a node"
+                  + " that other machines can reach needs --cluster-secret or"
+                  + " --cluster-tls-path.");
 
   static final Setting<String> CLUSTER_TLS_PATH =
       Setting.of("cluster-tls-path", TEXT, "")
-          .meaning(
-              "Directory with ca.pem, cert.pem and key.pem, in place of --cluster-secret: nodes"
-                  + " accept each other's certificates.");
+          .describedAs(
+              "Directory containing ca.pem, cert.pem and key.pem. Nodes then authenticate"
+                  + " each other with certificates instead of --cluster-secret.");
 
   static final Setting<List<Endpoint>> CLUSTER_SEED =
       Setting.of("cluster-seed", ValueType.listOf(ValueType.NODE), List.of())
-          .meaning(
-              "Herald node to join, written exactly as that node's --cluster-address; may be"
-                  + " repeated. With the embedded store, the node starts whether it answers or not."
-                  + " With --store=replicated, all nodes that keep the copies, this one included:"
-                  + " three to nine.");
+          .describedAs(
+              "Herald node to join, written exactly as that node's --cluster-address; may"
+                  + " be repeated. With the embedded store, this node starts even if the seed"
+                  + " is unreachable. With --store=replicated, list all three to nine nodes,"
+                  + " including this one.");
 
   static final Setting<String> CLUSTER_NAME =
       Setting.of("cluster-name", TEXT, "herald")
-          .meaning(
-              "Name of the cluster; nodes with another name are refused. It salts the key that is"
-                  + " derived from --cluster-secret.");
+          .describedAs(
+              "Name of the cluster; nodes with a different name are rejected. It also"
+                  + " salts the key derived from --cluster-secret.");
 
   static final Setting<Duration> CLUSTER_JOIN_TIMEOUT =
       Setting.of("cluster-join-timeout", DURATION, Duration.ofMinutes(2))
           .within(Duration.ofSeconds(1), YEAR)
-          .meaning(
-              "How long to keep trying to join the cluster before the start fails (Cassandra store"
-                  + " only).");
+          .describedAs(
+              "How long to keep trying to join the cluster before startup fails"
+                  + " (Cassandra store only).");
 
   static final Setting<Duration> CLUSTER_FAILURE_AFTER =
       Setting.of("cluster-failure-after", DURATION, Duration.ofSeconds(3))
           .within(Duration.ofSeconds(1), Duration.ofMinutes(5))
-          .meaning("How long a node may be silent before the others consider it unreachable.");
+          .describedAs(
+              "How long a node can be unresponsive before the others consider it"
+                  + " unreachable.");
 
   static final Setting<Duration> CLUSTER_STABLE_AFTER =
       Setting.of("cluster-stable-after", DURATION, Duration.ofSeconds(5))
           .within(Duration.ofSeconds(1), Duration.ofMinutes(10))
-          .meaning(
+          .describedAs(
               "How long the set of unreachable nodes must stay the same before one side is removed"
                   + " from the cluster (Cassandra store only).");
 
   static final Setting<Integer> DEFAULT_PARTITIONS =
       Setting.of("default-partitions", COUNT, 1)
           .within(1, 1024)
-          .meaning("Partitions of a topic that is created without a number.");
+          .describedAs(
+              "Number of partitions for a topic that is created without a partition count.");
 
   static final Setting<Duration> REBALANCE_INTERVAL =
       Setting.of("rebalance-interval", DURATION, Duration.ofSeconds(10))
           .within(Duration.ofSeconds(1), Duration.ofHours(1))
-          .meaning("How often partitions may move to less loaded nodes (Cassandra store only).");
+          .describedAs(
+              "How often partitions can be rebalanced to less loaded nodes (Cassandra"
+                  + " store only).");
 
   public ClusterSettings {
     clusterSeed = List.copyOf(clusterSeed);
   }
 
-  /** Whether the ports for other nodes require a secret or a certificate. */
-  public boolean isClosed() {
+  /** Whether the cluster ports require a secret or a certificate. */
+  public boolean isAuthenticated() {
     return !(clusterSecret.isEmpty() && clusterTlsPath.isEmpty());
   }
 
-  /** Where other nodes reach this one, if they can. */
-  public Endpoint announcedAddress() {
+  /** The address that this node advertises to other nodes. */
+  public Endpoint advertisedAddress() {
     return clusterAddress.orElse(ANY_PORT);
   }
 
-  /** Where the node listens for other nodes, if it does. */
+  /** The address on which this node listens for other nodes. */
   public Endpoint listenAddress() {
-    Endpoint announced = announcedAddress();
+    Endpoint announced = advertisedAddress();
     Endpoint bound = clusterBindAddress.orElse(announced);
     return bound.port() == 0 ? bound.withPort(announced.port()) : bound;
   }

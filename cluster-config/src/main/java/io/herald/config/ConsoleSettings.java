@@ -12,7 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** The web console. Those without {@code console} in their names are nsqadmin's flags. */
+/** The web console. Settings without {@code console} in their names come from nsqadmin. */
 public record ConsoleSettings(
     Optional<Endpoint> consoleAddress,
     Duration consoleIdleTimeout,
@@ -26,72 +26,78 @@ public record ConsoleSettings(
     boolean proxyGraphite) {
   private static final String PATH = "/?([\\w~-][\\w.~-]*(/[\\w~-][\\w.~-]*)*/?)?";
   private static final String URL =
-      "an http or https URL, or empty; with https, its host name cannot contain _";
+      "an http or https URL, or empty; with https, the host name cannot contain _";
 
   private static final int PORT = 4171;
 
   static final Setting<Optional<Endpoint>> CONSOLE_ADDRESS =
       Setting.of("console-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(PORT)))
-          .meaning(
-              "Address of the web console, which also answers nsqadmin's API; empty = none. Its"
-                  + " default host is that of --http-address.");
+          .describedAs(
+              "Address of the web console, which also serves the nsqadmin API; empty ="
+                  + " disabled. The host defaults to the host of --http-address.");
 
   static final Setting<Duration> CONSOLE_IDLE_TIMEOUT =
       Setting.of("console-idle-timeout", DURATION, Duration.ofHours(1))
           .within(Duration.ofSeconds(1), Duration.ofDays(365))
-          .meaning("How long a login lasts without a visible page of the console.");
+          .describedAs("How long a login session lasts while no console page is visible.");
 
   static final Setting<Duration> CONSOLE_LOGIN_TIMEOUT =
       Setting.of("console-login-timeout", DURATION, Duration.ofHours(12))
           .within(Duration.ofSeconds(1), Duration.ofDays(365))
-          .meaning("How long a login lasts at most.");
+          .describedAs("Maximum duration of a login session.");
 
   static final Setting<String> BASE_PATH =
       Setting.of("base-path", TEXT, "/")
           .matching(path -> path.matches(PATH), "a path such as /nsq")
-          .meaning(
-              "Path below which the console is served, for a proxy that shares its address with"
-                  + " other sites.");
+          .describedAs(
+              "URL path under which the console is served, for a reverse proxy that also"
+                  + " serves other sites.");
 
   static final Setting<List<String>> ADMIN_USER =
       Setting.of("admin-user", listOf(TEXT), List.of())
-          .meaning(
-              "User who may make changes in the console; repeatable. If none is given, --http-auth"
-                  + " alone decides.");
+          .describedAs(
+              "User who is allowed to make changes in the console; may be repeated. If"
+                  + " unset, only --http-auth controls access.");
 
   static final Setting<String> ACL_HTTP_HEADER =
       Setting.of("acl-http-header", TEXT, "X-Forwarded-User")
           .matching(name -> name.matches("[\\w-]+"), "the name of an HTTP header")
-          .meaning(
-              "Header that names the user for --admin-user. The proxy in front of the console must"
-                  + " set it, and nobody else may reach the console.");
+          .describedAs(
+              "HTTP header that identifies the user for --admin-user. A proxy in front of"
+                  + " the console must set it, and the console must be reachable only through"
+                  + " that proxy.");
 
   static final Setting<String> ALLOW_CONFIG_FROM_CIDR =
       Setting.of("allow-config-from-cidr", TEXT, "127.0.0.1/8")
           .matching(
               range -> range.isEmpty() || AddressRange.isValid(range),
-              "a range of addresses such as 10.0.0.0/8, or empty")
-          .meaning("Addresses from which the console answers /config; empty = all.");
+              "an address range such as 10.0.0.0/8, or empty")
+          .describedAs(
+              "CIDR range from which the console accepts /config requests; empty = any"
+                  + " address.");
 
   static final Setting<String> NOTIFICATION_HTTP_ENDPOINT =
       Setting.of("notification-http-endpoint", SERVER, "")
           .matching(ConsoleSettings::isUrlOrEmpty, URL)
-          .meaning(
-              "URL to which the console posts each change that it has made, as nsqadmin does; empty"
-                  + " = none.");
+          .describedAs(
+              "URL to which the console posts a notification of each change, as nsqadmin"
+                  + " does; empty = disabled.");
 
   static final Setting<String> GRAPHITE_URL =
       Setting.of("graphite-url", SERVER, "")
           .matching(ConsoleSettings::isUrlOrEmpty, URL)
-          .meaning(
-              "URL of Graphite, from which the console's /api/graphite takes rates; empty = none.");
+          .describedAs(
+              "URL of the Graphite server from which the console's /api/graphite reads"
+                  + " rates; empty = disabled.");
 
   static final Setting<Boolean> PROXY_GRAPHITE =
       Setting.of("proxy-graphite", SWITCH, false)
-          .meaning("Pass the console's /render on to Graphite, for browsers that cannot reach it.");
+          .describedAs(
+              "Proxy the console's /render to Graphite, for browsers that cannot reach"
+                  + " Graphite directly.");
 
-  /** The default address: only this machine reaches a unix socket. */
-  static Endpoint addressBeside(Endpoint http) {
+  /** The default address: the HTTP host, or loopback if HTTP listens on a Unix socket. */
+  static Endpoint defaultAddress(Endpoint http) {
     return new Endpoint(http.isPath() ? "127.0.0.1" : http.host(), PORT);
   }
 
@@ -103,7 +109,7 @@ public record ConsoleSettings(
     }
   }
 
-  /** The base path with a slash at both ends; {@code /} if the console has a site of its own. */
+  /** The base path with a slash at both ends; {@code /} if the console is served at the root. */
   public String root() {
     return ("/" + basePath + "/").replaceAll("/+", "/");
   }

@@ -2,13 +2,13 @@ package io.herald.config;
 
 import java.util.Locale;
 
-/** What a confirmed write survives (embedded store). */
+/** Which failures an acknowledged write survives (embedded store). */
 public enum Durability {
-  /** Confirmed after fsync: survives a power cut. */
+  /** Acknowledged after fsync; survives power loss. */
   POWER,
   /**
-   * Confirmed once it is in the operating system's page cache, with an fsync within the sync
-   * interval: survives {@code kill -9}, and a power cut may take the last moments.
+   * Acknowledged once it is in the OS page cache, and fsynced within the sync interval. Survives
+   * {@code kill -9}, but the latest writes may be lost on power loss.
    */
   PROCESS;
 

@@ -12,15 +12,15 @@ import java.util.Collection;
 import java.util.stream.Collectors;
 
 /**
- * An address to listen on or to reach, written as in nsqd's flags: {@code host:port}, {@code :port}
- * for all interfaces, {@code [::1]:port} for IPv6. Port 0 asks the system for a free one. Where a
- * setting allows it, the path of a unix socket.
+ * An address to listen on or connect to, written as in nsqd's flags: {@code host:port}, {@code
+ * :port} for all interfaces, {@code [::1]:port} for IPv6. Port 0 picks a free port. Some settings
+ * also accept the path of a Unix socket.
  *
  * @param host name or IP address without brackets; {@code 0.0.0.0} for all interfaces; or a path
  * @param port 0 to 65535, or -1 if the host is a path
  */
 public record Endpoint(String host, int port) {
-  /** Where nodes reach each other if the settings name no port. */
+  /** The default cluster port. */
   static final int CLUSTER_PORT = 4550;
 
   private static final int NO_PORT = -1;
@@ -30,12 +30,12 @@ public record Endpoint(String host, int port) {
     return new Endpoint("0.0.0.0", port);
   }
 
-  /** Parses {@code host:port}, or a path, which must have a slash. */
+  /** Parses {@code host:port}, or a path, which must contain a slash. */
   static Endpoint parseWithPath(String text) {
     return text.indexOf('/') < 0 ? parse(text) : new Endpoint(text, NO_PORT);
   }
 
-  /** Parses {@code host:port}, or a host alone, as a cluster address. */
+  /** Parses a cluster address: {@code host:port}, or just a host. */
   public static Endpoint parseNode(String text) {
     boolean hasPort = text.lastIndexOf(':') > text.lastIndexOf(']');
     return parse(hasPort ? text : text + ":" + CLUSTER_PORT);
@@ -70,37 +70,38 @@ public record Endpoint(String host, int port) {
     }
   }
 
-  /** Whether other machines can use the host, which a loopback address is not for. */
-  public boolean isForOtherMachines() {
+  /** Whether other machines can connect to the host; false for a loopback address. */
+  public boolean isExternal() {
     try {
       return !InetAddress.getByName(host).isLoopbackAddress();
-    } catch (UnknownHostException notYet) { // DNS may learn it later
+    } catch (UnknownHostException notYet) { // the name may resolve later
       return true;
     }
   }
 
   /** Whether this machine can resolve the host. */
-  public boolean isKnown() {
+  public boolean isResolvable() {
     return !socketAddress().isUnresolved();
   }
 
-  /** Names the hosts that cannot be resolved, as the end of an error message; may be empty. */
-  public static String unknownAmong(Collection<Endpoint> nodes) {
+  /** Lists the hosts that cannot be resolved, as a suffix for an error message; may be empty. */
+  public static String unresolvedAmong(Collection<Endpoint> nodes) {
     String names =
         nodes.stream()
-            .filter(node -> !node.isKnown())
+            .filter(node -> !node.isResolvable())
             .map(Endpoint::host)
             .distinct()
             .collect(Collectors.joining(", "));
-    return names.isEmpty() ? "" : ". DNS does not know yet: " + names;
+    return names.isEmpty() ? "" : ". Not yet resolvable in DNS: " + names;
   }
 
   /**
-   * The URL of the web server there.
+   * The base URL for this address.
    *
    * @param scheme {@code http} or {@code https}
-   * @throws IllegalArgumentException if the host, which another machine has supplied, is invalid
-   *     and would change the URL's meaning; the message continues a sentence
+   * @throws IllegalArgumentException if the host, which another machine supplied, is invalid and
+   *     would change the URL's meaning; the exception message is a sentence fragment without a
+   *     subject
    */
   public String url(String scheme) {
     if (!ServerAddress.isValid(host, port)) {
@@ -113,7 +114,7 @@ public record Endpoint(String host, int port) {
     return port == NO_PORT;
   }
 
-  /** The same host with the port that was really bound; -1 for a path. */
+  /** The same host with the port that was actually bound; -1 for a path. */
   public Endpoint withPort(int boundPort) {
     return new Endpoint(host, boundPort);
   }

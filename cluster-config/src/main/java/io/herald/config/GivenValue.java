@@ -3,9 +3,10 @@ package io.herald.config;
 import java.util.List;
 
 /**
- * A value that one source gives a setting, not validated yet.
+ * An unvalidated value for a setting, from one source.
  *
- * @param written the key as the source writes it: {@code --tcp-address}, {@code HERALD_TCP_ADDRESS}
+ * @param written the key as spelled in the source: {@code --tcp-address}, {@code
+ *     HERALD_TCP_ADDRESS}
  */
 record GivenValue(String name, String written, List<String> texts, SettingOrigin origin) {
   GivenValue {
@@ -20,7 +21,7 @@ record GivenValue(String name, String written, List<String> texts, SettingOrigin
     return new GivenValue(name, written, List.of(Secrets.MASK), origin);
   }
 
-  SettingException refuse(String problem) {
+  SettingException reject(String problem) {
     return new SettingException(written + "=" + text() + " (" + origin + "): " + problem);
   }
 }

@@ -14,46 +14,57 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
- * A share of the heap for something that clients can multiply, and how much of it is in use. All
- * shares of a node are declared here, so that their sum is known. The rest of the heap is for the
- * node itself and the garbage collector.
+ * A share of the heap for data that grows with client activity, and its current usage. All of a
+ * node's budgets are declared here so that their sum is easy to check. The rest of the heap is left
+ * for the node itself and the garbage collector.
  *
- * <p>A budget counts. Its users decide what happens when it is full: they wait in a {@link Line},
- * refuse or evict. All sizes are bytes. Thread-safe.
+ * <p>A budget only counts. Callers decide what to do when it is full: wait in a {@link WaitQueue},
+ * reject or evict. All sizes are in bytes. Thread-safe.
  */
 public final class HeapBudget {
-  /** {@link #recount} counts whole blocks of this size, and one block or less never waits. */
+  /**
+   * The block size in which {@link #recount} counts memory. A request for one block or less
+   * never waits.
+   */
   public static final int BLOCK_BYTES = 16 << 10;
 
   private static final int CHANNEL_BLOCK_BYTES = 2 << 10;
 
-  /** Topics, partitions and channels, without their messages. */
+  /**
+   * The budget for topics, partitions and channels, excluding their messages.
+   */
   public static final HeapBudget TOPICS = new HeapBudget("topics", sixtyFourths(19));
 
-  /** NSQ connections and their subscriptions. They may also use what topics leave free. */
+  /**
+   * The budget for NSQ connections and their subscriptions. It can borrow the unused part of the
+   * topic budget.
+   */
   public static final HeapBudget CONNECTIONS =
       new HeapBudget("connections", sixtyFourths(2), TOPICS::freeBytes);
 
-  /** Deduplication keys. They may also use half of what topics and connections leave free. */
+  /**
+   * The budget for deduplication keys. It can borrow half of the unused topic and connection
+   * budgets.
+   */
   public static final HeapBudget KEYS =
       new HeapBudget(
           "keys",
           sixtyFourths(2),
           () -> Math.max(0, TOPICS.freeBytes() - CONNECTIONS.borrowedBytes()) / 2);
 
-  /** What clients have sent, and answers that they have not read; see {@link ClientMemory}. */
+  /** Input from clients, and responses that they have not read; see {@link ClientMemory}. */
   public static final HeapBudget CLIENTS = new HeapBudget("clients", sixtyFourths(12));
 
-  /** Messages between their channels and the sockets of consumers. */
+  /** Messages in transit from channels to consumer sockets. */
   public static final HeapBudget DELIVERIES = new HeapBudget("deliveries", sixtyFourths(4));
 
-  /** What channels know of their unfinished and traced messages. */
+  /** Channel state for unfinished and traced messages. */
   public static final HeapBudget CHANNELS = new HeapBudget("channels", sixtyFourths(6));
 
   /** The newest messages of all partitions, and the messages of ephemeral topics. */
   public static final HeapBudget CACHE = new HeapBudget("cache", sixtyFourths(4));
 
-  /** Buffers of reads from the store. */
+  /** Buffers for reads from the store. */
   public static final HeapBudget READS = new HeapBudget("reads", sixtyFourths(3));
 
   /** Messages that channels have read and cannot deliver yet. */
@@ -62,22 +73,25 @@ public final class HeapBudget {
   /** Counters of other nodes, from which the console computes rates. */
   public static final HeapBudget CONSOLE = new HeapBudget("console", sixtyFourths(1));
 
-  /** What a client that waits in a line may hold: the last input that was read from its socket. */
+  /** The most that a waiting client can hold: the last input read from its socket. */
   private static final int WAITING_BYTES = 256 << 10;
 
   private final String name;
   private final long bytesMax;
   private final LongSupplier borrowable;
   private final AtomicLong bytes = new AtomicLong();
-  private final List<Line> lines = new CopyOnWriteArrayList<>();
-  private volatile boolean isCrowded;
+  private final List<WaitQueue> lines = new CopyOnWriteArrayList<>();
+  private volatile boolean hasWaiters;
 
-  /** Creates a budget of {@code bytesMax}, at least 1, that is not one of the node's shares. */
+  /**
+   * Creates a standalone budget that is not one of the node's shares; {@code bytesMax} must be at
+   * least 1.
+   */
   public HeapBudget(String name, long bytesMax) {
     this(name, bytesMax, () -> 0);
   }
 
-  /** The same for one that may use more than that: as much as {@code borrowable} says. */
+  /** Creates a budget that may exceed its size by the amount that {@code borrowable} returns. */
   public HeapBudget(String name, long bytesMax, LongSupplier borrowable) {
     this.name = name;
     this.bytesMax = bytesMax;
@@ -108,7 +122,7 @@ public final class HeapBudget {
     return name;
   }
 
-  /** What is in use; can exceed the limit, because {@link #add} refuses nothing. */
+  /** The bytes in use. This can exceed the limit, because {@link #add} never fails. */
   public long bytes() {
     return bytes.get();
   }
@@ -118,12 +132,12 @@ public final class HeapBudget {
     return bytesMax;
   }
 
-  /** Its own share, and what it may borrow now. */
+  /** The budget's own share plus what it can currently borrow. */
   public long limitBytes() {
     return bytesMax + borrowable.getAsLong();
   }
 
-  /** What is in use beyond its own share. */
+  /** The bytes in use beyond the budget's own share. */
   public long borrowedBytes() {
     return Math.max(0, bytes.get() - bytesMax);
   }
@@ -132,25 +146,25 @@ public final class HeapBudget {
     return Math.max(0, bytesMax - bytes.get());
   }
 
-  /** Whether more than the limit is in use. */
+  /** Whether usage exceeds the limit. */
   public boolean isExceeded() {
     return bytes.get() > limitBytes();
   }
 
-  /** Whether one of its lines is not empty. */
-  public boolean isCrowded() {
-    return isCrowded;
+  /** Whether any client is waiting for this budget. */
+  public boolean hasWaiters() {
+    return hasWaiters;
   }
 
   /** Counts memory that is already in use, or releases it if {@code more} is negative. */
   public void add(long more) {
     bytes.addAndGet(more);
-    if (more < 0 && isCrowded) {
+    if (more < 0 && hasWaiters) {
       serve();
     }
   }
 
-  /** Reserves memory if it fits, ahead of those who wait; {@link #add} releases it. */
+  /** Reserves memory if it fits, bypassing the queues; release it with {@link #add}. */
   public boolean tryTake(long wanted) {
     long limit = limitBytes();
     long before = bytes.getAndUpdate(used -> used + wanted <= limit ? used + wanted : used);
@@ -158,20 +172,20 @@ public final class HeapBudget {
   }
 
   /**
-   * Counts what one user holds now. Only whole blocks count, so that most calls do not touch what
-   * all threads share; the limits of connections and channels bound the rest.
+   * Updates the amount charged to one user of the budget. Only whole blocks count, so most calls do
+   * not touch shared state; the connection and channel limits bound the remainder.
    *
-   * @param counted what the previous call for this user returned; at first 0
-   * @param held what it holds; 0 when it ends
-   * @return what is counted now
+   * @param counted the result of the previous call for this user; initially 0
+   * @param held the bytes that the user now holds; 0 when it stops
+   * @return the amount now charged
    */
   public long recount(long counted, long held) {
     return recount(counted, held, BLOCK_BYTES);
   }
 
   /**
-   * Like {@link #recount(long, long)}, for a channel in one partition. These are so many that
-   * uncounted blocks of the usual size would take as much heap as all topics.
+   * Like {@link #recount(long, long)}, but for a channel in one partition. There are so many of
+   * these that uncounted blocks of the usual size would use as much heap as all topics.
    */
   public long recountChannel(long counted, long held) {
     return recount(counted, held, CHANNEL_BLOCK_BYTES);
@@ -186,70 +200,72 @@ public final class HeapBudget {
   }
 
   /**
-   * Adds a line whose members are admitted while no more than {@code limit} is in use. Lines are
-   * served in the order in which they were added.
+   * Adds a queue whose members are admitted while usage is at most {@code limit}. Queues are served
+   * in the order in which they were added.
    */
-  public Line line(long limit) {
-    Line line = new Line(limit);
+  public WaitQueue line(long limit) {
+    WaitQueue line = new WaitQueue(limit);
     lines.add(line);
     return line;
   }
 
   private void serve() {
-    List<Place> next = new ArrayList<>();
+    List<Reservation> next = new ArrayList<>();
     synchronized (this) {
       lines.forEach(line -> line.admit(next));
-      isCrowded = lines.stream().anyMatch(line -> line.waiting > 0);
+      hasWaiters = lines.stream().anyMatch(line -> line.waiting > 0);
     }
-    next.forEach(place -> place.admitted.run());
+    next.forEach(reservation -> reservation.admitted.run());
   }
 
-  /** Clients that want memory for something long, in the order in which they came. */
-  public final class Line {
+  /** A FIFO queue of clients waiting for a large reservation. */
+  public final class WaitQueue {
     private final long limit;
-    private final Queue<Place> queue = new ArrayDeque<>();
+    private final Queue<Reservation> queue = new ArrayDeque<>();
     private volatile int waiting;
 
-    private Line(long limit) {
+    private WaitQueue(long limit) {
       this.limit = limit;
     }
 
-    /** The number of those who wait. */
+    /** The number of waiting clients. */
     public int waiting() {
       return waiting;
     }
 
-    /** Whether a client must be refused, because too many others wait with what they hold. */
-    public boolean refuses(long wanted) {
+    /**
+     * Whether a client must be rejected because the waiting clients already hold too much memory.
+     */
+    public boolean rejects(long wanted) {
       return share(wanted) > 0 && waiting >= Math.max(1, bytesMax / WAITING_BYTES);
     }
 
     /**
-     * Takes memory, or waits for it. No client waits for more than three quarters of the capacity,
-     * or its turn might never come.
+     * Reserves memory, or waits for it. A reservation is capped at three quarters of the capacity,
+     * because a larger one might never be granted.
      *
-     * @param admitted runs on any thread, unless the memory is available at once
+     * @param admitted runs on any thread; not called if the memory is available immediately
      */
-    public Place enter(long wanted, Runnable admitted) {
-      Place place = new Place(this, share(wanted), admitted);
+    public Reservation enter(long wanted, Runnable admitted) {
+      Reservation reservation = new Reservation(this, share(wanted), admitted);
       synchronized (HeapBudget.this) {
-        place.isAdmitted = tryTake(place.bytes);
-        if (place.isAdmitted) {
-          return place;
+        reservation.isAdmitted = tryTake(reservation.bytes);
+        if (reservation.isAdmitted) {
+          return reservation;
         }
-        queue.add(place);
-        isCrowded = true;
+        queue.add(reservation);
+        hasWaiters = true;
         waiting = queue.size();
       }
-      serve(); // memory may have been released just before this client joined the line
-      return place;
+      serve(); // memory may have been released just before this client joined the queue
+      return reservation;
     }
 
     private long share(long wanted) {
       return wanted <= BLOCK_BYTES ? 0 : Math.min(wanted, limit / 4 * 3);
     }
 
-    /** Takes memory until {@link #giveBack}, if enough is free and no other client waits. */
+    /** Reserves memory until {@link #release}, if enough is free and no other client is waiting. */
     public boolean tryTake(long wanted) {
       synchronized (HeapBudget.this) {
         boolean fits = wanted == 0 || (queue.isEmpty() && bytes.get() + wanted <= limit);
@@ -259,7 +275,7 @@ public final class HeapBudget {
     }
 
     /** Releases memory that {@link #tryTake} reserved. */
-    public void giveBack(long taken) {
+    public void release(long taken) {
       add(-taken);
     }
 
@@ -267,7 +283,7 @@ public final class HeapBudget {
      * Runs {@code work} as soon as its memory is available, and holds the memory until it
      * completes.
      *
-     * @param executor runs what had to wait
+     * @param executor runs the work if it had to wait
      * @param ifGone receives an action to run if the client disconnects; the wait then ends, and
      *     {@code work} never runs
      */
@@ -275,37 +291,37 @@ public final class HeapBudget {
         long wanted,
         Executor executor,
         Consumer<Runnable> ifGone,
-        Function<Place, CompletionStage<T>> work) {
+        Function<Reservation, CompletionStage<T>> work) {
       CompletableFuture<Void> turn = new CompletableFuture<>();
-      Place place = enter(wanted, () -> executor.execute(() -> turn.complete(null)));
-      if (place.isAdmitted()) {
+      Reservation reservation = enter(wanted, () -> executor.execute(() -> turn.complete(null)));
+      if (reservation.isAdmitted()) {
         turn.complete(null);
       } else {
-        ifGone.accept(place::stopWaiting);
+        ifGone.accept(reservation::stopWaiting);
       }
-      return turn.thenCompose(go -> work.apply(place))
-          .whenComplete((done, failure) -> place.close());
+      return turn.thenCompose(go -> work.apply(reservation))
+          .whenComplete((done, failure) -> reservation.close());
     }
 
-    private void admit(List<Place> next) {
+    private void admit(List<Reservation> next) {
       while (!queue.isEmpty() && bytes.get() + queue.element().bytes <= limit) {
-        Place place = queue.remove();
-        bytes.addAndGet(place.bytes);
-        place.isAdmitted = true;
-        next.add(place);
+        Reservation reservation = queue.remove();
+        bytes.addAndGet(reservation.bytes);
+        reservation.isAdmitted = true;
+        next.add(reservation);
       }
       waiting = queue.size();
     }
   }
 
-  /** A client's place in a {@link Line}, and then the memory reserved for it. */
-  public final class Place implements AutoCloseable {
-    private final Line line;
+  /** A client's place in a {@link WaitQueue}, and then the memory reserved for it. */
+  public final class Reservation implements AutoCloseable {
+    private final WaitQueue line;
     private final Runnable admitted;
     private long bytes;
     private volatile boolean isAdmitted;
 
-    private Place(Line line, long bytes, Runnable admitted) {
+    private Reservation(WaitQueue line, long bytes, Runnable admitted) {
       this.line = line;
       this.bytes = bytes;
       this.admitted = admitted;
@@ -316,7 +332,9 @@ public final class HeapBudget {
       return isAdmitted;
     }
 
-    /** Whether the memory is enough for so much; takes more if necessary and possible. */
+    /**
+     * Whether the reservation covers {@code wanted} bytes; extends it if necessary and possible.
+     */
     public boolean covers(long wanted) {
       long more = Math.max(0, line.share(wanted) - bytes);
       boolean isReserved = line.tryTake(more);
@@ -324,14 +342,14 @@ public final class HeapBudget {
       return isReserved;
     }
 
-    /** Leaves the line; does nothing if the memory is already reserved. */
+    /** Leaves the queue; does nothing if the memory is already reserved. */
     private void stopWaiting() {
       if (!isAdmitted) {
         close();
       }
     }
 
-    /** Gives the memory back, or waits no longer. Can be called again. */
+    /** Releases the memory or stops waiting. Idempotent. */
     @Override
     public void close() {
       synchronized (HeapBudget.this) {

@@ -17,7 +17,7 @@ public final class Host {
 
   private Host() {}
 
-  /** The host name. The kernel comes first, because the resolver can be slow or missing. */
+  /** The host name. Queries the kernel first, because the resolver can be slow or missing. */
   public static String name() {
     try {
       if (Files.isReadable(KERNEL_NAME)) {
@@ -29,7 +29,7 @@ public final class Host {
     }
   }
 
-  /** The host name with its domain, if the resolver knows it. That can take seconds. */
+  /** The fully qualified host name, if it can be resolved. This can take seconds. */
   public static String nameWithDomain() {
     try {
       return InetAddress.getByName(name()).getCanonicalHostName();
@@ -38,7 +38,7 @@ public final class Host {
     }
   }
 
-  /** nsqd's default node id: CRC-32 of the MD5 of the host name, modulo 1024. */
+  /** nsqd's default node ID: CRC-32 of the MD5 of the host name, modulo 1024. */
   static int nodeId() {
     try {
       CRC32 crc = new CRC32();

@@ -10,13 +10,13 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * The defaults of all libraries in one file without comments, which the build makes: a node would
- * spend a tenth of its start on reading them from 25 jars.
+ * The defaults of all libraries, merged by the build into one file without comments. Reading them
+ * from 25 jars would take a tenth of a node's startup time.
  */
 public final class LibraryDefaults {
   private static final String FILE = "library-defaults.conf";
 
-  /** The file's values, parsed by the first thread that asks; empty if Maven did not make it. */
+  /** The file's values, parsed on first use; empty if Maven did not generate the file. */
   private static final class Made {
     static final Optional<Config> VALUES =
         Optional.ofNullable(LibraryDefaults.class.getResource("/" + FILE))
@@ -25,19 +25,19 @@ public final class LibraryDefaults {
 
   private LibraryDefaults() {}
 
-  /** Writes the file to the directory that the argument names. */
+  /** Writes the file to the directory given as the argument. */
   public static void main(String[] arguments) throws IOException {
     Files.writeString(Path.of(arguments[0], FILE), text());
   }
 
-  /** The values with their references to each other, which follow what a node changes. */
+  /** The values with their substitutions unresolved, so that a node's overrides propagate. */
   public static String text() {
     return ConfigFactory.defaultReferenceUnresolved()
         .root()
         .render(ConfigRenderOptions.concise().setJson(false));
   }
 
-  /** The defaults, not yet resolved; read from the jars if a system property changes one. */
+  /** The defaults, not yet resolved; read from the jars if a system property overrides one. */
   public static Config read() {
     return Made.VALUES
         .filter(LibraryDefaults::isUnchanged)

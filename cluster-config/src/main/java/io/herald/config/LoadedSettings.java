@@ -2,7 +2,9 @@ package io.herald.config;
 
 import java.util.List;
 
-/** Settings from all sources: checked, and as text in the order of the help; and warnings. */
+/**
+ * The validated settings from all sources, their values as text in help order, and any warnings.
+ */
 public record LoadedSettings(Settings settings, List<Value> values, List<String> warnings) {
   public LoadedSettings {
     values = List.copyOf(values);

@@ -6,7 +6,7 @@ import static io.herald.config.ValueType.ENDPOINT;
 import java.time.Duration;
 import java.util.List;
 
-/** The nsqlookupd side of the node, and the separate nsqlookupds with which it registers. */
+/** The node's built-in nsqlookupd, and any external nsqlookupds that it registers with. */
 public record LookupSettings(
     Endpoint lookupTcpAddress,
     Endpoint lookupHttpAddress,
@@ -17,32 +17,32 @@ public record LookupSettings(
 
   static final Setting<Endpoint> LOOKUP_TCP_ADDRESS =
       Setting.of("lookup-tcp-address", ENDPOINT, Endpoint.allInterfaces(4160))
-          .meaning("Address of nsqlookupd's TCP protocol, where nsqds register.");
+          .describedAs("Address of the nsqlookupd TCP protocol, where nsqd instances register.");
 
   static final Setting<Endpoint> LOOKUP_HTTP_ADDRESS =
       Setting.of("lookup-http-address", ENDPOINT, Endpoint.allInterfaces(4161))
-          .meaning("Address of nsqlookupd's HTTP API, where consumers look up topics.");
+          .describedAs("Address of the nsqlookupd HTTP API, where consumers look up topics.");
 
   static final Setting<Duration> INACTIVE_PRODUCER_TIMEOUT =
       Setting.of("inactive-producer-timeout", DURATION, Duration.ofMinutes(5))
           .within(Duration.ofSeconds(1), YEAR)
-          .meaning(
-              "How long an nsqd, or a Herald node with its own disk, may be silent before /lookup"
-                  + " leaves it out.");
+          .describedAs(
+              "How long an nsqd or an independent Herald node (embedded store) can be"
+                  + " inactive before /lookup omits it.");
 
   static final Setting<Duration> TOMBSTONE_LIFETIME =
       Setting.of("tombstone-lifetime", DURATION, Duration.ofSeconds(45))
           .within(Duration.ZERO, YEAR)
-          .meaning("How long a tombstoned nsqd is hidden from consumers of the topic.");
+          .describedAs("How long a tombstoned nsqd is hidden from consumers of the topic.");
 
   static final Setting<List<Endpoint>> LOOKUPD_TCP_ADDRESS =
       Setting.ofNsqd("lookupd-tcp-address", ValueType.listOf(ENDPOINT), List.<Endpoint>of())
           .matching(
               addresses -> addresses.stream().allMatch(address -> address.port() > 0),
               "host:port with a port from 1 to 65535")
-          .meaning(
-              "TCP address of a separate nsqlookupd where this node registers its topics, too; may"
-                  + " be repeated. Not needed for consumers that ask Herald's own"
+          .describedAs(
+              "TCP address of an external nsqlookupd with which this node also registers"
+                  + " its topics; may be repeated. Not needed if consumers query Herald's own"
                   + " --lookup-http-address.");
 
   public LookupSettings {

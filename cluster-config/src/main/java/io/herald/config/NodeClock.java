@@ -16,50 +16,60 @@ import java.util.function.LongSupplier;
 
 /**
  * The only wall clock of a node. It follows the system clock, but protects the node from one that
- * is wrong for a while (decision 42). Thread-safe.
+ * is temporarily wrong (decision 42). Thread-safe.
  *
  * <pre>
  * the system clock moves       this clock
- * forward by up to 2 s         follows at once
- * back by up to 1 h            runs 3 % slower until both agree, so it does not go back
+ * forward by up to 2 s         follows immediately
+ * back by up to 1 h            runs 3% slower until they agree, so it never goes back
  * further (a jump)             continues on the monotonic clock; if the jump lasts for a minute,
  *                              it follows (a step)
  * </pre>
  *
- * <p>Whatever deletes by age asks {@link #mayExpire} first, which requires running time since the
- * last step. {@link #resume} and {@link #save} extend these rules across restarts.
+ * <p>Code that deletes by age first calls {@link #mayExpire}, which requires enough uptime since
+ * the last step. {@link #resume} and {@link #save} extend these rules across restarts.
  */
 public final class NodeClock {
-  /** Errors up to this size pass unnoticed: downtime, skew between nodes, a clock set back. */
+  /**
+   * The largest clock error that goes undetected, whether from downtime, skew between nodes, or
+   * a clock that was set back.
+   */
   public static final Duration ERROR_MAX = Duration.ofHours(1);
 
-  /** A stored time further ahead than this is from a wrong clock. */
+  /**
+   * How far in the future a stored time may be before it is attributed to an incorrect clock.
+   */
   private static final long FUTURE_MILLIS = Duration.ofMinutes(1).toMillis();
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /** While this clock is ahead, it loses one second in this many. */
+  /**
+   * The slowdown while this clock is ahead: it loses one second per this many seconds.
+   */
   private static final int SLOWED_BY = 32;
 
-  /** Smaller differences are drift or normal adjustments of the clock. */
+  /**
+   * The smallest difference that counts as the clock being set back. Smaller differences are
+   * drift or normal adjustments.
+   */
   private static final long SET_BACK_MIN = Duration.ofMillis(50).toNanos();
 
   private static final long SET_BACK_MAX = ERROR_MAX.toNanos();
   private static final long SET_FORWARD_MAX = Duration.ofSeconds(2).toNanos();
   private static final long JUMP_CONFIRMED_AFTER = Duration.ofMinutes(1).toNanos();
 
-  /** After so long without a step, the clock is trusted with any age. */
+  /** How long the clock must run without a step before it is trusted again. */
   private static final long TRUSTED_AFTER = Duration.ofHours(1).toNanos();
 
   /**
-   * Time between two readings of the system's clock. In between, only the monotonic clock is read,
+   * Time between two readings of the system clock. In between, only the monotonic clock is read,
    * because each message needs the time several times.
    */
   private static final long SAMPLE_INTERVAL = Duration.ofMillis(1).toNanos();
 
   /**
-   * Longest time between reading the two clocks. If the thread was paused in between, the readings
-   * do not belong together, and deferred messages could be delivered too early.
+   * The maximum time between reading the two clocks. If the thread was paused in between, the
+   * readings are inconsistent, and deferred messages could be delivered too early.
    */
   private static final long SAMPLE_DURATION_MAX = Duration.ofMillis(1).toNanos() / 10;
 
@@ -75,23 +85,25 @@ public final class NodeClock {
   private volatile long steadySince; // on the monotonic clock
   private volatile boolean wasDoubted;
   private volatile int steps;
-  private boolean lacksDowntime; // it continues from the stored time; guarded by this
+  private boolean lacksDowntime; // true if resumed from the stored time; guarded by this
 
   /**
    * The time of this clock at one reading of the monotonic clock.
    *
-   * @param isAhead whether it is ahead of the system's clock since that was set back
+   * @param isAhead whether this clock is ahead because the system clock was set back
    */
   private record Sample(long nanos, long monotonicNanos, boolean isAhead) {}
 
-  /** How far the system clock is ahead of this one, and since when on the monotonic clock. */
+  /**
+   * How far the system clock is ahead of this one, and the monotonic time at which the jump began.
+   */
   private record Jump(long nanos, long since) {}
 
   /**
    * Creates a clock.
    *
-   * @param system nanoseconds since 1970; may jump
-   * @param monotonic nanoseconds since any moment
+   * @param system the system clock, in nanoseconds since the epoch; it may jump
+   * @param monotonic the monotonic clock, in nanoseconds since an arbitrary origin
    */
   public NodeClock(LongSupplier system, LongSupplier monotonic) {
     this.system = system;
@@ -121,7 +133,7 @@ public final class NodeClock {
     return Instant.ofEpochSecond(0, node.now());
   }
 
-  /** Milliseconds since any moment, for durations; not affected by steps. */
+  /** Milliseconds since an arbitrary origin, for durations; not affected by steps. */
   public static long monotonicMillis() {
     return Math.floorDiv(node.monotonic.getAsLong(), NANOS_PER_MILLI);
   }
@@ -137,9 +149,9 @@ public final class NodeClock {
   }
 
   /**
-   * Whether something may be deleted because this clock says that it has reached an age. That is so
-   * if the clock has run without a step for as long as that age, so that the age is certain, or for
-   * an hour. Call it after reading the time, which may cause a step.
+   * Whether data that has reached this age may be deleted. This is true once the clock has run
+   * without a step for that long, which makes the age certain, or for an hour. Call this after
+   * reading the time, because reading may cause a step.
    */
   public static boolean mayExpire(long ageMillis) {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
@@ -152,19 +164,19 @@ public final class NodeClock {
 
   /** Whether this clock is not in doubt, and no jump of the system clock is pending. */
   public static boolean isTrusted() {
-    return node.jump == null && !isInDoubt(); // in this order: a step sets the doubt first
+    return node.jump == null && !isInDoubt(); // order matters: a step marks the clock as in doubt first
   }
 
-  /** Suspends {@link #mayExpire} as a step does, because other nodes have another time. */
+  /** Suspends {@link #mayExpire} as a step does, because other nodes report a different time. */
   public static void doubt() {
     node.beginDoubt();
   }
 
   /**
-   * Continues from the time that {@link #save} has stored; call it at the start of a node.
+   * Resumes from the time that {@link #save} stored; call it at node startup.
    *
-   * @param file need not exist
-   * @param warnings receives a line for the operator for each jump and step from now on
+   * @param file the file with the stored time; it need not exist
+   * @param warnings receives a log line for each later jump and step
    */
   public static void resume(Path file, Consumer<String> warnings) {
     node.warnings = warnings;
@@ -174,7 +186,7 @@ public final class NodeClock {
         node.resume(saved.getLong(), saved.getLong());
       }
     } catch (IOException missing) {
-      // Without a stored time, mayExpire counts from this start.
+      // Without a stored time, mayExpire counts from this startup.
     }
   }
 
@@ -187,7 +199,7 @@ public final class NodeClock {
       try {
         Files.write(file, saved, CREATE, WRITE);
       } catch (IOException failure) {
-        // The next start sees a longer downtime, which only delays expiry.
+        // The next startup sees a longer downtime, which only delays expiry.
       }
     }
   }
@@ -206,11 +218,12 @@ public final class NodeClock {
       lacksDowntime = true;
       onJump(downtime, read);
     } else if (downtime > ERROR_MAX.toNanos()) {
-      // Not a jump, however long: the stored time may be stale, and would backdate new messages.
+      // Never treated as a jump: the stored time may be stale and would backdate new messages.
       beginDoubt();
       warnings.accept(
-          ("by the system clock, this node was stopped for %s. In case the clock is wrong, ttl,"
-                  + " retention-age and expire-unused are suspended for up to an hour")
+          ("according to the system clock, this node was down for %s. In case the"
+                  + " clock is wrong, ttl, retention-age and expire-unused are suspended for up"
+                  + " to an hour")
               .formatted(text(downtime)));
     } else {
       long steady = Math.min(savedSteadyNanos, TRUSTED_AFTER) + Math.max(0, downtime);
@@ -253,14 +266,14 @@ public final class NodeClock {
     }
     if (!before.isAhead() && last.compareAndSet(before, new Sample(expected, read, true))) {
       warnings.accept(
-          ("the system clock was set back by %s; timeouts and delays are not affected, and"
-                  + " timestamps of messages approach it slowly")
+          ("the system clock was set back by %s; timeouts and delays are not affected,"
+                  + " and message timestamps will converge on it gradually")
               .formatted(text(ahead)));
     }
     return expected;
   }
 
-  /** The time while the system clock is far from this one. */
+  /** Computes the time while the system clock is far from this one. */
   private synchronized long jumped(Sample before, long expected, long now, long read) {
     if (!before.equals(last.get())) {
       return now(); // another thread may have stepped
@@ -280,8 +293,8 @@ public final class NodeClock {
       lacksDowntime = false;
       steps++;
       warnings.accept(
-          ("following the system clock, %s. Messages in flight are delivered again, and ttl,"
-                  + " retention-age and expire-unused are suspended for up to an hour")
+          ("following the system clock, %s. In-flight messages are redelivered, and"
+                  + " ttl, retention-age and expire-unused are suspended for up to an hour")
               .formatted(direction(distance)));
       return now;
     }
@@ -292,7 +305,8 @@ public final class NodeClock {
   private void onJump(long distance, long read) {
     jump = new Jump(distance, read);
     warnings.accept(
-        "the system clock has jumped %s; ignoring that unless it lasts for a minute. Check NTP"
+        ("the system clock has jumped %s; ignoring the jump unless it lasts for a"
+                + " minute. Check NTP")
             .formatted(direction(distance)));
   }
 
@@ -300,7 +314,7 @@ public final class NodeClock {
     lacksDowntime = false;
     if (jump != null) {
       jump = null;
-      warnings.accept("the system clock is back after its jump");
+      warnings.accept("the system clock is back to normal after a jump");
     }
   }
 

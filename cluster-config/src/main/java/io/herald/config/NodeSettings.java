@@ -14,21 +14,21 @@ public record NodeSettings(String nodeName, Path dataPath, LogLevel logLevel, St
       Setting.derived("node-name", TEXT, NodeSettings::defaultName)
           .matching(
               NAME.asMatchPredicate(), "1 to 64 letters, digits, dots, dashes and underscores")
-          .meaning("Name of this node in the cluster and in the log. Defaults to the host name.");
+          .describedAs(
+              "Name of this node in the cluster and in log lines. Defaults to the host" + " name.");
 
   static final Setting<Path> DATA_PATH =
       Setting.ofNsqd("data-path", PATH, Path.of("data"))
-          .meaning(
+          .describedAs(
               "Directory for everything the node stores (nsqd's default is the working"
                   + " directory).");
 
   static final Setting<LogLevel> LOG_LEVEL =
       Setting.ofNsqd("log-level", ValueType.words(LogLevel.class), LogLevel.INFO)
-          .meaning("Least severe level that is logged; can be changed while the node runs.");
+          .describedAs("Minimum level that is logged; can be changed at runtime.");
 
   static final Setting<String> LOG_PREFIX =
-      Setting.ofNsqd("log-prefix", TEXT, "[herald] ")
-          .meaning("Text at the start of each log line.");
+      Setting.ofNsqd("log-prefix", TEXT, "[herald] ").describedAs("Prefix for each log line.");
 
   /** Where {@link NodeClock} stores the time. */
   public Path clockFile() {

@@ -4,11 +4,11 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 
 /**
- * Divides the files that this process may have open ({@code ulimit -n}), of which sockets are some,
- * so that a node with a low limit is slower or has fewer clients, but does not fail.
+ * Divides the process's file descriptor limit ({@code ulimit -n}) between log files and sockets.
+ * A node with a low limit is then slower or accepts fewer clients, but does not fail.
  *
- * @param storeMax for the log files of the embedded store
- * @param connectionsMax for NSQ's TCP clients
+ * @param storeMax the number of descriptors for the log files of the embedded store
+ * @param connectionsMax the number of descriptors for NSQ TCP clients
  */
 public record OpenFileLimit(int storeMax, int connectionsMax) {
   private static final int STORE_MIN = 16;
@@ -18,7 +18,9 @@ public record OpenFileLimit(int storeMax, int connectionsMax) {
 
   private static final int CONNECTIONS_MIN = 16;
 
-  /** Reserved for HTTP, other nodes and files that are open for a moment. */
+  /**
+   * The number of descriptors reserved for HTTP, cluster connections and briefly opened files.
+   */
   private static final int OTHERS = 96;
 
   public static OpenFileLimit ofThisProcess() {
@@ -27,7 +29,10 @@ public record OpenFileLimit(int storeMax, int connectionsMax) {
         : new OpenFileLimit(Integer.MAX_VALUE, Integer.MAX_VALUE);
   }
 
-  /** The shares of a process that may have {@code max} files open and has {@code open}. */
+  /**
+   * Divides the descriptors of a process whose limit is {@code max} and that already has {@code
+   * open} files open.
+   */
   static OpenFileLimit of(long max, long open) {
     long left = max - open - OTHERS;
     int store = (int) Math.max(STORE_MIN, Math.min(STORE_MAX, left / 3));

@@ -7,15 +7,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 
-/** The servers as which Herald can be called, each of which has flags of its own. */
+/** The servers that Herald can run as, each with its own flags. */
 public enum Program {
-  /** {@code herald start}: a node with everything, and all settings. */
+  /** {@code herald start}: a full node with all settings. */
   HERALD(Map.of()),
 
-  /** A node that leaves lookups and the console to others, if it registers with nsqlookupds. */
+  /** A node that disables its own lookup service and console if it registers with nsqlookupds. */
   NSQD(Map.of()),
 
-  /** Lookups only. */
+  /** Only the lookup service. */
   NSQLOOKUPD(
       flags(
           "tcp-address", LookupSettings.LOOKUP_TCP_ADDRESS,
@@ -28,7 +28,7 @@ public enum Program {
           "log-prefix", NodeSettings.LOG_PREFIX,
           "config", SettingsLoader.NSQD_CONFIG)),
 
-  /** The console only, for the nsqds that others name. */
+  /** Only the console, for the nsqds that its flags or nsqlookupds list. */
   NSQADMIN(
       flags(
           "http-address", ConsoleSettings.CONSOLE_ADDRESS,
@@ -53,17 +53,19 @@ public enum Program {
           "log-prefix", NodeSettings.LOG_PREFIX,
           "config", SettingsLoader.NSQD_CONFIG));
 
-  /** Keys of the original's file that are not the flag with underscores. */
+  /**
+   * Keys in the original program's config file that are not just the flag name with underscores.
+   */
   private static final Map<String, String> KEYS =
       Map.of(
           "nsqlookupd_http_addresses", "lookupd-http-address",
           "nsqd_http_addresses", "nsqd-http-address",
           "admin_users", "admin-user");
 
-  /** Flags of the original that have no effect, like another one that {@link UnusedFlag} has. */
+  /** Flags of the original program that have no effect, mapped to a similar {@link UnusedFlag}. */
   private static final Map<String, String> ALIKE = Map.of("statsd-prefix", "statsd-gauge-format");
 
-  @SuppressWarnings("ImmutableEnumChecker") // nobody changes it
+  @SuppressWarnings("ImmutableEnumChecker") // never modified
   private final Map<String, Setting<?>> flags;
 
   Program(Map<String, Setting<?>> flags) {
@@ -71,38 +73,38 @@ public enum Program {
   }
 
   private static Map<String, Setting<?>> flags(Object... namesAndSettings) {
-    Map<String, Setting<?>> flags = new LinkedHashMap<>(); // in the order of the help
+    Map<String, Setting<?>> flags = new LinkedHashMap<>(); // in help order
     for (int i = 0; i < namesAndSettings.length; i += 2) {
       flags.put((String) namesAndSettings[i], (Setting<?>) namesAndSettings[i + 1]);
     }
     return flags;
   }
 
-  /** The program of this name; empty if there is none. */
+  /** The program with this name; empty if there is none. */
   public static Optional<Program> named(String word) {
     return List.of(NSQD, NSQLOOKUPD, NSQADMIN).stream()
         .filter(program -> program.word().equals(word))
         .findFirst();
   }
 
-  /** The name by which it is called. */
+  /** The program's command name. */
   public String word() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Whether it has all settings, by their own names. */
+  /** Whether the program accepts all settings under their own names. */
   public boolean isNode() {
     return flags.isEmpty();
   }
 
-  /** The setting that a flag stands for, which may be an {@link UnusedFlag}. */
+  /** The setting for a flag, which may be an {@link UnusedFlag}. */
   Optional<Setting<?>> setting(String flag) {
     Optional<Setting<?>> own =
         isNode() ? SettingTable.byName(flag) : Optional.ofNullable(flags.get(flag));
     return own.or(() -> UnusedFlag.byName(ALIKE.getOrDefault(flag, flag)));
   }
 
-  /** The setting that a key in the original's file stands for. */
+  /** The setting for a key in the original program's config file. */
   Optional<Setting<?>> settingOfKey(String key) {
     return isNode()
         ? SettingTable.byNsqdKey(key).or(() -> UnusedFlag.byName(key.replace('_', '-')))

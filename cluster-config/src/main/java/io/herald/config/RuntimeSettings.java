@@ -3,7 +3,7 @@ package io.herald.config;
 import java.util.List;
 import java.util.Optional;
 
-/** The settings of topics, or of channels, that can be changed at run time. */
+/** The topic or channel settings that can be changed at runtime. */
 public record RuntimeSettings(List<Setting<?>> all) {
   /** The settings of a topic. */
   public static final RuntimeSettings TOPIC = new RuntimeSettings(TopicSettings.ALL);
@@ -16,8 +16,8 @@ public record RuntimeSettings(List<Setting<?>> all) {
   }
 
   /**
-   * The text to store for a value, or an empty one to remove it; equal values give equal texts. A
-   * SettingException if there is no such setting or the value is out of range.
+   * Validates a value and returns its normalized text for storage, or an empty string to remove it.
+   * Throws SettingException if the setting is unknown or the value is out of range.
    */
   public String checkGiven(String name, String text) {
     Setting<?> setting =
@@ -26,7 +26,7 @@ public record RuntimeSettings(List<Setting<?>> all) {
                 () ->
                     new SettingException(
                         name
-                            + ": unknown setting; known are "
+                            + ": unknown setting; valid settings are "
                             + String.join(", ", all.stream().map(Setting::name).toList())));
     return text.isEmpty() ? "" : normal(setting, text);
   }

@@ -10,10 +10,16 @@ import java.util.regex.Pattern;
 final class SecretStrength {
   static final int LENGTH_MIN = 16;
 
-  /** So low that 32 random hex digits practically never fail. */
+  /**
+   * The minimum number of unpredictable characters. It is low enough that 32 random hex digits
+   * practically never fail.
+   */
   private static final int UNPREDICTABLE_MIN = 10;
 
-  /** A character is predictable if it ends a known run of this length. */
+  /**
+   * The length of the sequences that are checked. A character is predictable if it ends a known
+   * sequence of this length.
+   */
   private static final int RUN = 3;
 
   private static final String SEQUENCES =
@@ -21,7 +27,9 @@ final class SecretStrength {
           + " qwertzuiop azertyuiop 1q2w3e4r5t6y7u8i9o0p 1qaz2wsx3edc4rfv";
   private static final String KNOWN_RUNS = SEQUENCES + new StringBuilder(SEQUENCES).reverse();
 
-  /** Each of these counts as one character. */
+  /**
+   * Common words, each of which counts as only one character.
+   */
   private static final Pattern COMMON_WORDS =
       Pattern.compile(
           "correcthorsebatterystaple|p[a@]ssw[o0]rd|passphrase|s[e3]cr[e3]t|secure|change|replace"

@@ -1,12 +1,12 @@
 package io.herald.config;
 
-/** Masks passwords and keys, so that settings can be shown to people and over HTTP. */
+/** Masks passwords and keys so that settings can be printed and served over HTTP. */
 public final class Secrets {
   static final String MASK = "********";
 
   private Secrets() {}
 
-  /** An address without the password before its host, and without its query. */
+  /** Masks the password and the query string of an address. */
   public static String maskAddress(String address) {
     return address.replaceFirst("//[^/?]*@", "//...@").replaceFirst("\\?.*", "?...");
   }

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
  * @param name the flag without dashes, kebab-case: {@code msg-timeout}
  * @param fallback the default, which may depend on this machine
  * @param validRange the range as a phrase that completes "must be ..."
- * @param zeroMeans the value that 0 stands for; null if 0 means 0
- * @param inNsqd whether nsqd has a flag of this name and meaning
+ * @param zeroMeans the value that replaces 0; null if 0 has no special meaning
+ * @param inNsqd whether nsqd has a flag with this name and meaning
  */
 public record Setting<T>(
     String name,
@@ -39,7 +39,7 @@ public record Setting<T>(
     return derived(name, type, () -> fallback);
   }
 
-  /** A setting that nsqd has too, so that it is also read from nsqd's TOML file. */
+  /** A setting shared with nsqd, which is also read from nsqd's TOML file. */
   static <T> Setting<T> ofNsqd(String name, ValueType<T> type, T fallback) {
     return of(name, type, fallback).asInNsqd();
   }
@@ -49,7 +49,7 @@ public record Setting<T>(
     return new Setting<>(name, type, fallback, any -> true, type.form(), null, "", false);
   }
 
-  /** The settings of a record, each a constant with the name of its component. */
+  /** The settings of a record: for each component, the constant with the same name. */
   static List<Setting<?>> of(Class<? extends Record> type) {
     return Stream.of(type.getRecordComponents())
         .map(component -> component.getName().replaceAll("(?=[A-Z])", "_").toUpperCase(Locale.ROOT))
@@ -65,7 +65,7 @@ public record Setting<T>(
     }
   }
 
-  /** Bounds the value, whose type must be comparable, both ends included. */
+  /** Restricts the value to an inclusive range; the type must be comparable. */
   @SuppressWarnings("unchecked")
   Setting<T> within(T least, T most) {
     var order = (Comparator<T>) Comparator.naturalOrder();
@@ -75,7 +75,7 @@ public record Setting<T>(
   }
 
   /** Adds one or two sentences for the help. */
-  Setting<T> meaning(String words) {
+  Setting<T> describedAs(String words) {
     return new Setting<>(name, type, fallback, range, validRange, zeroMeans, words, inNsqd);
   }
 
@@ -84,12 +84,12 @@ public record Setting<T>(
     return new Setting<>(name, type, fallback, rule, phrase, zeroMeans, description, inNsqd);
   }
 
-  /** Marks a setting that nsqd has too, so that it is also read from nsqd's TOML file. */
+  /** Marks the setting as shared with nsqd, so that it is also read from nsqd's TOML file. */
   Setting<T> asInNsqd() {
     return new Setting<>(name, type, fallback, range, validRange, zeroMeans, description, true);
   }
 
-  /** Makes the default, 0, stand for a value that depends on this machine. */
+  /** Makes the default, 0, resolve to a value that depends on this machine. */
   Setting<T> zeroMeaning(Supplier<T> worked) {
     return new Setting<>(name, type, fallback, range, validRange, worked, description, inNsqd);
   }
@@ -121,17 +121,19 @@ public record Setting<T>(
         : "from " + range;
   }
 
-  /** The default in the form in which it is configured. */
+  /** The default value in configuration syntax. */
   public String defaultText() {
     return type.writer().apply(fallback.get());
   }
 
-  /** A value of this setting as text that reads back to the same value. */
+  /** Formats a value as text that parses back to the same value. */
   public String write(T value) {
     return type.writer().apply(value);
   }
 
-  /** Reads a value; an IllegalArgumentException has the phrase "must be ...". */
+  /**
+   * Parses a value; throws IllegalArgumentException with a "must be ..." message if it is invalid.
+   */
   T read(List<String> texts) {
     T value;
     try {
@@ -145,12 +147,12 @@ public record Setting<T>(
     return resolved(value);
   }
 
-  /** This setting's value among values that have been checked, by name; empty if it has none. */
+  /** Looks up this setting in a map of validated values; empty if it is absent. */
   Optional<T> findIn(Map<String, String> textsByName) {
     return Optional.ofNullable(textsByName.get(name)).map(text -> read(List.of(text)));
   }
 
-  /** The same, or else the default. */
+  /** Like {@link #findIn}, but falls back to the default. */
   T valueIn(Map<String, String> textsByName) {
     return findIn(textsByName).orElseGet(this::defaultValue);
   }
@@ -159,7 +161,7 @@ public record Setting<T>(
     return resolved(fallback.get());
   }
 
-  /** Replaces 0, which is the default of such a setting, by the value that it stands for. */
+  /** Resolves 0 to the machine-dependent value, if this setting has one. */
   private T resolved(T value) {
     return zeroMeans != null && value.equals(fallback.get()) ? zeroMeans.get() : value;
   }

@@ -1,7 +1,7 @@
 package io.herald.config;
 
 /**
- * An invalid setting, which stops the start. The message is one line for the operator: key, value,
+ * An invalid setting, which aborts startup. The message is one line for the operator: key, value,
  * source and valid range.
  */
 public final class SettingException extends RuntimeException {
@@ -16,7 +16,7 @@ public final class SettingException extends RuntimeException {
     this.isTemporary = isTemporary;
   }
 
-  /** Whether the same settings may soon be valid, because DNS does not know a name yet. */
+  /** Whether the same settings may become valid soon, because a host name does not resolve yet. */
   public boolean isTemporary() {
     return isTemporary;
   }

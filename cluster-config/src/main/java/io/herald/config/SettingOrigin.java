@@ -1,6 +1,6 @@
 package io.herald.config;
 
-/** The source of a setting's value, and the file and line of a file's key. */
+/** The source of a setting's value, including the file and line if it came from a file. */
 public record SettingOrigin(Kind kind, String place) {
   /** Sources, highest precedence first. */
   public enum Kind {
@@ -21,7 +21,7 @@ public record SettingOrigin(Kind kind, String place) {
   static final SettingOrigin ENVIRONMENT = new SettingOrigin(Kind.ENVIRONMENT, "");
   static final SettingOrigin DEFAULT = new SettingOrigin(Kind.DEFAULT, "");
 
-  /** A line of a file; line numbers below 1 are unknown and left out. */
+  /** A line in a file; a line number below 1 means unknown and is omitted. */
   static SettingOrigin file(Kind kind, String file, int line) {
     return new SettingOrigin(kind, line < 1 ? file : file + ":" + line);
   }

@@ -9,9 +9,9 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** All settings of a node, in groups. A name that is not in this table is refused everywhere. */
+/** All settings of a node, in groups. Every source rejects names that are not in this table. */
 public final class SettingTable {
-  /** Settings that the help shows together, below a headline. */
+  /** Settings that the help lists under one heading. */
   public record Group(String title, List<Setting<?>> settings) {}
 
   private static final Map<Boolean, List<Setting<?>>> BROKER =
@@ -40,12 +40,12 @@ public final class SettingTable {
 
   private SettingTable() {}
 
-  /** All settings by group, in the order of the help. */
+  /** All settings by group, in help order. */
   public static List<Group> groups() {
     return GROUPS;
   }
 
-  /** All settings in the order of the help. */
+  /** All settings in help order. */
   public static List<Setting<?>> all() {
     return GROUPS.stream().<Setting<?>>flatMap(group -> group.settings().stream()).toList();
   }
@@ -66,7 +66,9 @@ public final class SettingTable {
     return Stream.concat(first.stream(), second.stream()).toList();
   }
 
-  /** Fails if a key is declared twice. */
+  /**
+   * Indexes settings by key; fails if a key is declared twice.
+   */
   private static Map<String, Setting<?>> index(
       List<Setting<?>> settings, Function<Setting<?>, String> key) {
     return settings.stream().collect(toUnmodifiableMap(key, Function.identity()));

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** All settings of a node. Immutable; loaded once at start by {@link SettingsLoader}. */
+/** All settings of a node. Immutable; loaded once at startup by {@link SettingsLoader}. */
 public record Settings(
     NodeSettings node,
     BrokerSettings broker,
@@ -29,7 +29,7 @@ public record Settings(
     return SettingsLoader.load(List.of(flags), Map.of()).settings();
   }
 
-  /** How long what a node owns stays its own after it last renewed its lease in the store. */
+  /** How long a node retains ownership after it last renewed its lease in the store. */
   public Duration leaseDuration() {
     return store.store() == StoreSettings.Kind.REPLICATED
         ? cluster.clusterFailureAfter()

@@ -4,16 +4,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The help text for every setting, made from the table. */
+/** The help text for every setting, generated from {@link SettingTable}. */
 public final class SettingsHelp {
   private static final String INDENT = "      ";
 
-  /** Breaks texts after 90 characters at the latest. */
+  /** Wraps lines at 90 characters. */
   private static final Pattern LINE = Pattern.compile("(.{1,90})(?: |$)");
 
   private SettingsHelp() {}
 
-  /** A headline for each group; for each setting its flag, default and range, then its purpose. */
+  /** A heading for each group, followed by each setting's flag, default, range and description. */
   public static List<String> lines() {
     List<String> lines = new ArrayList<>();
     for (SettingTable.Group group : SettingTable.groups()) {
@@ -26,7 +26,7 @@ public final class SettingsHelp {
     return lines;
   }
 
-  /** The lines for a setting, by a flag that need not have its name. */
+  /** The help lines for a setting; the flag may differ from the setting's name. */
   static List<String> lines(String flag, Setting<?> setting) {
     List<String> lines = new ArrayList<>();
     lines.add(usage(flag, setting));

@@ -32,21 +32,23 @@ import org.tomlj.TomlParseResult;
 import org.tomlj.TomlPosition;
 
 /**
- * Loads settings from all sources. A flag wins over the environment, then {@code --config}, {@code
- * --nsqd-config} and the default. Values that lose are validated all the same.
+ * Loads settings from all sources. The order of precedence is flags, environment, {@code --config},
+ * {@code --nsqd-config} and defaults. Overridden values are still validated.
  */
 public final class SettingsLoader {
   static final Setting<String> CONFIG =
       Setting.of("config", ValueType.TEXT, "")
-          .meaning(
-              "HOCON file that holds any of these settings: herald { tcp-address = ... }. nsqd's"
-                  + " own file works as well.");
+          .describedAs(
+              "HOCON file containing any of these settings: herald { tcp-address = ... }."
+                  + " An nsqd config file also works.");
 
   static final Setting<String> NSQD_CONFIG =
       Setting.of("nsqd-config", ValueType.TEXT, "")
-          .meaning("nsqd's own TOML file, as given to nsqd --config.");
+          .describedAs("nsqd TOML config file, as passed to nsqd --config.");
 
-  /** The settings that name a file with settings; they come from a flag or the environment only. */
+  /**
+   * The settings that point to a config file; they can only come from a flag or the environment.
+   */
   static final List<Setting<?>> FILES = List.of(CONFIG, NSQD_CONFIG);
 
   private final Map<String, Object> valuesByName = new HashMap<>();
@@ -55,14 +57,14 @@ public final class SettingsLoader {
 
   private SettingsLoader() {}
 
-  /** The same for {@link Program#HERALD}. */
+  /** Loads the settings for {@link Program#HERALD}. */
   public static LoadedSettings load(List<String> arguments, Map<String, String> environment) {
     return load(Program.HERALD, arguments, environment);
   }
 
   /**
-   * Loads a server's settings from its flags, from files, and from variables that begin with {@code
-   * HERALD_}. A SettingException says in one line what is wrong.
+   * Loads a server's settings from flags, files and {@code HERALD_} environment variables. Throws a
+   * SettingException with a one-line message if a setting is invalid.
    */
   public static LoadedSettings load(
       Program program, List<String> arguments, Map<String, String> environment) {
@@ -79,24 +81,24 @@ public final class SettingsLoader {
     SettingTable.all().forEach(loader::fallBack);
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
-      loader.keepConsoleBesideHttp();
+      loader.bindConsoleToHttpHost();
       loader.applyReplicatedDefaults();
       loader.announceClusterAddress();
     }
     if (program == Program.NSQD) {
-      loader.leaveLookupsToOthers();
+      loader.disableBuiltInLookup();
     }
     return loader.loaded();
   }
 
-  /** Reads Herald's file, or nsqd's, because the flag of nsqd has the same name. */
+  /** Reads a Herald or nsqd config file, because nsqd's flag has the same name. */
   private static List<GivenValue> readConfig(GivenValue named, List<String> warnings) {
     return NsqdTomlSource.isNsqdFile(named.text())
         ? NsqdTomlSource.read(Program.NSQD, named, warnings)
         : HoconSource.read(named);
   }
 
-  /** The file that a setting names; an empty name is none. */
+  /** The file that a setting points to; an empty name means no file. */
   private static Optional<GivenValue> named(
       Setting<?> setting, List<GivenValue> flags, List<GivenValue> variables) {
     return Stream.concat(flags.stream(), variables.stream())
@@ -121,7 +123,7 @@ public final class SettingsLoader {
       value = setting.read(given.texts());
     } catch (IllegalArgumentException outOfRange) {
       throw (setting.type().equals(ValueType.SECRET) ? given.masked() : given)
-          .refuse(outOfRange.getMessage());
+          .reject(outOfRange.getMessage());
     }
     valuesByName.putIfAbsent(setting.name(), value);
     originsByName.putIfAbsent(setting.name(), given.origin());
@@ -133,10 +135,10 @@ public final class SettingsLoader {
   }
 
   /**
-   * An nsqd that registers with nsqlookupds may run beside one of them, and beside an nsqadmin,
-   * which need their ports, whichever starts first.
+   * Disables the built-in lookup service and console. An nsqd that registers with nsqlookupds
+   * may share a machine with an nsqlookupd or an nsqadmin, so it must leave their ports free.
    */
-  private void leaveLookupsToOthers() {
+  private void disableBuiltInLookup() {
     List<?> lookupds = (List<?>) valuesByName.get(LookupSettings.LOOKUPD_TCP_ADDRESS.name());
     if (!lookupds.isEmpty()) {
       Endpoint unseen = new Endpoint("127.0.0.1", 0);
@@ -153,15 +155,15 @@ public final class SettingsLoader {
     }
   }
 
-  /** The console listens on the host of HTTP, so that it is not open to further networks. */
-  private void keepConsoleBesideHttp() {
+  /** Binds the console to the HTTP host so that it is not exposed to additional networks. */
+  private void bindConsoleToHttpHost() {
     Endpoint http = (Endpoint) valuesByName.get(HttpSettings.HTTP_ADDRESS.name());
-    putDefault(ConsoleSettings.CONSOLE_ADDRESS, Optional.of(ConsoleSettings.addressBeside(http)));
+    putDefault(ConsoleSettings.CONSOLE_ADDRESS, Optional.of(ConsoleSettings.defaultAddress(http)));
   }
 
   /**
-   * Defaults for a replicated store: a node finds its own address among the seeds, and timeouts are
-   * shorter than with Cassandra.
+   * Applies the defaults for a replicated store: a node finds its own address among the seeds,
+   * and timeouts are shorter than with Cassandra.
    */
   private void applyReplicatedDefaults() {
     if (valuesByName.get(StoreSettings.STORE.name()) != StoreSettings.Kind.REPLICATED) {
@@ -178,12 +180,15 @@ public final class SettingsLoader {
     putDefault(CassandraSettings.LEASE_DURATION, Duration.ofSeconds(3));
   }
 
-  /** Clients get the host of --cluster-address: they may not resolve this machine's name. */
+  /**
+   * Advertises the host of --cluster-address, because clients may be unable to resolve this
+   * machine's name.
+   */
   private void announceClusterAddress() {
     Optional<?> cluster = (Optional<?>) valuesByName.get(ClusterSettings.CLUSTER_ADDRESS.name());
     cluster
         .map(Endpoint.class::cast)
-        .filter(Endpoint::isForOtherMachines)
+        .filter(Endpoint::isExternal)
         .ifPresent(address -> putDefault(BrokerSettings.BROADCAST_ADDRESS, address.host()));
   }
 
@@ -199,7 +204,7 @@ public final class SettingsLoader {
         type, each -> valuesByName.get(RecordReader.kebabCase(each.getName())));
   }
 
-  @SuppressWarnings("unchecked") // the map holds what this very setting read
+  @SuppressWarnings("unchecked") // the map holds the value that this same setting parsed
   private <T> LoadedSettings.Value effective(Setting<T> setting) {
     T value = (T) valuesByName.get(setting.name());
     return new LoadedSettings.Value(
@@ -207,8 +212,9 @@ public final class SettingsLoader {
   }
 
   /**
-   * Fills a settings record by name: component {@code maxMsgSize} takes the value of {@code
-   * max-msg-size}. In a constructor call with 30 arguments, two swapped ones would go unnoticed.
+   * Fills a settings record by name: component {@code maxMsgSize} gets the value of {@code
+   * max-msg-size}. In a constructor call with 30 arguments, two swapped arguments would go
+   * unnoticed.
    */
   static final class RecordReader {
     private RecordReader() {}
@@ -269,7 +275,7 @@ public final class SettingsLoader {
 
     private static SettingException unknown(Program program, String name) {
       String hint =
-          NearMiss.of(name)
+          NameSuggestion.of(name)
               .filter(near -> program.setting(near).isPresent())
               .map(near -> "did you mean --" + near + "?")
               .orElse(
@@ -280,11 +286,14 @@ public final class SettingsLoader {
     }
   }
 
-  /** Reads variables such as {@code HERALD_TCP_ADDRESS}; commas separate the elements of a list. */
+  /**
+   * Reads environment variables such as {@code HERALD_TCP_ADDRESS}; commas separate the elements of
+   * a list.
+   */
   private static final class EnvironmentSource {
     private static final String PREFIX = "HERALD_";
 
-    /** Variables of the launcher script. */
+    /** Variables that the launcher script reads. */
     private static final Set<String> LAUNCHER =
         Set.of("HERALD_HEAP", "HERALD_GC", "HERALD_JAVA_OPTS", "HERALD_HOME");
 
@@ -318,7 +327,7 @@ public final class SettingsLoader {
 
     private static SettingException unknown(String key, String name) {
       String hint =
-          NearMiss.of(name)
+          NameSuggestion.of(name)
               .flatMap(SettingTable::byName)
               .<String>map(near -> "did you mean " + near.environmentName() + "?")
               .orElse("herald start --help lists all settings");
@@ -326,15 +335,15 @@ public final class SettingsLoader {
     }
   }
 
-  /** Reads Herald's own file: HOCON with flat kebab-case keys below {@code herald}. */
+  /** Reads Herald's config file: HOCON with flat kebab-case keys under {@code herald}. */
   private record HoconSource(String file) {
     private static final String ROOT = "herald";
 
-    /** Reads the file that a setting names. */
+    /** Reads the file that a setting points to. */
     static List<GivenValue> read(GivenValue named) {
       String file = named.text();
       if (!new File(file).canRead() || new File(file).isDirectory()) {
-        throw named.refuse("must be a readable file");
+        throw named.reject("must be a readable file");
       }
       try {
         Config config =
@@ -346,7 +355,7 @@ public final class SettingsLoader {
                 .resolve();
         return new HoconSource(file).read(config.root());
       } catch (ConfigException unreadable) {
-        throw named.refuse("must be a HOCON file: " + unreadable.getMessage());
+        throw named.reject("must be a HOCON file: " + unreadable.getMessage());
       }
     }
 
@@ -385,7 +394,7 @@ public final class SettingsLoader {
 
     private SettingException unknown(String key, ConfigValue value) {
       String hint =
-          NearMiss.of(key)
+          NameSuggestion.of(key)
               .map(near -> "did you mean " + ROOT + "." + near + "?")
               .orElse("herald start --help lists all settings");
       return new SettingException(
@@ -406,11 +415,12 @@ public final class SettingsLoader {
   }
 
   /**
-   * Reads nsqd's file: flags with underscores for dashes, {@code id} for node-id, durations as text
-   * or as whole milliseconds. Unknown keys are ignored, as nsqd does, but with a warning.
+   * Reads an nsqd config file. Keys are flag names with underscores, except {@code id} for node-id,
+   * and durations are strings or whole milliseconds. Unknown keys are ignored, as in nsqd, but
+   * cause a warning.
    */
   private record NsqdTomlSource(Program program, String file, List<String> warnings) {
-    /** Whether a file is TOML with a key of nsqd at its top level, where Herald's own has none. */
+    /** Whether a file is TOML with an nsqd key at the top level, which a Herald file never has. */
     static boolean isNsqdFile(String file) {
       Path path = Path.of(file);
       if (!Files.isRegularFile(path) || !Files.isReadable(path)) {
@@ -421,24 +431,24 @@ public final class SettingsLoader {
         return !toml.hasErrors()
             && toml.keySet().stream().anyMatch(key -> Program.NSQD.settingOfKey(key).isPresent());
       } catch (IOException unreadable) {
-        return false; // the reader of Herald's own file reports it
+        return false; // the HOCON reader reports the error
       }
     }
 
-    /** Reads the file that a setting names; {@code warnings} takes a line for each unknown key. */
+    /** Reads the file that a setting points to, and adds a warning for each unknown key. */
     static List<GivenValue> read(Program program, GivenValue named, List<String> warnings) {
       Path path = Path.of(named.text());
       if (!Files.isReadable(path) || Files.isDirectory(path)) {
-        throw named.refuse("must be a readable file");
+        throw named.reject("must be a readable file");
       }
       try {
         TomlParseResult toml = Toml.parse(path);
         if (toml.hasErrors()) {
-          throw named.refuse("must be a TOML file: " + toml.errors().get(0));
+          throw named.reject("must be a TOML file: " + toml.errors().get(0));
         }
         return new NsqdTomlSource(program, named.text(), warnings).read(toml);
       } catch (IOException unreadable) {
-        throw named.refuse("must be a readable file: " + unreadable.getMessage());
+        throw named.reject("must be a readable file: " + unreadable.getMessage());
       }
     }
 

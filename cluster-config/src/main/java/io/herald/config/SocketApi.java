@@ -2,18 +2,18 @@ package io.herald.config;
 
 import java.util.Locale;
 
-/** The interface of the operating system through which event loops use sockets. */
+/** The operating system API that event loops use for sockets. */
 public enum SocketApi {
-  /** {@link #IO_URING} if it works on this machine, or else {@link #NIO}. */
+  /** {@link #IO_URING} if it works on this machine, otherwise {@link #NIO}. */
   AUTO,
-  /** Linux's rings: one system call for everything that a turn of the loop sends and receives. */
+  /** Linux io_uring: one system call for all sends and receives of an event loop iteration. */
   IO_URING,
-  /** Linux's epoll without the JDK in between. Slower, because Herald reads on demand. */
+  /** Native Linux epoll, bypassing the JDK. Slower, because Herald reads on demand. */
   EPOLL,
-  /** The JDK's selectors, on every system. */
+  /** JDK selectors; available on every platform. */
   NIO;
 
-  /** As it is written in settings: {@code io_uring}. */
+  /** The name used in settings: {@code io_uring}. */
   @Override
   public String toString() {
     return name().toLowerCase(Locale.ROOT);

@@ -22,29 +22,32 @@ public record StatsdSettings(
           .matching(
               address -> address.isEmpty() || address.matches("\\S+:\\d{1,5}"),
               "host:port, or empty")
-          .meaning("UDP address (host:port) of a statsd server to send metrics to; empty = none.");
+          .describedAs(
+              "UDP address (host:port) of a statsd server to send metrics to; empty ="
+                  + " disabled.");
 
   static final Setting<String> STATSD_PREFIX =
       Setting.ofNsqd("statsd-prefix", TEXT, "nsq.%s")
-          .meaning("Prefix of metric names; %s becomes this node's address.");
+          .describedAs("Prefix for metric names; %s is replaced with this node's address.");
 
   static final Setting<Duration> STATSD_INTERVAL =
       Setting.ofNsqd("statsd-interval", DURATION, Duration.ofSeconds(60))
           .within(Duration.ofMillis(100), Duration.ofDays(1))
-          .meaning("Time between two transmissions.");
+          .describedAs("How often metrics are sent.");
 
   static final Setting<Boolean> STATSD_MEM_STATS =
       Setting.ofNsqd("statsd-mem-stats", SWITCH, true)
-          .meaning("Send memory and garbage collection metrics, too.");
+          .describedAs("Include memory and garbage collection metrics.");
 
   static final Setting<Integer> STATSD_UDP_PACKET_SIZE =
       Setting.ofNsqd("statsd-udp-packet-size", COUNT, 508)
           .within(1, UDP_BYTES_MAX)
-          .meaning("Largest UDP packet in bytes; a single longer line is sent whole.");
+          .describedAs(
+              "Maximum UDP packet size in bytes; a single line that exceeds it is not" + " split.");
 
   static final Setting<Boolean> STATSD_EXCLUDE_EPHEMERAL =
       Setting.ofNsqd("statsd-exclude-ephemeral", SWITCH, false)
-          .meaning("Leave out ephemeral topics and channels.");
+          .describedAs("Exclude ephemeral topics and channels.");
 
   public boolean isEnabled() {
     return !statsdAddress.isEmpty();

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The settings of one topic, which can change at run time. An empty {@code Optional} means that the
+ * The settings of one topic, which can change at runtime. An empty {@code Optional} means that the
  * node's setting applies.
  */
 public record TopicSettings(
@@ -23,45 +23,48 @@ public record TopicSettings(
   static final Setting<Duration> RETENTION_AGE =
       Setting.of("retention-age", ValueType.DURATION, Duration.ZERO)
           .within(Duration.ZERO, AGE_MAX)
-          .meaning("How long finished messages are kept; unset = the node's --retention-age.");
+          .describedAs(
+              "How long finished messages are retained; unset = the node's" + " --retention-age.");
 
   static final Setting<Long> RETENTION_BYTES =
       Setting.of("retention-bytes", ValueType.SIZE, 0L)
           .within(0L, BYTES_MAX)
-          .meaning(
-              "Size of a partition above which finished messages are deleted early, 0 = never;"
+          .describedAs(
+              "Partition size above which finished messages are deleted early; 0 = never;"
                   + " unset = the node's --retention-bytes.");
 
   static final Setting<Long> LIMIT_BYTES =
       Setting.of("limit-bytes", ValueType.SIZE, 0L)
           .within(0L, BYTES_MAX)
-          .meaning(
-              "Size at which a partition is full and when-full applies; 0 = the node's"
-                  + " --retention-bytes, at which publishes are refused.");
+          .describedAs(
+              "Size at which a partition is full and when-full applies; 0 = publishes are"
+                  + " rejected at the node's --retention-bytes.");
 
   static final Setting<WhenFull> WHEN_FULL =
       Setting.of("when-full", ValueType.words(WhenFull.class), WhenFull.REJECT)
-          .meaning(
-              "What happens at limit-bytes: reject refuses publishes, drop-oldest deletes the"
-                  + " oldest messages even if they are unfinished.");
+          .describedAs(
+              "What happens at limit-bytes: reject = publishes fail; drop-oldest = the"
+                  + " oldest messages are deleted, even if they are unfinished.");
 
   static final Setting<Duration> TTL =
       Setting.of("ttl", ValueType.DURATION, Duration.ZERO)
           .within(Duration.ZERO, AGE_MAX)
-          .meaning("How long after its publication a message is still delivered; 0 = forever.");
+          .describedAs(
+              "Time to live: how long after it is published a message can still be"
+                  + " delivered; 0 = forever.");
 
   static final Setting<Integer> TRACE_ONE_IN =
       Setting.of("trace-one-in", ValueType.COUNT, 0)
           .within(0, ONE_IN_MAX)
-          .meaning(
-              "Keep the timeline of one in this many messages, in every channel; 1 = all, 0 ="
-                  + " none.");
+          .describedAs(
+              "Record the timeline of one in this many messages, in every channel; 1 ="
+                  + " all, 0 = none.");
 
   static final List<Setting<?>> ALL = Setting.of(TopicSettings.class);
 
   public static final TopicSettings DEFAULTS = of(Map.of());
 
-  /** Reads what has been checked by {@link RuntimeSettings#checkGiven}. */
+  /** Parses values that {@link RuntimeSettings#checkGiven} has validated. */
   public static TopicSettings of(Map<String, String> values) {
     return new TopicSettings(
         RETENTION_AGE.findIn(values),
@@ -74,12 +77,12 @@ public record TopicSettings(
 
   /** What happens when a partition reaches limit-bytes. */
   public enum WhenFull {
-    /** Publishes are refused. */
+    /** Publishes are rejected. */
     REJECT,
     /** The oldest messages are deleted, even if a channel has not finished them. */
     DROP_OLDEST;
 
-    /** As it is written in settings: {@code drop-oldest}. */
+    /** The name used in settings: {@code drop-oldest}. */
     @Override
     public String toString() {
       return ValueType.kebab(this);

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Flags of nsqd and nsqadmin that tune something that Herald does not have. They are accepted with
- * a warning, which ends with their meaning.
+ * nsqd and nsqadmin flags that do not apply to Herald. They are accepted with a warning that ends
+ * with their description.
  */
 final class UnusedFlag {
   private static final String NO_SCAN = "Herald does not scan queues for expired messages";
@@ -18,7 +18,7 @@ final class UnusedFlag {
   static final List<Setting<?>> ALL =
       List.of(
           tune("max-bytes-per-file", "use --segment-bytes"),
-          tune("sync-every", "--durability power syncs every batch before its OK"),
+          tune("sync-every", "--durability power syncs every batch before acknowledging it"),
           tune("sync-timeout", "use --durability and --sync-interval"),
           tune("queue-scan-interval", NO_SCAN),
           tune("queue-scan-refresh-interval", NO_SCAN),
@@ -26,15 +26,16 @@ final class UnusedFlag {
           tune("queue-scan-worker-pool-max", NO_SCAN),
           tune("queue-scan-dirty-percent", NO_SCAN),
           tune("enable-experiment", "--topology-zone and --topology-region are enough"),
-          tune("lookupd-http-address", "the console knows the nodes of the cluster"),
+          tune("lookupd-http-address", "the console discovers the cluster's nodes automatically"),
           tune(
-              "nsqd-http-address", "start nsqd with --lookupd-tcp-address, and the console has it"),
+              "nsqd-http-address",
+              "start nsqd with --lookupd-tcp-address to make it appear in the console"),
           tune("statsd-counter-format", OWN_GRAPHS),
           tune("statsd-gauge-format", OWN_GRAPHS),
-          tune("dev-static-dir", "it was for developers of nsqadmin"),
+          tune("dev-static-dir", "it is only for nsqadmin development"),
           tune("http-client-tls-root-ca-file", "use --tls-root-ca-file"),
-          tune("http-client-tls-cert", "the console shows nodes the visitor's token"),
-          tune("http-client-tls-key", "the console shows nodes the visitor's token"),
+          tune("http-client-tls-cert", "the console forwards the user's token to the nodes"),
+          tune("http-client-tls-key", "the console forwards the user's token to the nodes"),
           flip("http-client-tls-insecure-skip-verify", "use --tls-root-ca-file"),
           flip("verbose", "use --log-level=debug"),
           flip("worker-id", "use --node-id"));
@@ -46,10 +47,10 @@ final class UnusedFlag {
   }
 
   private static Setting<?> tune(String name, String why) {
-    return Setting.of(name, TEXT, "").meaning(why);
+    return Setting.of(name, TEXT, "").describedAs(why);
   }
 
   private static Setting<?> flip(String name, String why) {
-    return Setting.of(name, SWITCH, false).meaning(why);
+    return Setting.of(name, SWITCH, false).describedAs(why);
   }
 }

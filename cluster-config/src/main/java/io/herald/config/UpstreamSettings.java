@@ -8,25 +8,26 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The servers that a standalone console asks: flags of nsqadmin that {@code herald start} lacks.
+ * The servers that a standalone console queries. These are nsqadmin flags that {@code herald start}
+ * does not have.
  */
 public record UpstreamSettings(
     List<Endpoint> upstreamLookupds, List<Endpoint> upstreamNsqds, boolean upstreamUnverified) {
   static final Setting<List<Endpoint>> UPSTREAM_LOOKUPDS =
       Setting.of("upstream-lookupds", listOf(ENDPOINT), List.of())
-          .meaning(
-              "HTTP address of an nsqlookupd or a Herald node (port 4161), which knows the nsqds;"
-                  + " repeatable.");
+          .describedAs(
+              "HTTP address of an nsqlookupd or a Herald node (port 4161) from which to"
+                  + " discover nsqd instances; may be repeated.");
 
   static final Setting<List<Endpoint>> UPSTREAM_NSQDS =
       Setting.of("upstream-nsqds", listOf(ENDPOINT), List.of())
-          .meaning(
-              "HTTP address of an nsqd or a Herald node (port 4151), if there is no nsqlookupd;"
-                  + " repeatable.");
+          .describedAs(
+              "HTTP address of an nsqd or a Herald node (port 4151), if there is no"
+                  + " nsqlookupd; may be repeated.");
 
   static final Setting<Boolean> UPSTREAM_UNVERIFIED =
       Setting.of("upstream-unverified", SWITCH, false)
-          .meaning("Accept every certificate of nsqds with HTTPS.");
+          .describedAs("Skip certificate verification when connecting to nsqd over HTTPS.");
 
   static final List<Setting<?>> ALL = Setting.of(UpstreamSettings.class);
 

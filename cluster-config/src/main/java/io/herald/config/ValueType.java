@@ -12,13 +12,14 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The type of a setting's value: how it is parsed, written and described. All sources deliver text,
- * so one parser serves them all.
+ * The type of a setting's value: how it is parsed, written and described. All sources deliver
+ * text, so one parser serves them all.
  *
  * @param label placeholder in the help: {@code duration}, {@code host:port}
  * @param form description that completes "must be ..."
- * @param parser text to value; throws IllegalArgumentException or ArithmeticException if it cannot
- * @param writer value to text that {@code parser} reads back; masks secrets
+ * @param parser converts text to a value; throws IllegalArgumentException or ArithmeticException
+ * on invalid input
+ * @param writer converts a value to text that {@code parser} can read, masking secrets
  * @param repeatable whether the flag may be given more than once
  * @param alone the value of a flag that is given without one; null if it needs a value
  */
@@ -31,11 +32,11 @@ record ValueType<T>(
     String alone) {
   static final ValueType<String> TEXT = single("text", "text", text -> text, text -> text);
 
-  /** A text that is masked wherever settings are shown. */
+  /** A string that is masked wherever settings are shown. */
   static final ValueType<String> SECRET =
       single("text", "text", text -> text, text -> text.isEmpty() ? "" : Secrets.MASK);
 
-  /** The address of a server, which may contain a password or a key. These are masked, too. */
+  /** A server address. Any password or key in it is masked. */
   static final ValueType<String> SERVER =
       single("text", "text", text -> text, Secrets::maskAddress);
 
@@ -44,11 +45,11 @@ record ValueType<T>(
   static final ValueType<Endpoint> ENDPOINT =
       single(
           "host:port",
-          "host:port with a port from 0 to 65535 (0 takes a free one)",
+          "host:port with a port from 0 to 65535 (0 picks a free port)",
           Endpoint::parse,
           Endpoint::toString);
 
-  /** The cluster address of a node; with the default port if it has none. */
+  /** The cluster address of a node; the port is optional. */
   static final ValueType<Endpoint> NODE =
       single(
           "host[:port]",
@@ -56,11 +57,12 @@ record ValueType<T>(
           Endpoint::parseNode,
           Endpoint::toString);
 
-  /** An address to listen on, which may also be a unix socket. */
+  /** An address to listen on, which may also be a Unix socket. */
   static final ValueType<Endpoint> ENDPOINT_OR_PATH =
       single(
           "host:port|path",
-          "host:port with a port from 0 to 65535 (0 takes a free one), or a path with a slash",
+          "host:port with a port from 0 to 65535 (0 picks a free port), or a path"
+              + " with a slash",
           Endpoint::parseWithPath,
           Endpoint::toString);
 
@@ -68,7 +70,7 @@ record ValueType<T>(
   static final ValueType<Optional<Endpoint>> ENDPOINT_OR_NONE =
       single(
           "host:port",
-          "host:port with a port from 0 to 65535 (0 takes a free one), or empty",
+          "host:port with a port from 0 to 65535 (0 picks a free port), or empty",
           text -> text.isEmpty() ? Optional.empty() : Optional.of(Endpoint.parse(text)),
           address -> address.map(Endpoint::toString).orElse(""));
 
@@ -85,7 +87,7 @@ record ValueType<T>(
   static final ValueType<Integer> COUNT =
       single("number", "a whole number", Integer::parseInt, count -> Integer.toString(count));
 
-  /** A size that must fit an array or a frame. */
+  /** A size that must fit in an array or a frame. */
   static final ValueType<Integer> SMALL_SIZE =
       single(
           "bytes",
@@ -96,7 +98,7 @@ record ValueType<T>(
   static final ValueType<Long> SIZE =
       single("bytes", "a size such as 1048576, 64MiB or 1GiB", ByteSize::parse, ByteSize::format);
 
-  /** Numbers, one or several to a text, separated by commas; the largest first, as in nsqd. */
+  /** Comma-separated numbers, sorted in descending order as in nsqd. */
   static final ValueType<List<Double>> FRACTIONS =
       new ValueType<>(
           "number",
@@ -117,7 +119,10 @@ record ValueType<T>(
       single("true|false", "true or false", ValueType::parseSwitch, on -> Boolean.toString(on))
           .standingAlone("true");
 
-  /** A fixed list of words, lower case; a constant whose word is empty is the empty text. */
+  /**
+   * One of a fixed list of lowercase words; a constant whose word is empty matches the empty
+   * string.
+   */
   static <E extends Enum<E>> ValueType<E> words(Class<E> type) {
     List<E> constants = List.of(type.getEnumConstants());
     List<String> words =
@@ -139,7 +144,7 @@ record ValueType<T>(
     return new ValueType<>(label, form, parser, writer, repeatable, text);
   }
 
-  /** The same type for a flag whose empty value stands for {@code text}, as nsqd has some. */
+  /** The same type for a flag whose empty value means {@code text}, as with some nsqd flags. */
   ValueType<T> emptyMeaning(String text) {
     return new ValueType<>(
         label,
@@ -150,7 +155,7 @@ record ValueType<T>(
         alone);
   }
 
-  /** Any number of values of one type, in the order given; an empty text adds none. */
+  /** Any number of values of one type, in the order given; an empty string adds nothing. */
   static <E> ValueType<List<E>> listOf(ValueType<E> element) {
     return new ValueType<>(
         element.label(),
@@ -165,7 +170,10 @@ record ValueType<T>(
         null);
   }
 
-  /** The name of a constant as settings write it: {@code TCP_HTTPS} as {@code tcp-https}. */
+  /**
+   * Converts a constant's name to its spelling in settings: {@code TCP_HTTPS} becomes {@code
+   * tcp-https}.
+   */
   static String kebab(Enum<?> constant) {
     return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
@@ -174,7 +182,7 @@ record ValueType<T>(
     return constant.toString().toLowerCase(Locale.ROOT);
   }
 
-  /** The words of Go's flag package. */
+  /** Accepts the same words as Go's flag package. */
   private static boolean parseSwitch(String text) {
     return switch (text.toLowerCase(Locale.ROOT)) {
       case "true", "1", "t" -> true;
@@ -190,7 +198,7 @@ record ValueType<T>(
     return text;
   }
 
-  /** As in Go's flag package, the last of several wins. */
+  /** As in Go's flag package, the last value wins if a flag is repeated. */
   private static <T> ValueType<T> single(
       String label, String form, Function<String, T> parser, Function<T, String> writer) {
     return new ValueType<>(

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Errors are one line with the setting, its value, its source and the valid range. */
+/** Each error is one line with the setting, its value, its source and the valid range. */
 @Tag("fast")
 class BadValuesTest {
   @TempDir private Path directory;
@@ -28,15 +28,12 @@ class BadValuesTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "--tcp-address=4150 | host:port with a port from 0 to 65535 (0 takes a free one), or a path"
+        "--tcp-address=4150 | host:port with a port from 0 to 65535 (0 picks a free port), or a path"
             + " with a slash",
-        "--lookup-tcp-address=localhost:65536 | host:port with a port from 0 to 65535 (0 takes a"
-            + " free one)",
-        "--lookup-tcp-address=/run/nsqd.sock | host:port with a port from 0 to 65535 (0 takes a"
-            + " free one)",
-        "--lookup-tcp-address=::1:4150 | host:port with a port from 0 to 65535 (0 takes a free"
-            + " one)",
-        "--https-address=4152 | host:port with a port from 0 to 65535 (0 takes a free one), or"
+        "--lookup-tcp-address=localhost:65536 | host:port with a port from 0 to 65535 (0 picks a free port)",
+        "--lookup-tcp-address=/run/nsqd.sock | host:port with a port from 0 to 65535 (0 picks a free port)",
+        "--lookup-tcp-address=::1:4150 | host:port with a port from 0 to 65535 (0 picks a free port)",
+        "--https-address=4152 | host:port with a port from 0 to 65535 (0 picks a free port), or"
             + " empty",
         "--node-id=1024 | a whole number from 0 to 1023",
         "--max-rdy-count=many | a whole number from 1 to 2147483647",
@@ -65,12 +62,12 @@ class BadValuesTest {
         "--statsd-address=8125 | host:port, or empty",
         "--store=mysql | one of embedded, cassandra, replicated",
         "--cluster-seed=a:x | a host, and a port if it is not 4550",
-        "--cassandra=db1 | host:port with a port from 0 to 65535 (0 takes a free one)",
-        "--cassandra-keyspace=My-Keyspace | 1 to 48 lower-case letters, digits and underscores,"
+        "--cassandra=db1 | host:port with a port from 0 to 65535 (0 picks a free port)",
+        "--cassandra-keyspace=My-Keyspace | 1 to 48 lowercase letters, digits and underscores,"
             + " starting with a letter",
         "--lease-duration=1s | a duration such as 250ms, 1h30m or 7d from 2s to 5m",
       })
-  void aBadFlagIsRefused(String flags, String range) {
+  void rejectsABadFlag(String flags, String range) {
     String given = flags.replaceAll(" --.*", "");
     assertThat(refusal(List.of(split(flags))))
         .startsWith(given + " (flag): ")
@@ -86,7 +83,7 @@ class BadValuesTest {
         "--frobnicate=1 | unknown flag --frobnicate: herald start --help lists all settings",
         "start | unexpected argument 'start'; write settings as --name=value",
         "--lookup-tcp-address | --lookup-tcp-address (flag): needs a value: host:port with a port"
-            + " from 0 to 65535 (0 takes a free one)",
+            + " from 0 to 65535 (0 picks a free port)",
         "--tls-cert=a.pem | --tls-cert=a.pem (flag): also needs --tls-key",
         "--tls-key=a.pem | --tls-key=a.pem (flag): also needs --tls-cert",
         "--tls-required | --tls-required=true (flag): needs --tls-cert and --tls-key",
@@ -96,34 +93,28 @@ class BadValuesTest {
             + " address that the other nodes can connect to",
         "--cluster-seed=a:1 --cluster-seed=b:0 | --cluster-seed=a:1,b:0 (flag): must be the"
             + " --cluster-address of another node, with its port",
-        "--cluster-address=my_nsqd_1:1 | --cluster-address=my_nsqd_1:1 (flag): nodes cannot reach"
-            + " each other by a host name that contains _, or whose last part begins with a digit;"
-            + " use another name of the host, or its IP address",
-        "--cluster-address=$(hostname):1 | --cluster-address=$(hostname):1 (flag): nodes cannot reach"
-            + " each other by a host name that contains _, or whose last part begins with a digit;"
-            + " use another name of the host, or its IP address",
+        "--cluster-address=my_nsqd_1:1 | --cluster-address=my_nsqd_1:1 (flag): cluster host names cannot contain _ or have a last label that starts with a digit; use another name for the host, or its IP address",
+        "--cluster-address=$(hostname):1 | --cluster-address=$(hostname):1 (flag): cluster host names cannot contain _ or have a last label that starts with a digit; use another name for the host, or its IP address",
         "--cluster-seed=nsqd.1:1 --cluster-seed=[::1]:1 | --cluster-seed=nsqd.1:1,[::1]:1 (flag):"
-            + " nodes cannot reach each other by a host name that contains _, or whose last part"
-            + " begins with a digit; use another name of the host, or its IP address",
+            + " cluster host names cannot contain _ or have a last label that starts with a digit; use another name for the host, or its IP address",
         "--cluster-bind-address=:1 | --cluster-bind-address=0.0.0.0:1 (flag): also needs"
-            + " --cluster-address, by which other nodes reach this one",
+            + " --cluster-address, which other nodes use to reach this one",
         "--store=replicated --cluster-seed=a --cluster-seed=b --cluster-seed=a |"
-            + " --store=replicated (flag): needs three to nine different --cluster-seed: the nodes"
-            + " that keep the copies, this one included",
+            + " --store=replicated (flag): needs three to nine different --cluster-seed addresses: all nodes of the cluster, including this one",
         "--cluster-secret=short | --cluster-secret=******** (flag): must be at least 16 characters"
-            + " long and hard to guess, without repetitions, sequences or common words. Make one with: openssl rand -hex 16",
+            + " long and hard to guess, without repetitions, sequences or common words. Generate one with: openssl rand -hex 16",
         "--http-auth=token | --http-auth=token (flag): also needs --http-auth-file",
         "--http-auth=certificate --http-auth-file=f --tls-cert=c --tls-key=k"
             + " --tls-client-auth-policy=require | --http-auth=certificate (flag): also needs"
             + " --tls-client-auth-policy=require-verify, because an unverified certificate does not"
             + " identify its owner",
       })
-  void anUnknownOrUnsupportedFlagStopsTheStart(String flags, String message) {
+  void anUnknownOrUnsupportedFlagAbortsStartup(String flags, String message) {
     assertThat(refusal(List.of(split(flags)))).isEqualTo(message);
   }
 
   @Test
-  void aBadVariableIsRefused() {
+  void rejectsABadEnvironmentVariable() {
     assertThat(refusal(Map.of("HERALD_LOOPS", "-1")))
         .isEqualTo("HERALD_LOOPS=-1 (environment): must be a whole number from 0 to 256");
     assertThat(refusal(Map.of("HERALD_TCP_ADRESS", "x")))
@@ -132,7 +123,7 @@ class BadValuesTest {
   }
 
   @Test
-  void aBadLineOfTheHoconFileIsNamedByItsNumber() throws IOException {
+  void reportsTheLineNumberOfAHoconError() throws IOException {
     assertThat(refusalOf("herald {\n  node-id = 9999\n}"))
         .isEqualTo(
             "herald.node-id=9999 (config file FILE:2): must be a whole number from 0 to 1023");
@@ -154,7 +145,7 @@ class BadValuesTest {
   }
 
   @Test
-  void aBadLineOfTheNsqdFileIsNamedByItsNumber() throws IOException {
+  void reportsTheLineNumberOfAnNsqdFileError() throws IOException {
     Path file = Files.writeString(directory.resolve("nsqd.cfg"), "\n\nid = 4096\n");
     assertThat(refusal(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
         .isEqualTo("id=4096 (nsqd file FILE:3): must be a whole number from 0 to 1023");
@@ -172,7 +163,7 @@ class BadValuesTest {
   }
 
   @Test
-  void aFileThatIsNotThereIsRefused() {
+  void rejectsAMissingFile() {
     assertThat(refusal(List.of("--config=/nowhere/herald.conf")))
         .isEqualTo("--config=/nowhere/herald.conf (flag): must be a readable file");
     assertThat(refusal(Map.of("HERALD_NSQD_CONFIG", "/nowhere/nsqd.cfg")))
@@ -180,7 +171,7 @@ class BadValuesTest {
   }
 
   @Test
-  void aBadValueIsRefusedEvenWhereABetterSourceWins() {
+  void rejectsABadValueEvenIfItIsOverridden() {
     Throwable thrown =
         catchThrowable(
             () -> SettingsLoader.load(List.of("--loops=1"), Map.of("HERALD_LOOPS", "bad")));
@@ -193,13 +184,11 @@ class BadValuesTest {
         "--cluster-address=10.1.2.3:4550",
         "--cluster-address=127.0.0.1:4550 --cluster-bind-address=:4550"
       })
-  void portsForOtherMachinesNeedASecretOrTheWordOpen(String flags) {
+  void exposedClusterPortsNeedASecretOrClusterOpen(String flags) {
     assertThat(refusal(List.of(split(flags))))
         .startsWith("--cluster-address=")
         .endsWith(
-            "other machines can reach this port, so set HERALD_CLUSTER_SECRET, the same on all"
-                + " nodes (openssl rand -hex 16 makes a good one), or add --cluster-open to let"
-                + " everybody in");
+            "other machines can reach this port, so set HERALD_CLUSTER_SECRET to the same value on all nodes (generate one with openssl rand -hex 16), or add --cluster-open to allow unauthenticated access");
     for (String more :
         List.of(
             "--cluster-open", "--cluster-tls-path=/tls", "--cluster-secret=7f3c9a1e5b8d2046e1a7")) {
@@ -207,14 +196,15 @@ class BadValuesTest {
     }
   }
 
-  /** A machine may be up before its DNS is; what is wrong for good is refused at once. */
+  /**
+   * A machine may boot before its DNS entry exists, but a permanent error is rejected immediately.
+   */
   @Test
-  void aNodeWhoseNameIsNotKnownYetMayTryAgain() {
+  void anUnresolvedHostNameIsATemporaryError() {
     String copies = "--store=replicated --cluster-seed=a.invalid --cluster-seed=b.invalid";
     assertThatThrownBy(() -> Settings.ofFlags(split(copies + " --cluster-seed=c.invalid")))
         .hasMessage(
-            "it is not clear yet which --cluster-seed this node is, unless --cluster-address says"
-                + " so. DNS does not know yet: a.invalid, b.invalid, c.invalid")
+            "cannot tell yet which --cluster-seed is this node; set --cluster-address to specify it. Not yet resolvable in DNS: a.invalid, b.invalid, c.invalid")
         .matches(refused -> ((SettingException) refused).isTemporary());
     assertThatThrownBy(() -> Settings.ofFlags(split(copies)))
         .matches(refused -> !((SettingException) refused).isTemporary());

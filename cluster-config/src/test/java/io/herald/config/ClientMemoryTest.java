@@ -2,8 +2,8 @@ package io.herald.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.HeapBudget.Line;
-import io.herald.config.HeapBudget.Place;
+import io.herald.config.HeapBudget.Reservation;
+import io.herald.config.HeapBudget.WaitQueue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,23 +26,23 @@ class ClientMemoryTest {
   private final List<String> started = new ArrayList<>();
 
   @Test
-  void whoFindsNoMemoryWaitsInLine() {
+  void clientsQueueWhenMemoryIsFull() {
     spend("first", 500 * KIB);
     spend("second", 500 * KIB);
     spend("third", 500 * KIB);
     spend("fourth", 20 * KIB);
     assertThat(started).containsExactly("first", "second");
-    assertThat(memory.isCrowded()).isTrue();
+    assertThat(memory.hasWaiters()).isTrue();
 
     work.get("first").completeExceptionally(new IllegalStateException("gives its memory back"));
     assertThat(started).containsExactly("first", "second", "third");
     work.get("second").complete("done");
     assertThat(started).endsWith("fourth");
-    assertThat(memory.isCrowded()).isFalse();
+    assertThat(memory.hasWaiters()).isFalse();
   }
 
   @Test
-  void whoGoesAwayWaitsNoLonger() {
+  void aDisconnectedClientLeavesTheQueue() {
     spend("first", 500 * KIB);
     spend("second", 500 * KIB);
     spend("gone", 500 * KIB);
@@ -55,51 +55,51 @@ class ClientMemoryTest {
   }
 
   @Test
-  void shortThingsNeverWait() {
+  void smallRequestsNeverWait() {
     spend("first", 500 * KIB);
     spend("second", 500 * KIB);
     spend("waiting", 20 * KIB);
-    spend("short", ClientMemory.SHORT_BYTES);
+    spend("short", ClientMemory.SMALL_BYTES);
     assertThat(started).containsExactly("first", "second", "short");
   }
 
   @Test
-  void nobodyWaitsForMoreThanThreeQuarters() {
+  void reservationsAreCappedAtThreeQuarters() {
     spend("small", 250 * KIB);
     spend("large", 5000 * KIB);
     assertThat(started).containsExactly("small", "large");
   }
 
   @Test
-  void whatIsThereIsCountedInBlocks() {
-    long counted = memory.recount(0, ClientMemory.SHORT_BYTES - 1);
+  void memoryInUseIsCountedInBlocks() {
+    long counted = memory.recount(0, ClientMemory.SMALL_BYTES - 1);
     assertThat(memory.bytes()).isZero();
     counted = memory.recount(counted, 600 * KIB + 1);
     assertThat(memory.bytes()).isEqualTo(592 * KIB);
     assertThat(memory.isHalfFull()).isTrue();
-    assertThat(memory.isShort()).isFalse();
+    assertThat(memory.isLow()).isFalse();
     memory.recount(counted, 0);
     assertThat(memory.bytes()).isZero();
   }
 
   @Test
-  void longAnswersLeaveSomethingToPublishers() {
-    Place answer = memory.answers().enter(300 * KIB, () -> {});
-    Place second = memory.answers().enter(375 * KIB, () -> {});
-    Place third = memory.answers().enter(100 * KIB, () -> {});
+  void largeResponsesLeaveMemoryForPublishers() {
+    Reservation answer = memory.responses().enter(300 * KIB, () -> {});
+    Reservation second = memory.responses().enter(375 * KIB, () -> {});
+    Reservation third = memory.responses().enter(100 * KIB, () -> {});
     assertThat(List.of(answer.isAdmitted(), second.isAdmitted())).containsOnly(true);
     assertThat(third.isAdmitted()).isFalse();
     assertThat(memory.publishes().tryTake(300 * KIB)).isTrue();
   }
 
   @Test
-  void aPlaceGrowsOnlyIfNobodyWaits() {
-    Place place = memory.publishes().enter(400 * KIB, () -> {});
+  void aReservationGrowsOnlyIfNoClientIsWaiting() {
+    Reservation place = memory.publishes().enter(400 * KIB, () -> {});
     assertThat(place.covers(450 * KIB)).isTrue();
     assertThat(place.covers(20 * KIB)).isTrue();
     assertThat(memory.bytes()).isEqualTo(450 * KIB);
-    Place other = memory.publishes().enter(500 * KIB, () -> {});
-    Place waiting = memory.publishes().enter(100 * KIB, () -> {});
+    Reservation other = memory.publishes().enter(500 * KIB, () -> {});
+    Reservation waiting = memory.publishes().enter(100 * KIB, () -> {});
     assertThat(place.covers(460 * KIB)).isFalse();
     waiting.close();
     assertThat(place.covers(460 * KIB)).isTrue();
@@ -124,14 +124,14 @@ class ClientMemoryTest {
                 });
   }
 
-  /** One of many clients, each of which does what it likes. */
+  /** One of many clients that act at random. */
   private static final class Client {
     long counted;
-    Place place; // null if it needs none
+    Reservation place; // null if it needs none
     long wanted;
     boolean isAdmitted;
 
-    void enter(Line into, long bytes, Queue<Client> waiting) {
+    void enter(WaitQueue into, long bytes, Queue<Client> waiting) {
       wanted = bytes;
       place = into.enter(bytes, () -> assertThat(waiting.poll()).isSameAs(this));
       isAdmitted = place.isAdmitted();
@@ -141,12 +141,14 @@ class ClientMemoryTest {
     }
 
     long bytes() {
-      long share = wanted <= ClientMemory.SHORT_BYTES ? 0 : wanted;
+      long share = wanted <= ClientMemory.SMALL_BYTES ? 0 : wanted;
       return counted + (place != null && place.isAdmitted() ? share : 0);
     }
   }
 
-  /** Whatever clients do: all is counted, turns come in order, and nobody waits without need. */
+  /**
+   * Invariants: all memory is counted, clients are admitted in order, and none waits needlessly.
+   */
   @Test
   void aMillionRandomSteps() {
     Random random = new Random(SEED);
@@ -162,7 +164,7 @@ class ClientMemoryTest {
       if (random.nextInt(3) == 0) {
         client.counted = memory.recount(client.counted, random.nextInt(60 * KIB));
       } else if (client.place == null) {
-        Line line = reads ? memory.answers() : memory.publishes();
+        WaitQueue line = reads ? memory.responses() : memory.publishes();
         client.enter(line, random.nextInt(370 * KIB), reads ? readers : publishers);
       } else if (client.place.isAdmitted() && random.nextBoolean()) {
         long more = client.wanted + random.nextInt(5 * KIB);
@@ -184,7 +186,7 @@ class ClientMemoryTest {
       }
     }
     assertThat(memory.bytes()).isZero();
-    assertThat(memory.isCrowded()).isFalse();
+    assertThat(memory.hasWaiters()).isFalse();
   }
 
   private void check(Client[] clients, Queue<Client> publishers, Queue<Client> readers) {
@@ -204,7 +206,7 @@ class ClientMemoryTest {
   }
 
   @Test
-  void nobodyIsForgottenByManyThreads() throws Exception {
+  void noWaiterIsLostUnderConcurrency() throws Exception {
     List<Thread> threads = new ArrayList<>();
     for (int n = 0; n < 4; n++) {
       Random random = new Random(SEED + n);
@@ -223,7 +225,7 @@ class ClientMemoryTest {
     for (int step = 0; step < STEPS / 20; step++) {
       counted = memory.recount(counted, random.nextInt(200 * KIB));
       Semaphore admitted = new Semaphore(0);
-      Place place = memory.publishes().enter(random.nextInt(500 * KIB), admitted::release);
+      Reservation place = memory.publishes().enter(random.nextInt(500 * KIB), admitted::release);
       if (!place.isAdmitted()) {
         counted = memory.recount(counted, 0);
         admitted.acquireUninterruptibly();

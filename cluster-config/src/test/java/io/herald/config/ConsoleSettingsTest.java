@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ConsoleSettingsTest {
 
   @Test
-  void defaultsAreThoseOfNsqadmin() {
+  void defaultsMatchNsqadmin() {
     ConsoleSettings console = Settings.defaults().console();
     assertThat(console.root()).isEqualTo("/");
     assertThat(console.adminUser()).isEmpty();
@@ -27,7 +27,7 @@ class ConsoleSettingsTest {
     assertThat(console.consoleLoginTimeout()).isEqualTo(Duration.ofHours(12));
   }
 
-  /** Or it would be a way around {@code --http-address}. */
+  /** Otherwise the console would bypass {@code --http-address}. */
   @ParameterizedTest
   @CsvSource({
     "--http-address=127.0.0.1:0, 127.0.0.1:4171",
@@ -36,7 +36,7 @@ class ConsoleSettingsTest {
     "--http-address=:4151, 0.0.0.0:4171",
     "--console-address=:5171, 0.0.0.0:5171"
   })
-  void theConsoleIsReachedFromWhereHttpIs(String flag, String address) {
+  void theConsoleListensOnTheHttpHost(String flag, String address) {
     assertThat(Settings.ofFlags(flag).console().consoleAddress()).contains(Endpoint.parse(address));
   }
 
@@ -59,12 +59,12 @@ class ConsoleSettingsTest {
         "--allowed-host=https://nsq.example",
         "--allowed-host=nsq.example:443",
       })
-  void badValuesAreRefused(String flag) {
+  void rejectsBadValues(String flag) {
     assertThatThrownBy(() -> Settings.ofFlags(flag)).isInstanceOf(SettingException.class);
   }
 
   @Test
-  void severalUsersMayBeNamed() {
+  void acceptsSeveralAdminUsers() {
     assertThat(Settings.ofFlags("--admin-user=ann", "--admin-user=bob").console().adminUser())
         .isEqualTo(List.of("ann", "bob"));
   }
@@ -82,7 +82,8 @@ class ConsoleSettingsTest {
     "fd00::/8, fdff::1, true",
     "fd00::/8, fe00::1, false",
   })
-  void aRangeContainsWhatBeginsAlike(String range, String address, boolean isIn) throws Exception {
+  void aRangeContainsAddressesWithItsPrefix(String range, String address, boolean isIn)
+      throws Exception {
     assertThat(AddressRange.parse(range).contains(InetAddress.getByName(address))).isEqualTo(isIn);
   }
 }

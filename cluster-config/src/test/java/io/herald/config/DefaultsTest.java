@@ -10,14 +10,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * All defaults. They are nsqd's where nsqd has the setting, except max-req-timeout and data-path.
+ * All defaults. Settings shared with nsqd have nsqd's defaults, except max-req-timeout and
+ * data-path.
  */
 @Tag("fast")
 class DefaultsTest {
   private final Settings settings = Settings.defaults();
 
   @Test
-  void addressesAreThoseOfNsqdAndNsqlookupd() {
+  void addressesMatchNsqdAndNsqlookupd() {
     assertThat(settings.broker().tcpAddress()).isEqualTo(new Endpoint("0.0.0.0", 4150));
     assertThat(settings.http().httpAddress()).isEqualTo(new Endpoint("0.0.0.0", 4151));
     assertThat(settings.http().httpMaxConnections()).isEqualTo(1024);
@@ -32,7 +33,7 @@ class DefaultsTest {
   }
 
   @Test
-  void limitsOfMessagesAreThoseOfNsqd() {
+  void messageLimitsMatchNsqd() {
     BrokerSettings broker = settings.broker();
     assertThat(broker.broadcastAddress()).isEqualTo(Host.name());
     assertThat(broker.broadcastTcpPort()).isZero();
@@ -48,7 +49,7 @@ class DefaultsTest {
   }
 
   @Test
-  void clientsAreToldTheAddressThatOtherNodesUse() {
+  void theClusterHostIsAdvertisedToClients() {
     assertThat(broadcast("--cluster-address=10.1.2.3:4550")).isEqualTo("10.1.2.3");
     assertThat(broadcast("--cluster-address=127.0.0.2:4550")).isEqualTo(Host.name());
     assertThat(broadcast("--cluster-address=10.1.2.3:4550", "--broadcast-address=public"))
@@ -56,7 +57,7 @@ class DefaultsTest {
   }
 
   @Test
-  void aNodeListensWhereOthersReachItUnlessToldOtherwise() {
+  void theBindAddressDefaultsToTheClusterAddress() {
     String announced = "--cluster-address=10.1.2.3:14550";
     assertThat(listen(announced)).isEqualTo("10.1.2.3:14550");
     assertThat(listen(announced, "--cluster-bind-address=:4550")).isEqualTo("0.0.0.0:4550");
@@ -77,7 +78,7 @@ class DefaultsTest {
   }
 
   @Test
-  void limitsOfClientsAreThoseOfNsqd() {
+  void clientLimitsMatchNsqd() {
     BrokerSettings broker = settings.broker();
     assertThat(broker.maxHeartbeatInterval()).isEqualTo(Duration.ofSeconds(60));
     assertThat(broker.maxRdyCount()).isEqualTo(2500);
@@ -95,7 +96,7 @@ class DefaultsTest {
   }
 
   @Test
-  void heraldsOwnLimitsFollowTheMachine() {
+  void heraldLimitsDependOnTheMachine() {
     BrokerSettings broker = settings.broker();
     assertThat(broker.maxDeferredPerChannel()).isEqualTo(1_000_000);
     assertThat(broker.loops())
@@ -128,11 +129,11 @@ class DefaultsTest {
     assertThat(settings.http().httpAuth()).isEqualTo(HttpSettings.Auth.NONE);
     assertThat(settings.http().httpAuthFile()).isEmpty();
     assertThat(settings.http().allowedHost()).isEmpty();
-    assertThat(settings.cluster().isClosed()).isFalse();
+    assertThat(settings.cluster().isAuthenticated()).isFalse();
   }
 
   @Test
-  void compressionIsOnOfferAsInNsqd() {
+  void compressionIsOfferedAsInNsqd() {
     assertThat(settings.broker().snappy()).isTrue();
     assertThat(settings.broker().deflate()).isTrue();
     assertThat(settings.broker().maxDeflateLevel()).isEqualTo(6);
@@ -166,13 +167,13 @@ class DefaultsTest {
   }
 
   @Test
-  void publishKeysAreRememberedForTenMinutes() {
-    assertThat(settings.broker().publishKeyWindow()).isEqualTo(Duration.ofMinutes(10));
-    assertThat(settings.broker().publishKeysMax()).isEqualTo(100_000);
+  void dedupKeysAreRememberedForTenMinutes() {
+    assertThat(settings.broker().dedupWindow()).isEqualTo(Duration.ofMinutes(10));
+    assertThat(settings.broker().dedupKeysMax()).isEqualTo(100_000);
   }
 
   @Test
-  void statsdIsThatOfNsqdAndOff() {
+  void statsdMatchesNsqdAndIsOff() {
     assertThat(settings.statsd())
         .isEqualTo(new StatsdSettings("", "nsq.%s", Duration.ofSeconds(60), true, 508, false));
     assertThat(settings.statsd().isEnabled()).isFalse();
@@ -195,7 +196,7 @@ class DefaultsTest {
   }
 
   @Test
-  void theNodeIsNamedAfterItsHostAndKeepsItsDataBesideTheCaller() {
+  void theNodeIsNamedAfterItsHostAndStoresDataUnderTheWorkingDirectory() {
     assertThat(settings.node().nodeName()).isNotEmpty();
     assertThat(settings.node().dataPath()).isEqualTo(Path.of("data"));
     assertThat(settings.node().logLevel()).isEqualTo(LogLevel.INFO);
@@ -203,7 +204,7 @@ class DefaultsTest {
   }
 
   @Test
-  void everyDefaultReadsBackToItself() {
+  void everyDefaultRoundTrips() {
     for (Setting<?> setting : SettingTable.all()) {
       assertThat(setting.read(List.of(setting.defaultText())))
           .as(setting.name())

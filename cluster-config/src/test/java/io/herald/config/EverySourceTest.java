@@ -29,7 +29,7 @@ class EverySourceTest {
         .containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
     samples.forEach(
         (key, text) -> {
-          if (!key.equals("store")) { // its other value is refused by this version
+          if (!key.equals("store")) { // this version rejects its other value
             assertThat(text)
                 .as(key)
                 .isNotEqualTo(SettingTable.byName(key).orElseThrow().defaultText());
@@ -64,7 +64,7 @@ class EverySourceTest {
   }
 
   @Test
-  void everyKeyStandsInTheHoconFile() throws Exception {
+  void everyKeyWorksInTheHoconFile() throws Exception {
     Path file =
         write(
             "herald.conf",
@@ -76,7 +76,7 @@ class EverySourceTest {
   }
 
   @Test
-  void everyKeyOfNsqdStandsInItsTomlFile() throws Exception {
+  void everyNsqdKeyWorksInTheTomlFile() throws Exception {
     Map<String, String> ofNsqd = new TreeMap<>(samples);
     ofNsqd.keySet().removeIf(key -> !SettingTable.byName(key).orElseThrow().inNsqd());
     Path file =
@@ -92,7 +92,7 @@ class EverySourceTest {
   }
 
   @Test
-  void theHeraldKeysThatNsqdHasAreThese() {
+  void listsTheKeysSharedWithNsqd() {
     assertThat(SettingTable.all().stream().filter(Setting::inNsqd).map(Setting::name))
         .containsExactlyInAnyOrder(
             "data-path",

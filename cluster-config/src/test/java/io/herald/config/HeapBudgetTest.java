@@ -21,7 +21,7 @@ class HeapBudgetTest {
   }
 
   @Test
-  void mostOfWhatThousandsOfSmallChannelsHoldIsCounted() {
+  void countsMostMemoryOfThousandsOfSmallChannels() {
     HeapBudget budget = new HeapBudget("channels", 1 << 20);
     for (int channel = 0; channel < 1000; channel++) {
       var unused = budget.recountChannel(0, 15_000);

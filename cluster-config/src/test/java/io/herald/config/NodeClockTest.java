@@ -27,10 +27,10 @@ class NodeClockTest {
   }
 
   @Test
-  void itIsTheSystemsClockAsLongAsThatIsNotSetBack() {
+  void followsTheSystemClockUnlessItIsSetBack() {
     for (int second = 0; second < 1000; second++) {
       pass(SECOND);
-      system -= SECOND / 2000; // as far as clocks are slowed down to adjust them
+      system -= SECOND / 2000; // the most that a clock is slewed
       assertThat(clock.now()).isEqualTo(system);
     }
     system += SECOND;
@@ -39,14 +39,14 @@ class NodeClockTest {
   }
 
   @Test
-  void itGoesOnWithinAMillisecondWithoutAskingTheSystem() {
+  void advancesWithinAMillisecondWithoutReadingTheSystemClock() {
     long before = clock.now();
     monotonic += MILLI - 1;
     assertThat(clock.now()).isEqualTo(before + MILLI - 1);
   }
 
   @Test
-  void aPauseWhileItAsksTheSystemDoesNotMakeItLate() {
+  void aPauseWhileReadingTheSystemClockCausesNoLag() {
     NodeClock paused =
         new NodeClock(
             () -> {
@@ -62,7 +62,7 @@ class NodeClockTest {
   }
 
   @Test
-  void timeGoesOnWhenTheClockIsSetBackAndApproachesItSlowly() {
+  void keepsAdvancingAndConvergesWhenTheClockIsSetBack() {
     long before = clock.now();
     system -= 10 * MINUTE;
     pass(MILLI);
@@ -81,7 +81,7 @@ class NodeClockTest {
   }
 
   @Test
-  void itFollowsWhenTheClockWasFarAhead() {
+  void followsTheSystemClockAfterBeingFarAhead() {
     system -= 61 * MINUTE;
     pass(MILLI);
     clock.now();
@@ -115,7 +115,7 @@ class NodeClockTest {
   }
 
   @Test
-  void settingItBackTwiceIsAsOnce() {
+  void twoSetbacksActLikeOne() {
     long before = clock.now();
     system -= 10 * MINUTE;
     pass(MILLI);

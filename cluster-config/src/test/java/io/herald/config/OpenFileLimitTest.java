@@ -17,7 +17,7 @@ class OpenFileLimitTest {
   }
 
   @Test
-  void eachHasAFewHoweverLowTheLimitIs() {
+  void eachGetsAMinimumEvenWithAVeryLowLimit() {
     assertThat(OpenFileLimit.of(150, 110)).isEqualTo(new OpenFileLimit(16, 16));
   }
 

@@ -19,7 +19,7 @@ class PrecedenceTest {
   @TempDir private Path directory;
 
   @Test
-  void flagBeforeEnvironmentBeforeHoconBeforeNsqdFileBeforeDefault() throws IOException {
+  void precedenceIsFlagEnvironmentHoconNsqdFileDefault() throws IOException {
     Path hocon =
         write("herald.conf", "herald { node-id = 3, max-rdy-count = 3, mem-queue-size = 3 }");
     Path toml =
@@ -69,7 +69,7 @@ class PrecedenceTest {
   }
 
   @Test
-  void emptyTextsOfNsqdsExampleFileMeanTheDefault() throws IOException {
+  void emptyStringsInTheNsqdExampleFileMeanTheDefault() throws IOException {
     Path toml =
         write(
             "nsqd.cfg",
@@ -86,7 +86,7 @@ class PrecedenceTest {
             "verbosity (nsqd file " + toml + ":1): ignored, because nsqd has no such key",
             "sync_every has no effect (nsqd file "
                 + toml
-                + ":2): --durability power syncs every batch before its OK");
+                + ":2): --durability power syncs every batch before acknowledging it");
   }
 
   @Test
@@ -99,12 +99,11 @@ class PrecedenceTest {
         .hasSize(4)
         .first()
         .isEqualTo(
-            "--sync-every has no effect (flag): --durability power syncs every batch before its"
-                + " OK");
+            "--sync-every has no effect (flag): --durability power syncs every batch before acknowledging it");
   }
 
   @Test
-  void aSwitchMayStandAlone() {
+  void aBooleanFlagNeedsNoValue() {
     Settings settings =
         Settings.ofFlags(
             "-snappy",
@@ -120,13 +119,13 @@ class PrecedenceTest {
   }
 
   @Test
-  void aPolicyForClientCertificatesRequiresTls() {
+  void aClientCertificatePolicyRequiresTls() {
     String[] flags = {"--tls-cert=c", "--tls-key=k", "--tls-client-auth-policy=require"};
     assertThat(Settings.ofFlags(flags).tls().tlsRequired()).isEqualTo(TlsSettings.Required.TRUE);
   }
 
   @Test
-  void listsOfTheNsqdFileAreLists() throws IOException {
+  void readsListsFromTheNsqdFile() throws IOException {
     Path toml = write("nsqd.cfg", "auth_http_addresses = [\"a:1\", \"http://b/auth\"]\n");
     assertThat(Settings.ofFlags("--nsqd-config=" + toml).auth().authHttpAddress())
         .containsExactly("a:1", "http://b/auth");
@@ -143,7 +142,7 @@ class PrecedenceTest {
   }
 
   @Test
-  void everySettingWithoutEffectWarnsWhereverItIs() throws IOException {
+  void everyUnusedSettingWarnsInEverySource() throws IOException {
     for (Setting<?> flag : UnusedFlag.ALL) {
       String name = flag.name();
       assertThat(SettingTable.byName(name)).as(name).isEmpty();
@@ -164,7 +163,7 @@ class PrecedenceTest {
   }
 
   @Test
-  void whatKubernetesSetsForAServiceCalledHeraldIsNotASetting() {
+  void ignoresKubernetesServiceVariables() {
     LoadedSettings loaded =
         SettingsLoader.load(
             List.of(),

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** NSQ's servers are started with their own flags and files. */
+/** The NSQ servers start with their own flags and config files. */
 @Tag("fast")
 class ProgramTest {
   @TempDir private Path directory;
@@ -44,7 +44,7 @@ class ProgramTest {
   }
 
   @Test
-  void nsqadminTakesAllOfItsFlags() {
+  void nsqadminAcceptsAllOfItsFlags() {
     LoadedSettings loaded =
         load(
             Program.NSQADMIN,
@@ -89,7 +89,7 @@ class ProgramTest {
   }
 
   @Test
-  void theirFilesHaveTheirKeys() throws Exception {
+  void eachProgramReadsItsOwnFileKeys() throws Exception {
     Path file =
         Files.writeString(
             directory.resolve("nsqadmin.cfg"),
@@ -107,7 +107,7 @@ class ProgramTest {
   }
 
   @Test
-  void anNsqdBesideNsqlookupdsLeavesThemTheirPorts() {
+  void anNsqdWithExternalLookupdsLeavesTheirPortsFree() {
     LoadedSettings alone = load(Program.NSQD);
     assertThat(alone.settings()).isEqualTo(load(Program.HERALD).settings());
     Settings beside = load(Program.NSQD, "--lookupd-tcp-address=l:4160").settings();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class RuntimeSettingsTest {
   @Test
-  void theSameValueIsTheSameText() {
+  void equalValuesNormalizeToTheSameText() {
     assertThat(RuntimeSettings.TOPIC.checkGiven("retention-age", "3600s")).isEqualTo("1h");
     assertThat(RuntimeSettings.TOPIC.checkGiven("limit-bytes", "1048576")).isEqualTo("1MiB");
     assertThat(RuntimeSettings.TOPIC.checkGiven("when-full", "Drop-Oldest"))
@@ -24,7 +24,7 @@ class RuntimeSettingsTest {
   }
 
   @Test
-  void aRefusalNamesTheSettingAndItsRange() {
+  void anErrorNamesTheSettingAndItsRange() {
     assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("max-attempts", "70000"))
         .isInstanceOf(SettingException.class)
         .hasMessage("max-attempts: must be a whole number from 0 to 65535");
@@ -33,17 +33,17 @@ class RuntimeSettingsTest {
         .hasMessageStartingWith("ttl: must be a duration such as 250ms, 1h30m or 7d from 0s to");
     assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("dead-letter-topic", "a b"))
         .isInstanceOf(SettingException.class)
-        .hasMessageStartingWith("dead-letter-topic: must be a topic's name");
+        .hasMessageStartingWith("dead-letter-topic: must be a topic name");
     assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("ttl", "1s"))
         .isInstanceOf(SettingException.class)
         .hasMessage(
-            "ttl: unknown setting; known are max-attempts, dead-letter-topic, trace-one-in,"
+            "ttl: unknown setting; valid settings are max-attempts, dead-letter-topic, trace-one-in,"
                 + " unwanted, rate-limit, rate-limit-bytes, skip,"
                 + " expire-unused");
   }
 
   @Test
-  void whatIsNotGivenIsTheDefault() {
+  void unsetValuesUseTheDefault() {
     assertThat(TopicSettings.DEFAULTS.retentionAge()).isEmpty();
     assertThat(TopicSettings.DEFAULTS.whenFull()).isEqualTo(TopicSettings.WhenFull.REJECT);
     TopicSettings given = TopicSettings.of(Map.of("retention-age", "1h", "ttl", "90s"));

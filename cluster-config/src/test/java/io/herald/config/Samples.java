@@ -66,8 +66,8 @@ final class Samples {
       max-defer-timeout   3h
       max-header-size     5KiB
       max-deferred-per-channel 55
-      publish-key-window  5m1s
-      publish-keys-max    66
+      dedup-window  5m1s
+      dedup-keys-max    66
       loops               3
       transport           io_uring
       drain-timeout       7s
@@ -135,7 +135,7 @@ final class Samples {
       for (RecordComponent component : area.getType().getRecordComponents()) {
         String key = RecordReader.kebabCase(component.getName());
         Object value = component.getAccessor().invoke(areaSettings);
-        if (area.getType() != UpstreamSettings.class) { // those are flags of nsqadmin only
+        if (area.getType() != UpstreamSettings.class) { // those are nsqadmin-only flags
           held.put(key, write(SettingTable.byName(key).orElseThrow(), value));
         }
       }
@@ -143,7 +143,8 @@ final class Samples {
     return held;
   }
 
-  @SuppressWarnings("unchecked") // a component holds what the setting of its name read
+  @SuppressWarnings(
+      "unchecked") // a component holds the value parsed by the setting of the same name
   private static <T> String write(Setting<T> setting, Object value) {
     return value instanceof String text
         ? text

@@ -36,7 +36,7 @@ class SecretStrengthTest {
         "correct horse battery staple",
         "x               y"
       })
-  void aWeakSecretIsRefusedWithoutBeingShown(String secret) {
+  void aWeakSecretIsRejectedWithoutBeingShown(String secret) {
     assertThatThrownBy(
             () -> SettingsLoader.load(List.of(), Map.of("HERALD_CLUSTER_SECRET", secret)))
         .isInstanceOf(SettingException.class)

@@ -31,7 +31,7 @@ class TextFormsTest {
     "7d, PT168H",
     "1h1m1s1ms, PT1H1M1.001S"
   })
-  void goDurationsAreRead(String text, String expected) {
+  void parsesGoDurations(String text, String expected) {
     Duration duration = GoDuration.parse(text);
     assertThat(duration).isEqualTo(Duration.parse(expected));
     assertThat(GoDuration.parse(GoDuration.format(duration))).isEqualTo(duration);
@@ -39,13 +39,13 @@ class TextFormsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "5", "s", "1w", "1 s", "-1s", "1s2", "1h 30m", ".5h"})
-  void whatGoWouldRefuseAndWeCannotReadIsRefused(String text) {
+  void rejectsInvalidDurations(String text) {
     assertThatIllegalArgumentException().isThrownBy(() -> GoDuration.parse(text));
   }
 
   @ParameterizedTest
   @CsvSource({"0, 0", "1500, 1500", "64KiB, 65536", "1 mib, 1048576", "2GiB, 2147483648", "9b, 9"})
-  void sizesAreRead(String text, long expected) {
+  void parsesSizes(String text, long expected) {
     assertThat(ByteSize.parse(text)).isEqualTo(expected);
     assertThat(ByteSize.parse(ByteSize.format(expected))).isEqualTo(expected);
   }
@@ -57,13 +57,13 @@ class TextFormsTest {
     "[::1]:0, [::1]:0",
     "host:1, host:1"
   })
-  void addressesAreRead(String text, String written) {
+  void parsesAddresses(String text, String written) {
     assertThat(Endpoint.parse(text)).hasToString(written);
   }
 
-  /** Registered nsqds name their hosts themselves, and the console asks them. */
+  /** Registered nsqds report their own host names, and the console connects to them. */
   @Test
-  void aUrlLeadsToItsHostOrIsNone() {
+  void rejectsAHostThatWouldChangeTheUrl() {
     assertThat(new Endpoint("::1", 4151).url("http")).isEqualTo("http://[::1]:4151");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new Endpoint("10.0.0.9/admin?x=", 4151).url("http"));

@@ -3,7 +3,7 @@ package io.herald.console;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import io.herald.config.ConsoleSettings;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpRuntime;
 import java.util.List;
@@ -11,7 +11,7 @@ import java.util.stream.StreamSupport;
 
 /**
  * Decides who may make changes in the console, as nsqadmin does: with {@code --admin-user}, only
- * the users that the proxy in front names in a header. The nodes' own access rules apply, too.
+ * the users that the reverse proxy identifies in a header. The nodes' own access rules also apply.
  */
 record AdminUsers(ConsoleSettings settings, HttpRuntime runtime) {
   /** Whether the sender of a request may make changes. */
@@ -19,15 +19,17 @@ record AdminUsers(ConsoleSettings settings, HttpRuntime runtime) {
     return settings.adminUser().isEmpty() || settings.adminUser().contains(named(request));
   }
 
-  /** 403 unless the sender of a request may make changes. */
+  /**
+   * Fails with 403 unless the sender of a request may make changes.
+   */
   void require(HttpRequest request) {
     if (!include(request)) {
       HttpGate.refused(named(request), request, runtime, 403);
-      throw new HttpError(403, "FORBIDDEN", "only the users of --admin-user may make changes");
+      throw new HttpError(403, "FORBIDDEN", "only users listed in --admin-user can make changes");
     }
   }
 
-  /** The user that the header names; empty if it is not used, missing, or there twice. */
+  /** The user in the header; empty if the header is unused, missing or duplicated. */
   String named(HttpRequest request) {
     List<String> values =
         StreamSupport.stream(request.getHeaders().spliterator(), false)

@@ -7,8 +7,8 @@ import akka.http.javadsl.model.Uri;
 import io.herald.console.Changes.Outcome;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpSite;
@@ -22,16 +22,16 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * nsqd's API for all nodes: a request with {@code cluster=true} in its query goes to each node that
- * it concerns, in the caller's name. The response contains the nodes' answers, and names nodes that
- * did not answer; its status is 207 then. With {@code node=HOST:PORT}, only that node gets the
- * request. The command line uses this.
+ * The nsqd API across all nodes. A request with {@code cluster=true} in its query is sent to every
+ * relevant node on the caller's behalf. The response contains each node's response and lists the
+ * nodes that did not respond, in which case its status is 207. With {@code node=HOST:PORT}, only
+ * that node gets the request. The CLI uses this API.
  */
 public final class AllNodes {
   private static final String FOR_ALL = "cluster";
   private static final String ONE = "node";
-  private static final String FIGURES = "stats";
-  private static final String COPIES = "verify/copies";
+  private static final String STATS = "stats";
+  private static final String REPLICAS = "verify/replicas";
   private static final String NSQD = "it is an nsqd, which offers only statistics";
 
   private final Nodes nodes;
@@ -43,11 +43,11 @@ public final class AllNodes {
   }
 
   /**
-   * The endpoints of a node that also answer for all nodes.
+   * Wraps a node's endpoints so that they can also respond for all nodes.
    *
-   * @param own those that answer for this node
-   * @param console knows the other nodes; created at the first request for them
-   * @param runsElsewhere whether only other nodes can have statistics of a topic that this one
+   * @param own the endpoints for this node
+   * @param console tracks the other nodes; created on the first request that needs them
+   * @param runsElsewhere whether only other nodes can have statistics for a topic that this node
    *     serves; see {@link OwnerStats}
    */
   public static HttpSite besides(
@@ -71,7 +71,10 @@ public final class AllNodes {
     };
   }
 
-  /** Matches only what {@link #ask} removes, or nodes would forward a request to each other. */
+  /**
+   * Whether a request is for all nodes. Matches only the parameter that {@link #ask} removes;
+   * otherwise nodes would forward a request in a loop.
+   */
   private static boolean isForAll(HttpRequest request) {
     String query = request.getUri().rawQueryString().orElse("");
     return ("&" + query + "&").contains("&" + FOR_ALL + "=true&");
@@ -89,54 +92,55 @@ public final class AllNodes {
           .filter(topic -> TopicName.isValid(topic) && !query.isTrue(OwnerStats.LOCAL))
           .map(TopicName::new);
     } catch (HttpError malformed) {
-      return Optional.empty(); // the endpoint refuses it
+      return Optional.empty(); // the endpoint rejects it
     }
   }
 
-  CompletionStage<HttpResponse> addOwnerStats(Visitor caller, HttpResponse own) {
+  CompletionStage<HttpResponse> addOwnerStats(ConsoleUser caller, HttpResponse own) {
     return nodes
         .read(caller.memory(), own)
         .thenCompose(reply -> OwnerStats.add(nodes, caller, reply));
   }
 
-  /** Asks the nodes; fails if none has an answer. */
-  CompletionStage<HttpResponse> ask(Visitor caller, byte[] body) {
+  /** Queries the nodes; fails if none responds. */
+  CompletionStage<HttpResponse> ask(ConsoleUser caller, byte[] body) {
     String method = caller.request().method().value();
     String path = caller.request().getUri().getPathString().substring(1);
     Optional<String> one = caller.query().find(ONE);
     String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);
     HttpRequest request = caller.request().withUri(Uri.create("/" + path + "?" + rest));
-    Visitor visitor = new Visitor(request, caller.caller());
+    ConsoleUser user = new ConsoleUser(request, caller.caller());
     QueryParameters query = QueryParameters.parse(rest);
     CompletionStage<Outcome> outcome;
     if (one.isPresent()) {
-      outcome = ask(List.of(nodes.named(one.get())), visitor, method, path);
+      outcome = ask(List.of(nodes.named(one.get())), user, method, path);
     } else if (method.equals("GET")) {
-      outcome = ask(concerned(path, query), visitor, method, path);
+      outcome = ask(concerned(path, query), user, method, path);
     } else {
-      outcome = changes.make(visitor, method, path, query, body);
+      outcome = changes.make(user, method, path, query, body);
     }
     return outcome.thenApplyAsync(this::answer, nodes.executor());
   }
 
-  private CompletionStage<Outcome> ask(List<Node> of, Visitor visitor, String method, String path) {
-    String target = "/" + path + "?" + visitor.rawQuery();
+  private CompletionStage<Outcome> ask(
+      List<Node> of, ConsoleUser user, String method, String path) {
+    String target = "/" + path + "?" + user.rawQuery();
     return nodes
         .gather(
             of,
             node ->
-                node.isHerald() || path.equals(FIGURES)
-                    ? nodes.ask(node, visitor, method, target, Nodes.LONG_TIMEOUT)
+                node.isHerald() || path.equals(STATS)
+                    ? nodes.ask(node, user, method, target, Nodes.LONG_TIMEOUT)
                     : CompletableFuture.failedStage(new HttpError(501, "NSQD", NSQD)))
         .thenApply(Changes::outcome);
   }
 
   /**
-   * Counters, copies and settings are those of a node; everything else can be asked of any node
-   * that hosts the topic.
+   * The nodes that must receive a request. Counters, replicas and settings are per node; any
+   * node that hosts the topic can serve everything else.
    */
   private List<Node> concerned(String path, QueryParameters query) {
-    if (path.equals(FIGURES) || path.equals(COPIES) || path.startsWith(Changes.CONFIG)) {
+    if (path.equals(STATS) || path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {
       return nodes.all();
     }
     return query
@@ -152,7 +156,7 @@ public final class AllNodes {
   private HttpResponse answer(Outcome outcome) {
     List<Problem> problems = new ArrayList<>(outcome.problems());
     problems.addAll(nodes.hidden());
-    HttpResponse answer = Answer.json(new Outcome(outcome.answers(), problems));
+    HttpResponse answer = Responses.json(new Outcome(outcome.answers(), problems));
     return problems.isEmpty() ? answer : answer.withStatus(StatusCodes.MULTI_STATUS);
   }
 }

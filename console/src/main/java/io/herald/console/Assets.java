@@ -12,7 +12,7 @@ import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.headers.ContentEncoding;
 import akka.http.javadsl.model.headers.HttpEncodings;
 import akka.http.javadsl.model.headers.RawHeader;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,8 +25,8 @@ import java.util.zip.CRC32C;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The page, its scripts and its style sheet, and the libraries that it uses, all from the class
- * path: a closed network is enough. Browsers cache them as long as they do not change.
+ * The page with its scripts, style sheet and libraries. All are served from the class path, so the
+ * console needs no internet access. Browsers cache them until they change.
  */
 final class Assets {
   private static final String OWN = "/io/herald/console/web/";
@@ -43,10 +43,13 @@ final class Assets {
   private final String base;
   private final Map<String, Asset> byPath = new ConcurrentHashMap<>();
 
-  /** A file, as it is and compressed. */
+  /** A file in plain and compressed form. */
   private record Asset(ContentType type, byte[] plain, byte[] zipped, String tag) {}
 
-  /** {@code base} is the path of the console's root, with a slash at both ends. */
+  /**
+   * Creates the assets. {@code base} is the path of the console's root, with a slash at both
+   * ends.
+   */
   Assets(String base) {
     this.base = base;
   }
@@ -55,12 +58,14 @@ final class Assets {
     return byPath.size();
   }
 
-  /** The page, whatever its path: its scripts show what belongs there. */
+  /**
+   * Returns the page, which is the same for every path; its scripts render the matching content.
+   */
   HttpResponse page(HttpRequest request) {
     return file(request, PAGE);
   }
 
-  /** A file below {@code static/}, or 404. */
+  /** A file under {@code static/}, or 404. */
   HttpResponse file(HttpRequest request, String path) {
     Asset asset = byPath.computeIfAbsent(path, this::load);
     if (asset == null) {
@@ -86,8 +91,8 @@ final class Assets {
   }
 
   /**
-   * Returns null if there is no such file. That is not cached, because anybody can request any
-   * path.
+   * Loads a file, or returns null if it does not exist. Misses are not cached, because clients
+   * can request any path.
    */
   private Asset load(String path) {
     ContentType type = TYPES.get(path.substring(path.lastIndexOf('.') + 1));
@@ -111,7 +116,10 @@ final class Assets {
     }
   }
 
-  /** Libraries are in jars of their own, under their version. */
+  /**
+   * The class path location of a file. Each library is in a separate jar, under a versioned
+   * path.
+   */
   private static String resource(String path) throws IOException {
     if (!path.startsWith(LIBRARY)) {
       return OWN + path;

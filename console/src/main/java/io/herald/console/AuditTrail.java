@@ -1,6 +1,6 @@
 package io.herald.console;
 
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,14 +17,20 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Describes what people did, from the audit logs of all nodes: one sentence for each action,
- * however many nodes it concerned, and none for previews. Pure.
+ * Summarizes user actions from the audit logs of all nodes: one sentence per action, however many
+ * nodes it affected. Previews are omitted. Has no side effects.
  */
 final class AuditTrail {
-  /** Nodes make the same change within this time, as far as their clocks agree. */
+  /**
+   * The maximum time between log entries for the same change on different nodes, including clock
+   * skew.
+   */
   private static final Duration TOGETHER = Duration.ofSeconds(10);
 
-  /** A node may log a change twice, as nsqd and as nsqlookupd. */
+  /**
+   * The window for detecting duplicate entries. A node may log a change twice, as nsqd and as
+   * nsqlookupd.
+   */
   private static final Duration TWICE = Duration.ofSeconds(1);
 
   private static final int NOT_FOUND = 404;
@@ -45,8 +51,8 @@ final class AuditTrail {
           Map.entry("tombstone", new Verb("hide", "hid", "%s on a node")),
           Map.entry("seek", new Verb("move", "moved", "%s to another message")),
           Map.entry("setoffset", new Verb("move", "moved", "%s to another message")),
-          Map.entry("cancel", new Verb("cancel", "cancelled", "a deferred message of %s")),
-          Map.entry("redrive", new Verb("send", "sent", "dead letters back to %s")),
+          Map.entry("cancel", new Verb("cancel", "canceled", "a deferred message in %s")),
+          Map.entry("redrive", new Verb("redrive", "redrove", "dead letters to %s")),
           Map.entry("enable", new Verb("trace", "traced", "%s")),
           Map.entry("disable", new Verb("stop", "stopped", "tracing %s")),
           Map.entry("log_level", new Verb("set", "set", "the log level")),
@@ -75,7 +81,10 @@ final class AuditTrail {
       return Duration.between(earlier, at).abs().compareTo(limit) <= 0;
     }
 
-    /** Other endpoints ignore {@code dry_run}, so it must not hide what they did. */
+    /**
+     * Whether this is a dry run on an endpoint that supports it. Other endpoints ignore {@code
+     * dry_run}, so it must not hide their changes.
+     */
     private boolean isPreview() {
       try {
         return what.matches("POST /channel/(seek|setoffset|redrive)")
@@ -91,18 +100,19 @@ final class AuditTrail {
   }
 
   /**
-   * What somebody did, or tried to do.
+   * An action that a user performed or attempted.
    *
    * @param from the address that the request came from
    */
-  record Deed(Instant at, String text, String from, boolean isRefused) {}
+  record Action(Instant at, String text, String from, boolean isRefused) {}
 
   /**
-   * Lists the actions, the newest first.
+   * Lists the actions, newest first.
    *
-   * @param isEverywhere whether topics are the same on all nodes, whichever has made the change
+   * @param isEverywhere whether all nodes share the topics, regardless of which node made the
+   *     change
    */
-  static List<Deed> of(
+  static List<Action> of(
       Collection<Entry> entries,
       boolean isEverywhere,
       Collection<String> nodes,
@@ -125,7 +135,7 @@ final class AuditTrail {
             });
     return actions.stream()
         .map(action -> deed(action, isEverywhere, nodes, name))
-        .sorted(Comparator.comparing(Deed::at).reversed())
+        .sorted(Comparator.comparing(Action::at).reversed())
         .toList();
   }
 
@@ -137,12 +147,12 @@ final class AuditTrail {
             .allMatch(other -> entry.isSoonAfter(other.at(), TWICE));
   }
 
-  private static Deed deed(
+  private static Action deed(
       List<Entry> action,
       boolean isEverywhere,
       Collection<String> nodes,
       UnaryOperator<String> name) {
-    Entry first = action.get(action.size() - 1); // the console asks its own node first
+    Entry first = action.get(action.size() - 1); // the console sends to its own node first
     List<String> done = places(action.stream().filter(Entry::isDone), name);
     Map<String, Integer> refused = new TreeMap<>();
     action.stream()
@@ -157,10 +167,10 @@ final class AuditTrail {
     String failed =
         refused.entrySet().stream()
             .map(each -> "%s: %d".formatted(each.getKey(), each.getValue()))
-            .collect(Collectors.joining(", ", "; refused by ", ""));
-    return new Deed(
+            .collect(Collectors.joining(", ", "; rejected by ", ""));
+    return new Action(
         first.at(),
-        (first.who().isEmpty() ? "somebody" : first.who())
+        (first.who().isEmpty() ? "an anonymous user" : first.who())
             + sentence(first, !done.isEmpty())
             + where
             + (refused.isEmpty() ? "" : failed),

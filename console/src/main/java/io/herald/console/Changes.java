@@ -6,9 +6,9 @@ import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
 import io.herald.console.Nodes.Reply;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpSite;
 import java.util.ArrayList;
@@ -24,14 +24,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Makes changes for a visitor of the console: calls the nodes' own endpoints in the visitor's name,
- * on all nodes that a change concerns.
+ * Applies changes for a console user by calling the endpoints of all affected nodes on the user's
+ * behalf.
  */
-record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer> cluster) {
-  /** Settings of a node, which change on all unless one is named. */
+record Changes(
+    Nodes nodes, CounterPoller watch, HttpSite lookup, Supplier<ClusterResponse> cluster) {
+  /**
+   * The path prefix of node settings, which are changed on all nodes unless one is specified.
+   */
   static final String CONFIG = "config/";
 
-  /** Changes of a topic, which every node that has it must make. */
+  /** Topic changes, which every node that has the topic must apply. */
   private static final Set<String> OF_TOPIC =
       Set.of(
           "topic/apply",
@@ -50,88 +53,91 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
           "message/trace/enable",
           "message/trace/disable");
 
-  /** Changes that one node makes, preferably this one. */
+  /** Changes that a single node applies, preferably this one. */
   private static final Set<String> ON_ONE = Set.of("pub", "topic/create");
 
-  /** Changes of the cluster or the registry, which any node can make for all. */
+  /** Cluster or registry changes, which any node can apply for all. */
   private static final Set<String> OF_CLUSTER = Set.of("cluster/forget", "topic/tombstone");
 
   private static final int NOT_FOUND = 404;
 
   /**
-   * The outcome. One node that made the change is enough, because the others may not have the topic
-   * or channel.
+   * The outcome of a change. Success on one node is enough, because the others may not have the
+   * topic or channel.
    */
   record Outcome(Map<String, JsonNode> answers, List<Problem> problems) {}
 
   /**
-   * Makes a change.
+   * Applies a change.
    *
-   * @param path of the endpoint, without the first slash
+   * @param path the endpoint path, without the leading slash
    */
   CompletionStage<Outcome> make(
-      Visitor visitor, String method, String path, QueryParameters query, byte[] body) {
-    return ask(visitor, method, path, query, body)
-        .whenComplete((outcome, failure) -> watch.expire());
+      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+    return ask(user, method, path, query, body).whenComplete((outcome, failure) -> watch.expire());
   }
 
   private CompletionStage<Outcome> ask(
-      Visitor visitor, String method, String path, QueryParameters query, byte[] body) {
-    String raw = visitor.rawQuery();
+      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+    String raw = user.rawQuery();
     String target = "/" + path + "?" + raw;
     if (OF_CLUSTER.contains(path)) {
-      return one(nodes.self(), nodes.ask(lookup, visitor.ask(method, target, body)));
+      return one(nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
     }
     if (path.equals("cluster/drain")) {
-      return drain(visitor, query.require("node", "MISSING_ARG_NODE"), without(raw, "node"));
+      return drain(user, query.require("node", "MISSING_ARG_NODE"), without(raw, "node"));
     }
     if (path.startsWith(CONFIG)) {
       List<Node> of =
           query.find("node").map(node -> List.of(nodes.named(node))).orElseGet(nodes::heralds);
-      return all(of, visitor, method, "/" + path + "?" + without(raw, "node"), body);
+      return all(of, user, method, "/" + path + "?" + without(raw, "node"), body);
     }
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     if (path.equals("topic/delete") && query.isTrue("name_only")) { // only its name is left
-      return one(nodes.self(), nodes.ask(lookup, visitor.ask(method, target, body)));
+      return one(nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
     }
     List<Node> holders = nodes.of(topic);
     if (path.equals("topic/delete") || path.equals("channel/delete")) {
-      return nodes // the registry first, so that it sends no consumer to a node that deletes
-          .ask(lookup, visitor.ask(method, target, body))
-          .thenCompose(done -> all(holders, visitor, method, target, body));
+      return nodes // the registry first, so that it stops sending consumers to a node that is
+          // deleting
+          .ask(lookup, user.ask(method, target, body))
+          .thenCompose(done -> all(holders, user, method, target, body));
     }
     if (path.equals("channel/seek")) {
-      return seek(holders, visitor, raw);
+      return seek(holders, user, raw);
     }
     if (OF_TOPIC.contains(path)) {
-      return all(holders, visitor, method, target, body);
+      return all(holders, user, method, target, body);
     }
     if (ON_ONE.contains(path)) {
       Node one =
-          holders.stream().filter(each -> !nodes.isSilent(each)).findFirst().orElse(holders.get(0));
-      if (nodes.isSelfElsewhere() && path.equals("topic/create")) { // so that it is listed at once
+          holders.stream()
+              .filter(each -> !nodes.isUnresponsive(each))
+              .findFirst()
+              .orElse(holders.get(0));
+      if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
         return nodes
-            .ask(lookup, visitor.ask(method, target, body))
-            .thenCompose(done -> all(List.of(one), visitor, method, target, body));
+            .ask(lookup, user.ask(method, target, body))
+            .thenCompose(done -> all(List.of(one), user, method, target, body));
       }
-      return all(List.of(one), visitor, method, target, body);
+      return all(List.of(one), user, method, target, body);
     }
     throw new HttpError(404, "NOT_FOUND");
   }
 
   private CompletionStage<Outcome> all(
-      List<Node> of, Visitor visitor, String method, String target, byte[] body) {
+      List<Node> of, ConsoleUser user, String method, String target, byte[] body) {
     return nodes
-        .gather(of, node -> nodes.ask(node, visitor, method, target, body, Nodes.LONG_TIMEOUT))
+        .gather(of, node -> nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT))
         .thenApply(Changes::outcome);
   }
 
   /**
-   * Moves a channel on all nodes. As with the partitions of one node, those whose history begins
-   * after the wanted time go to its beginning, unless that holds for all.
+   * Seeks a channel on all nodes. As with the partitions of one node, a node whose log starts after
+   * the target time seeks to its beginning, unless that is true of all nodes.
    */
-  private CompletionStage<Outcome> seek(List<Node> holders, Visitor visitor, String query) {
-    return gather(holders, visitor, query)
+  private CompletionStage<Outcome> seek(List<Node> holders, ConsoleUser user, String query) {
+    return gather(holders, user, query)
         .thenCompose(
             gathered -> {
               List<Node> younger =
@@ -141,20 +147,20 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
                       .toList();
               return younger.size() == gathered.answers().size()
                   ? CompletableFuture.completedFuture(gathered)
-                  : gather(younger, visitor, without(query, "to") + "&to=beginning")
+                  : gather(younger, user, without(query, "to") + "&to=beginning")
                       .thenApply(again -> merge(gathered, again));
             })
         .thenApply(Changes::outcome);
   }
 
-  private CompletionStage<Gathered<Reply>> gather(List<Node> of, Visitor visitor, String seek) {
+  private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String seek) {
     String target = "/channel/seek?" + seek;
-    return nodes.gather(of, node -> nodes.ask(node, visitor, "POST", target, Nodes.LONG_TIMEOUT));
+    return nodes.gather(of, node -> nodes.ask(node, user, "POST", target, Nodes.LONG_TIMEOUT));
   }
 
   private static boolean isBeforeHistory(Reply reply) {
     return reply.status() == 400
-        && reply.json().path("message").asText().contains("is before history");
+        && reply.json().path("message").asText().contains("is before the retained range");
   }
 
   private static Gathered<Reply> merge(Gathered<Reply> first, Gathered<Reply> again) {
@@ -168,7 +174,7 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
     return new Gathered<>(answers, problems);
   }
 
-  /** Sorts the nodes' answers; fails if all are refusals. */
+  /** Classifies the nodes' responses; fails if all are errors. */
   static Outcome outcome(Gathered<Reply> gathered) {
     Map<String, JsonNode> answers = new TreeMap<>();
     List<Problem> problems = new ArrayList<>(gathered.problems());
@@ -185,7 +191,7 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
       }
     }
     boolean isUnknown = refusal == null || refusal.status() == NOT_FOUND;
-    if (answers.isEmpty() && isUnknown && !problems.isEmpty()) { // as far as the others know
+    if (answers.isEmpty() && isUnknown && !problems.isEmpty()) { // according to the other nodes
       throw Nodes.silent(problems.get(0));
     } else if (answers.isEmpty()) {
       throw refusal;
@@ -197,27 +203,27 @@ record Changes(Nodes nodes, Watch watch, HttpSite lookup, Supplier<ClusterAnswer
     return nodes.gather(List.of(node), any -> reply).thenApply(Changes::outcome);
   }
 
-  /** Drains a node by its lookup port, which serves the cluster's endpoints. */
-  private CompletionStage<Outcome> drain(Visitor visitor, String name, String query) {
+  /** Drains a node through its lookup port, which serves the cluster endpoints. */
+  private CompletionStage<Outcome> drain(ConsoleUser user, String name, String query) {
     Node node = nodes.named(name);
     String target = "/cluster/drain?" + query;
     if (node.isSelf()) {
-      return one(node, nodes.ask(lookup, visitor.ask("POST", target, new byte[0])));
+      return one(node, nodes.ask(lookup, user.ask("POST", target, new byte[0])));
     }
     Endpoint port =
         cluster.get().members().stream()
             .filter(member -> member.httpAddress().equals(name))
-            .map(MemberAnswer::lookupHttpAddress)
+            .map(MemberResponse::lookupHttpAddress)
             .filter(address -> !address.isEmpty())
             .map(Endpoint::parse)
             .findFirst()
             .orElseThrow(() -> new HttpError(409, "NOT_HERALD", "the console cannot stop an nsqd"));
     Node atLookup =
         new Node(port.toString(), port.host(), port.port(), node.version(), false, true);
-    return one(node, nodes.ask(atLookup, visitor, "POST", target, Nodes.LONG_TIMEOUT));
+    return one(node, nodes.ask(atLookup, user, "POST", target, Nodes.LONG_TIMEOUT));
   }
 
-  /** A raw query without a parameter. */
+  /** Removes a parameter from a raw query. */
   static String without(String query, String parameter) {
     return Stream.of(query.split("&", -1))
         .filter(pair -> !pair.startsWith(parameter + "="))

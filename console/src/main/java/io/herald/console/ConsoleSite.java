@@ -15,10 +15,10 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.config.ClientMemory;
 import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
@@ -45,21 +45,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Everything behind the console's port.
+ * Everything served on the console port.
  *
  * <pre>
  * GET  /static/…      scripts and styles
- * GET  /view/NAME     what a page shows; with Accept: text/event-stream as long as it is open
- * POST /do/ENDPOINT   a change, by a node's endpoint of this name
+ * GET  /view/NAME     a page's data; streamed with Accept: text/event-stream
+ * POST /do/ENDPOINT   a change, through the node endpoint with this name
  * POST /login /logout
  * any  /api/… /config/…   as in nsqadmin, for scripts
- * GET  /render?…      Graphite's, if --proxy-graphite is set
+ * GET  /render?…      proxied to Graphite, if --proxy-graphite is set
  * GET  anything else  the page
  * </pre>
  *
- * <p>Names of topics and clients and bodies of messages are other people's text. So the page may
- * load scripts from here only, and no script is part of a page. Changes must come from a page of
- * this site, or from a program that is no browser.
+ * <p>Topic names, client names and message bodies are untrusted input, so the page may load scripts
+ * only from this site and has no inline scripts. Changes must come from a page on this site or from
+ * a non-browser client.
  */
 public final class ConsoleSite implements HttpSite {
   private static final Logger LOG = LoggerFactory.getLogger(ConsoleSite.class);
@@ -76,15 +76,20 @@ public final class ConsoleSite implements HttpSite {
 
   private static final Duration EVERY = Duration.ofSeconds(2);
 
-  /** While a view takes longer, the page receives heartbeats at this interval. */
+  /**
+   * The interval at which the page receives heartbeats while a view is being computed.
+   */
   private static final Duration ALIVE_EVERY = Duration.ofSeconds(3);
 
-  /** Largest body of {@code /do/pub}; the node that gets it checks its own limit. */
+  /** The maximum body size for {@code /do/pub}; the receiving node also applies its own limit. */
   private static final long MESSAGE_BYTES_MAX = 16L << 20;
 
   private static final long TOKEN_BYTES_MAX = 4L << 10;
 
-  /** Largest body of any other change. Parsed JSON can take fifty times as much as its text. */
+  /**
+   * The maximum body size for any other change. Parsed JSON can be fifty times as large as its
+   * text.
+   */
   private static final long BODY_BYTES_MAX = 64L << 10;
 
   private final HttpRuntime runtime;
@@ -104,7 +109,7 @@ public final class ConsoleSite implements HttpSite {
   /**
    * Creates the console of a node.
    *
-   * @param self how the node announces itself
+   * @param self the identity that the node advertises
    * @param tls trusted CAs and the client certificate for requests to other nodes
    */
   public ConsoleSite(
@@ -114,7 +119,7 @@ public final class ConsoleSite implements HttpSite {
       Broker broker,
       LookupRegistry registry,
       Supplier<ProducerInfo> self,
-      Supplier<ClusterAnswer> cluster,
+      Supplier<ClusterResponse> cluster,
       Supplier<RouteTable> nsqd,
       Supplier<RouteTable> nsqlookupd,
       Supplier<ClientTls> tls) {
@@ -135,9 +140,9 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /**
-   * Creates a console on its own, for the nsqds that {@link Settings#upstream} names.
+   * Creates a standalone console for the nsqds in {@link Settings#upstream}.
    *
-   * @param config answers for this process's log level
+   * @param config the endpoints for this process's log level
    */
   public static ConsoleSite alone(
       HttpRuntime runtime, Settings settings, HttpSite config, ClientTls tls) {
@@ -165,18 +170,17 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /**
-   * Lets the console check the nodes periodically, even if nobody has opened it; see {@link
-   * ConcernAges}.
+   * Checks the nodes periodically, even if no console page is open; see {@link AlertAges}.
    *
-   * @param site is first called well after the node has started
+   * @param site supplies the console; it is not called until well after the node has started
    */
   public static void checkPeriodically(HttpRuntime runtime, Supplier<ConsoleSite> site) {
     runtime
         .system()
         .scheduler()
         .scheduleWithFixedDelay(
-            ConcernAges.CHECK_INTERVAL,
-            ConcernAges.CHECK_INTERVAL,
+            AlertAges.CHECK_INTERVAL,
+            AlertAges.CHECK_INTERVAL,
             () -> runtime.executor().execute(() -> site.get().checkNodes()),
             runtime.system().executionContext());
   }
@@ -189,7 +193,7 @@ public final class ConsoleSite implements HttpSite {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                LOG.debug("cannot check the nodes; trying again soon", failure);
+                LOG.debug("cannot check the nodes; will retry", failure);
               }
             });
   }
@@ -204,16 +208,16 @@ public final class ConsoleSite implements HttpSite {
     this.runtime = runtime;
     this.gate = gate;
     this.place = place;
-    boolean isSecure = HttpPort.CONSOLE.demands(settings).scheme() == HttpPort.Scheme.HTTPS;
+    boolean isSecure = HttpPort.CONSOLE.requirements(settings).scheme() == HttpPort.Scheme.HTTPS;
     this.sessions = new Sessions(settings.console(), isSecure, System::nanoTime);
     boolean isAlone = settings.http().httpAuth() == HttpSettings.Auth.CERTIFICATE;
     Nodes nodes = new Nodes(runtime, place, isAlone, client);
-    Watch watch = new Watch(nodes, broker);
+    CounterPoller poller = new CounterPoller(nodes, broker);
     this.root = settings.console().root();
     this.assets = new Assets(root);
     this.users = new AdminUsers(settings.console(), runtime);
-    this.views = new Views(nodes, watch, place.cluster(), users);
-    this.changes = new Changes(nodes, watch, place.lookups(), place.cluster());
+    this.views = new Views(nodes, poller, place.cluster(), users);
+    this.changes = new Changes(nodes, poller, place.lookups(), place.cluster());
     this.allNodes = new AllNodes(nodes, changes);
     this.notifications = new Notifications(runtime, settings, users, client);
     this.graphite = new Graphite(settings, client);
@@ -221,7 +225,7 @@ public final class ConsoleSite implements HttpSite {
         new NsqadminApi(
             nodes,
             place,
-            watch,
+            poller,
             changes,
             users,
             notifications,
@@ -238,46 +242,50 @@ public final class ConsoleSite implements HttpSite {
         .thenApply(made -> made.addHeaders(SAFETY));
   }
 
-  /** Answers a request to nsqd's API for all nodes; see {@link AllNodes}. */
+  /** Handles an nsqd API request for all nodes; see {@link AllNodes}. */
   CompletionStage<HttpResponse> askAll(HttpRequest request) {
     if (gate.callerOf(request).isEmpty()) {
-      return place.own().handle(request); // which refuses and records it
+      return place.own().handle(request); // the endpoint rejects and audits it
     }
     CompletionStage<HttpResponse> answer;
     try {
       check(gate.foreignPage(request));
-      // A query must not hold memory for a body while it waits for that of its answer.
+      // A query must not hold memory for a body while it waits for response memory.
       long bytesMax = request.method().value().equals("GET") ? TOKEN_BYTES_MAX : BODY_BYTES_MAX;
       answer =
           withBody(
-              Visitor.of(request, gate),
+              ConsoleUser.of(request, gate),
               bytesMax,
-              (visitor, body) ->
+              (user, body) ->
                   metered(
-                      visitor.request(),
-                      once -> allNodes.ask(new Visitor(once, visitor.caller()), body)));
+                      user.request(),
+                      once -> allNodes.ask(new ConsoleUser(once, user.caller()), body)));
     } catch (RuntimeException refusal) {
       request.discardEntityBytes(runtime.materializer());
       answer = CompletableFuture.failedStage(refusal);
     }
-    return answer.exceptionally(failure -> Answer.problem(audited(request, HttpError.of(failure))));
+    return answer.exceptionally(
+        failure -> Responses.problem(audited(request, HttpError.of(failure))));
   }
 
-  /** Completes this node's answer to {@code /stats} for a topic that runs on other nodes. */
+  /** Completes this node's response to {@code /stats} for a topic that runs on other nodes. */
   CompletionStage<HttpResponse> addOwnerStats(HttpRequest request, HttpResponse own) {
     return own.status().isFailure()
         ? completedFuture(own)
-        : metered(request, once -> allNodes.addOwnerStats(Visitor.of(once, gate), own))
-            .exceptionally(failure -> Answer.problem(HttpError.of(failure)));
+        : metered(request, once -> allNodes.addOwnerStats(ConsoleUser.of(once, gate), own))
+            .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
   }
 
-  /** Runs work that asks nodes; their answers count as memory of clients until it is done. */
+  /**
+   * Runs work that queries nodes, and charges their responses to the client budget until it is
+   * done.
+   */
   private <T> CompletionStage<T> metered(
       HttpRequest request, Function<HttpRequest, CompletionStage<T>> work) {
-    return AnswerMemory.during(request, runtime.memory().budget(), work);
+    return ResponseMemory.during(request, runtime.memory().budget(), work);
   }
 
-  /** Refreshes the list of nodes of a standalone console. */
+  /** Refreshes a standalone console's node list. */
   private CompletionStage<?> fresh() {
     return completedFuture(place.directory())
         .thenCompose(
@@ -285,7 +293,7 @@ public final class ConsoleSite implements HttpSite {
                 known instanceof Upstream upstream ? upstream.refresh() : completedFuture(null));
   }
 
-  /** Expires that list after a change. */
+  /** Invalidates the node list after a change. */
   private void expire(HttpRequest request) {
     if (place.directory() instanceof Upstream upstream && !request.method().value().equals("GET")) {
       upstream.expire();
@@ -293,22 +301,24 @@ public final class ConsoleSite implements HttpSite {
   }
 
   private HttpResponse refusal(HttpRequest request, Throwable failure) {
-    request.discardEntityBytes(runtime.materializer()); // or the connection would wait for the body
+    request.discardEntityBytes(
+        runtime.materializer()); // otherwise the connection would wait for the body
     HttpError error = HttpError.of(failure);
     Throwable cause = HttpError.rootOf(failure);
-    if (error.status() == 500 && cause != error) { // else it is nsqadmin's answer
+    if (error.status() == 500
+        && cause != error) { // otherwise it is an intentional nsqadmin response
       LOG.error("{} {} failed", request.method(), request.getUri(), cause);
     }
-    if (error.code().startsWith("FOREIGN_")) { // a person needs the explanation
-      return Answer.problem(audited(request, error));
+    if (error.code().startsWith("FOREIGN_")) { // the user needs the explanation
+      return Responses.problem(audited(request, error));
     }
     String path = request.getUri().getPathString();
     return path.startsWith(root + "api/") || path.startsWith(root + "config/")
-        ? Answer.error(new HttpError(error.status(), error.code()))
-        : Answer.problem(error);
+        ? Responses.error(new HttpError(error.status(), error.code()))
+        : Responses.problem(error);
   }
 
-  /** Audits the refusal of another site's page; routes audit their refusals themselves. */
+  /** Audits a rejected cross-site request; routes audit their own rejections. */
   private HttpError audited(HttpRequest request, HttpError error) {
     if (error.code().startsWith("FOREIGN_")) {
       HttpGate.refused("", request, runtime, error.status());
@@ -316,7 +326,7 @@ public final class ConsoleSite implements HttpSite {
     return error;
   }
 
-  /** The path below the console's root. */
+  /** The path relative to the console's root. */
   private String path(HttpRequest request) {
     String path = request.getUri().getPathString();
     if (path.startsWith(root)) {
@@ -334,7 +344,7 @@ public final class ConsoleSite implements HttpSite {
     String first = path.replaceAll("/.*", "");
     String rest = path.substring(Math.min(path.length(), first.length() + 1));
     if (method.equals("GET") || method.equals("HEAD")) {
-      return shortBody(request) // there is none, but clients may send one
+      return shortBody(request) // no body is expected, but clients may send one
           .thenComposeAsync(body -> answer(request, first, rest), runtime.executor());
     }
     check(gate.foreignPage(request));
@@ -346,29 +356,31 @@ public final class ConsoleSite implements HttpSite {
                 runtime.executor());
       case "logout":
         return shortBody(request)
-            .thenApply(body -> Answer.json(new byte[0]).addHeader(sessions.end(request)));
+            .thenApply(body -> Responses.json(new byte[0]).addHeader(sessions.end(request)));
       default:
-        Visitor visitor = visitor(request); // strangers cannot fill the memory with their bodies
+        ConsoleUser user =
+            user(request); // authenticate first, so unauthenticated clients cannot fill memory with
+        // bodies
         long bytesMax = path.equals("do/pub") ? MESSAGE_BYTES_MAX : BODY_BYTES_MAX;
-        return withBody(visitor, bytesMax, (sender, body) -> change(sender, first, rest, body));
+        return withBody(user, bytesMax, (sender, body) -> change(sender, first, rest, body));
     }
   }
 
   /**
-   * Reads a body as soon as there is memory to publish it, and holds that until the work is done.
-   * The work gets a visitor whose requests to this node use the same memory.
+   * Reads a body as soon as there is memory to publish it, and holds that memory until the work is
+   * done. {@code work} receives a user whose requests to this node share the same reservation.
    */
   private CompletionStage<HttpResponse> withBody(
-      Visitor visitor,
+      ConsoleUser user,
       long bytesMax,
-      BiFunction<Visitor, byte[], CompletionStage<HttpResponse>> work) {
-    Exchange exchange = exchange(visitor.request(), bytesMax);
+      BiFunction<ConsoleUser, byte[], CompletionStage<HttpResponse>> work) {
+    Exchange exchange = exchange(user.request(), bytesMax);
     return exchange.spend(
         runtime.memory().publishes(),
         ClientMemory.ofPublish(exchange.contentLength().orElse(bytesMax), 1),
         memory -> {
-          HttpRequest reserved = visitor.request().addAttribute(Exchange.BODY_MEMORY, memory);
-          Visitor sender = new Visitor(reserved, visitor.caller());
+          HttpRequest reserved = user.request().addAttribute(Exchange.BODY_MEMORY, memory);
+          ConsoleUser sender = new ConsoleUser(reserved, user.caller());
           return exchange
               .body(bytesMax, bodyTooBig())
               .thenComposeAsync(body -> work.apply(sender, body), runtime.executor());
@@ -379,10 +391,10 @@ public final class ConsoleSite implements HttpSite {
     return switch (first) {
       case "static" -> completedFuture(assets.file(request, rest));
       case "view" -> view(request, rest);
-      case "api" -> api(visitor(request), rest, new byte[0]);
-      case "config" -> nsqadmin.config(visitor(request), rest, new byte[0]);
+      case "api" -> api(user(request), rest, new byte[0]);
+      case "config" -> nsqadmin.config(user(request), rest, new byte[0]);
       case "render" -> render(request);
-      case "ping" -> completedFuture(Answer.plain(200, "OK"));
+      case "ping" -> completedFuture(Responses.plain(200, "OK"));
       default -> completedFuture(assets.page(request));
     };
   }
@@ -397,7 +409,7 @@ public final class ConsoleSite implements HttpSite {
     return exchange(request, TOKEN_BYTES_MAX).body(TOKEN_BYTES_MAX, bodyTooBig());
   }
 
-  /** Refuses a request that declares too long a body, before any of it is read. */
+  /** Rejects a request whose declared body is too large, before reading any of it. */
   private Exchange exchange(HttpRequest request, long bytesMax) {
     if (request.entity().getContentLengthOption().orElse(0) > bytesMax) {
       throw bodyTooBig();
@@ -411,53 +423,53 @@ public final class ConsoleSite implements HttpSite {
 
   /**
    * Authenticates the sender of a request; all views and changes call this first. Other sites may
-   * link to the console's pages, but not have a browser ask for what these show.
+   * link to the console's pages, but may not make a browser request their data.
    */
-  private Visitor visitor(HttpRequest request) {
+  private ConsoleUser user(HttpRequest request) {
     check(gate.foreignPage(request));
     check(gate.foreignHost(request));
-    return Visitor.of(request, gate, sessions);
+    return ConsoleUser.of(request, gate, sessions);
   }
 
   private CompletionStage<HttpResponse> change(
-      Visitor visitor, String first, String rest, byte[] body) {
+      ConsoleUser user, String first, String rest, byte[] body) {
     return switch (first) {
-      case "do" -> make(visitor, rest, body);
-      case "api" -> api(visitor, rest, body);
-      case "config" -> nsqadmin.config(visitor, rest, body);
+      case "do" -> make(user, rest, body);
+      case "api" -> api(user, rest, body);
+      case "config" -> nsqadmin.config(user, rest, body);
       default -> throw new HttpError(405, "METHOD_NOT_ALLOWED");
     };
   }
 
-  private CompletionStage<HttpResponse> make(Visitor visitor, String endpoint, byte[] body) {
-    HttpRequest request = visitor.request();
+  private CompletionStage<HttpResponse> make(ConsoleUser user, String endpoint, byte[] body) {
+    HttpRequest request = user.request();
     users.require(request);
-    QueryParameters query = visitor.query();
+    QueryParameters query = user.query();
     return changes
-        .make(visitor, request.method().value(), endpoint, query, body)
+        .make(user, request.method().value(), endpoint, query, body)
         .thenApplyAsync(
             outcome -> {
               notifications.send(
-                  visitor,
+                  user,
                   endpoint,
                   query.find("topic").orElse(""),
                   query.find("channel").orElse(""),
                   query.find("node").orElse(""));
-              return Answer.json(outcome);
+              return Responses.json(outcome);
             },
             runtime.executor());
   }
 
-  private CompletionStage<HttpResponse> api(Visitor visitor, String path, byte[] body) {
+  private CompletionStage<HttpResponse> api(ConsoleUser user, String path, byte[] body) {
     return nsqadmin
-        .answer(visitor, path, visitor.query(), body)
-        .thenApplyAsync(Answer::json, runtime.executor());
+        .answer(user, path, user.query(), body)
+        .thenApplyAsync(Responses::json, runtime.executor());
   }
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
-    Visitor visitor = visitor(request);
-    visitor.requireReadAll(); // Graphite's expressions can name any topic
-    return graphite.render(visitor.rawQuery());
+    ConsoleUser user = user(request);
+    user.requireReadAll(); // Graphite expressions can reference any topic
+    return graphite.render(user.rawQuery());
   }
 
   /** Starts a session for a valid token; 404 if callers need no token. */
@@ -465,31 +477,31 @@ public final class ConsoleSite implements HttpSite {
     if (!gate.wantsTokens()) {
       throw new HttpError(404, "NOT_FOUND");
     }
-    if (gate.callerOf(Visitor.withToken(request, token)).isEmpty()) {
+    if (gate.callerOf(ConsoleUser.withToken(request, token)).isEmpty()) {
       HttpGate.refused("", request, runtime, 401);
       throw new HttpError(401, "UNAUTHORIZED");
     }
-    return Answer.json(new byte[0]).addHeader(sessions.begin(token));
+    return Responses.json(new byte[0]).addHeader(sessions.begin(token));
   }
 
   private CompletionStage<HttpResponse> view(HttpRequest request, String name) {
-    Visitor visitor = visitor(request);
+    ConsoleUser user = user(request);
     Views.View view = views.named(name);
-    QueryParameters query = visitor.query();
+    QueryParameters query = user.query();
     boolean isStream =
         request
             .getHeader("accept")
             .filter(it -> it.value().contains("text/event-stream"))
             .isPresent();
     if (!isStream) {
-      return view.answer(visitor, query).thenApplyAsync(Answer::json, runtime.executor());
+      return view.answer(user, query).thenApplyAsync(Responses::json, runtime.executor());
     }
     Source<ByteString, ?> events =
         Source.tick(Duration.ZERO, EVERY, name)
             .mapAsync(
                 1,
                 tick ->
-                    runtime.memory().isShort()
+                    runtime.memory().isLow()
                         ? completedFuture(event("alive", "{}"))
                         : event(request, view, query))
             .statefulMapConcat(ConsoleSite::changed)
@@ -503,8 +515,8 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /**
-   * Replaces an answer that equals the previous one by a short event: answers can be long. So only
-   * a checksum of the previous one is kept.
+   * Replaces a result that equals the previous one with a small event. Results can be large, so
+   * only a checksum of the previous one is stored.
    */
   private static akka.japi.function.Function<ByteString, Iterable<ByteString>> changed() {
     AtomicLong last = new AtomicLong();
@@ -516,13 +528,11 @@ public final class ConsoleSite implements HttpSite {
     };
   }
 
-  /**
-   * One event with the newest answer. The visitor is checked each time, because sessions expire.
-   */
+  /** An event with the latest result. The user is checked each time, because sessions expire. */
   private CompletionStage<ByteString> event(
       HttpRequest request, Views.View view, QueryParameters query) {
     return fresh()
-        .thenCompose(known -> metered(request, once -> view.answer(visitor(once), query)))
+        .thenCompose(known -> metered(request, once -> view.answer(user(once), query)))
         .handleAsync(
             (record, failure) ->
                 failure == null
@@ -542,8 +552,8 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /**
-   * The client for other nodes, and for servers outside the cluster; made at the first request, and
-   * anew when certificates are renewed.
+   * The client for other nodes and external servers. It is created on the first request, and
+   * re-created when certificates are renewed.
    */
   private static final class TrustedClient implements Supplier<HttpClient> {
     private final Supplier<ClientTls> tls;

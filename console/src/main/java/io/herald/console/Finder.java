@@ -1,7 +1,7 @@
 package io.herald.console;
 
-import io.herald.console.ClusterFigures.ChannelRow;
-import io.herald.console.ClusterFigures.TopicRow;
+import io.herald.console.ClusterCounters.ChannelRow;
+import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.route.QueryParameters;
 import java.util.ArrayList;
@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Finds topics, channels and nodes by a part of their names, and messages by their ids. */
-record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
+/** Finds topics, channels and nodes by partial name, and messages by ID. */
+record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
   private static final int FOUND_DEFAULT = 20;
   private static final int FOUND_MAX = 1000;
 
@@ -21,7 +21,7 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
   private static final int TOPICS_MAX = 200;
 
   /**
-   * What has been found.
+   * A search result.
    *
    * @param kind topic, channel, node or message
    */
@@ -32,23 +32,23 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
   }
 
   /**
-   * The answer.
+   * The search results.
    *
-   * @param places the first of them
+   * @param places the first page of results
    */
   record Found(int total, List<Place> places, List<Problem> problems) {}
 
   /**
    * Searches everywhere.
    *
-   * @param unseen topics that are not in the figures
+   * @param unseen topics that have no statistics
    */
   CompletionStage<Found> find(List<String> unseen, QueryParameters query) {
     String text = query.find("q").orElse("").strip();
     String low = text.toLowerCase(Locale.ROOT);
     long limit = query.number("limit", 1, FOUND_MAX, FOUND_DEFAULT);
     List<Place> places = new ArrayList<>();
-    for (TopicRow topic : figures.topics()) {
+    for (TopicRow topic : snapshot.topics()) {
       places.add(topic(topic.topic()));
       for (ChannelRow channel : topic.channels()) {
         if (low.contains("/") || channel.channel().toLowerCase(Locale.ROOT).contains(low)) {
@@ -68,7 +68,7 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
             found -> {
               places.addAll(0, found);
               return new Found(
-                  places.size(), places.stream().limit(limit).toList(), figures.problems());
+                  places.size(), places.stream().limit(limit).toList(), snapshot.problems());
             });
   }
 
@@ -84,13 +84,13 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
     return new Place("node", name == null ? address : name + " at " + address, Paths.node(address));
   }
 
-  /** The topics that contain a message with this id; an id does not identify its topic. */
+  /** The topics that contain a message with this ID; an ID does not identify its topic. */
   private CompletionStage<List<Place>> messages(String id) {
     if (!id.matches("[0-9a-f]{16}")) {
       return CompletableFuture.completedFuture(List.of());
     }
     return Nodes.joined(
-        figures.topics().stream()
+        snapshot.topics().stream()
             .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
             .limit(TOPICS_MAX)
             .map(topic -> message(topic.topic(), id))
@@ -100,7 +100,7 @@ record Finder(Nodes nodes, Visitor visitor, ClusterFigures figures) {
   private CompletionStage<List<Place>> message(String topic, String id) {
     String target = "/message/trace?body=none&topic=" + Paths.encode(topic) + "&id=" + id;
     Place place =
-        new Place("message", id + " of " + topic, "messages/" + Paths.encode(topic) + "/" + id);
+        new Place("message", id + " in " + topic, "messages/" + Paths.encode(topic) + "/" + id);
     return nodes
         .first(nodes.of(topic), visitor, target)
         .handle((found, unknown) -> unknown == null ? List.of(place) : List.of());

@@ -10,9 +10,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Reply;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.RouteTable;
 import java.util.List;
 import java.util.Optional;
@@ -20,9 +20,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Applies this node's access rules to every request that goes to another node. A registered nsqd
- * checks nothing and has no audit log, so this node does both for it. A request that no route
- * matches is not forwarded, because nothing says who may send it.
+ * Applies this node's access rules to every request that is forwarded to another node. A registered
+ * nsqd has neither access checks nor an audit log, so this node does both for it. A request that no
+ * route matches is not forwarded, because it has no access rule.
  *
  * @param tables this node's routes; empty for a standalone console, which has no access rules
  */
@@ -30,14 +30,14 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
   private static final int OUTCOME_UNKNOWN = 504;
 
   /**
-   * Sends a request if the visitor is authorized, and else answers with the refusal.
+   * Sends a request if the user is authorized; otherwise returns the error.
    *
    * @param target path and query
-   * @param send is called at most once, and sends exactly this request
+   * @param send called at most once; sends exactly this request
    */
   CompletionStage<Reply> forward(
       Node node,
-      Visitor visitor,
+      ConsoleUser user,
       String method,
       String target,
       byte[] body,
@@ -45,16 +45,16 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
     if (tables.isEmpty()) {
       return send.get();
     }
-    HttpRequest request = visitor.ask(method, target, body);
-    Caller caller = visitor.caller();
+    HttpRequest request = user.ask(method, target, body);
+    Caller caller = user.caller();
     Optional<RouteTable> routes =
         tables.stream().map(Supplier::get).filter(table -> table.has(request)).findFirst();
     Optional<HttpResponse> refusal =
         routes.isPresent()
             ? routes.get().refusal(request, caller, body)
-            : Optional.of(Answer.error(new HttpError(404, "NOT_FOUND")));
+            : Optional.of(Responses.error(new HttpError(404, "NOT_FOUND")));
     if (refusal.isPresent()) {
-      return completedFuture(Reply.of(refusal.get(), visitor.memory()));
+      return completedFuture(Reply.of(refusal.get(), user.memory()));
     }
     boolean isStats = request.getUri().getPathString().equals(OwnerStats.PATH);
     return completedFuture(node)
@@ -64,7 +64,7 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
               if (!node.isHerald()) {
                 String addressed = target.replace("?", "?node=" + Paths.encode(node.name()) + "&");
                 int status = failure == null ? reply.status() : OUTCOME_UNKNOWN;
-                routes.get().auditForwarded(visitor.ask(method, addressed, body), caller, status);
+                routes.get().auditForwarded(user.ask(method, addressed, body), caller, status);
               }
             })
         .thenApply(
@@ -74,14 +74,16 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
                     : reply);
   }
 
-  /** Removes the topics that the caller may not see from {@code /stats}, and their producers. */
+  /** Removes the topics that the caller may not see, and their producers, from {@code /stats}. */
   private static Reply filtered(Reply reply, Node node, Caller caller) {
     if (!(reply.json() instanceof ObjectNode stats)) {
       if (node.isHerald()) {
-        return reply; // it has the caller's token
+        return reply; // the node received the caller's token and has filtered it
       }
       throw new HttpError(
-          403, "FORBIDDEN", "a caller who is limited to some topics needs format=json for an nsqd");
+          403,
+          "FORBIDDEN",
+          "a caller that is limited to some topics must use format=json for an nsqd");
     }
     retain(stats.path("topics"), "topic_name", caller);
     if (stats.path("producers") instanceof ArrayNode producers) {

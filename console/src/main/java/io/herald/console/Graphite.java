@@ -6,9 +6,9 @@ import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.config.Settings;
-import io.herald.console.NsqadminAnswers.Rate;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.console.NsqadminResponses.Rate;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import java.io.IOException;
 import java.net.URLEncoder;
@@ -20,7 +20,10 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks Graphite for the metrics that nodes send to statsd, for scripts that use nsqadmin's API. */
+/**
+ * Queries Graphite for the metrics that nodes send to statsd, for scripts that use the nsqadmin
+ * API.
+ */
 final class Graphite {
   private static final Logger LOG = LoggerFactory.getLogger(Graphite.class);
   private static final int OK = 200;
@@ -38,7 +41,7 @@ final class Graphite {
     this.isProxied = settings.console().proxyGraphite();
   }
 
-  /** {@code GET /api/graphite?metric=rate&target=…}: how much a counter rises in a second. */
+  /** {@code GET /api/graphite?metric=rate&target=…}: a counter's increase per second. */
   CompletionStage<Rate> rate(QueryParameters query) {
     if (!query.find("metric").orElse("").equals("rate")) {
       throw new HttpError(400, "INVALID_ARG_METRIC");
@@ -60,7 +63,7 @@ final class Graphite {
       points = HeraldJson.MAPPER.readTree(answer.body()).path(0).path("datapoints");
     } catch (IOException unreadable) {
       throw new IllegalStateException(
-          "Graphite refused the request (status " + answer.statusCode() + ")", unreadable);
+          "Graphite rejected the request (status " + answer.statusCode() + ")", unreadable);
     }
     if (answer.statusCode() != OK || points.isEmpty()) {
       throw new IllegalStateException("Graphite sent no data (status " + answer.statusCode() + ")");
@@ -69,7 +72,7 @@ final class Graphite {
     return new Rate(rise < 0 ? "N/A" : String.format(Locale.ROOT, "%.2f", rise / intervalSeconds));
   }
 
-  /** {@code GET /render?…}: passes Graphite's answer on, if {@code --proxy-graphite} is set. */
+  /** {@code GET /render?…}: proxies the request to Graphite, if {@code --proxy-graphite} is set. */
   CompletionStage<akka.http.javadsl.model.HttpResponse> render(String rawQuery) {
     if (!isProxied) {
       throw new HttpError(404, "NOT_FOUND");
@@ -79,8 +82,8 @@ final class Graphite {
         .handle(
             (answer, failure) -> {
               if (failure != null) {
-                LOG.warn("Graphite does not answer", HttpError.rootOf(failure));
-                throw new HttpError(502, "UPSTREAM_ERROR", "Graphite does not answer");
+                LOG.warn("Graphite is not responding", HttpError.rootOf(failure));
+                throw new HttpError(502, "UPSTREAM_ERROR", "Graphite is not responding");
               }
               return akka.http.javadsl.model.HttpResponse.create()
                   .withStatus(answer.statusCode())

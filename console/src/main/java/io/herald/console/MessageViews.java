@@ -21,20 +21,23 @@ import java.util.stream.Collectors;
 
 /** The views that show messages, from all nodes that have a topic. */
 record MessageViews(Nodes nodes) {
-  /** Enough to see who has published lately. */
+  /**
+   * The number of recent messages that are read to find a topic's publishers.
+   */
   private static final int NEWEST = 200;
 
   /**
    * Messages of a topic.
    *
-   * @param nextOffsets by node and partition, from which a page sees how many it has missed
+   * @param nextOffsets the next offsets by node and partition, so that a page can determine how
+   * many messages it missed
    */
   record Messages(List<JsonNode> messages, Map<String, Long> nextOffsets, List<Problem> problems) {}
 
   /** The newest messages, without consuming them. */
-  CompletionStage<Messages> newest(Visitor visitor, String topic, long limit) {
+  CompletionStage<Messages> newest(ConsoleUser user, String topic, long limit) {
     return nodes
-        .gather(nodes.heralds(topic), node -> newest(node, visitor, topic, limit))
+        .gather(nodes.heralds(topic), node -> newest(node, user, topic, limit))
         .thenApply(
             gathered -> {
               Collection<Messages> all = gathered.orRefusal().answers().values();
@@ -51,10 +54,10 @@ record MessageViews(Nodes nodes) {
             });
   }
 
-  private CompletionStage<Messages> newest(Node node, Visitor visitor, String topic, long limit) {
+  private CompletionStage<Messages> newest(Node node, ConsoleUser user, String topic, long limit) {
     String named = "topic=" + Paths.encode(topic);
     return nodes
-        .get(node, visitor, "/topic/describe?" + named)
+        .get(node, user, "/topic/describe?" + named)
         .thenCompose(
             description -> {
               List<CompletionStage<List<JsonNode>>> parts = new ArrayList<>();
@@ -68,7 +71,7 @@ record MessageViews(Nodes nodes) {
                   String target =
                       "/message/search?%s&partition=%d&from=offset:%d&limit=%d"
                           .formatted(named, index, from, limit);
-                  parts.add(nodes.get(node, visitor, target).thenApply(it -> messages(it, node)));
+                  parts.add(nodes.get(node, user, target).thenApply(it -> messages(it, node)));
                 }
               }
               return Nodes.joined(parts)
@@ -77,9 +80,9 @@ record MessageViews(Nodes nodes) {
   }
 
   /**
-   * Messages that a search has found, the oldest first.
+   * Search results, oldest first.
    *
-   * @param until when it has stopped before the end: the time up to which all nodes have searched
+   * @param until if the search stopped early, the time up to which all nodes have searched
    */
   record Matches(List<JsonNode> messages, Optional<Instant> until, List<Problem> problems) {
     static Matches of(Gathered<JsonNode> gathered) {
@@ -101,15 +104,15 @@ record MessageViews(Nodes nodes) {
     }
   }
 
-  CompletionStage<Matches> search(Visitor visitor, QueryParameters query) {
+  CompletionStage<Matches> search(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String target = "/message/search?" + visitor.rawQuery();
+    String target = "/message/search?" + user.rawQuery();
     return nodes
         .gather(
             nodes.heralds(topic),
             node ->
                 nodes
-                    .ask(node, visitor, "GET", target, Nodes.LONG_TIMEOUT)
+                    .ask(node, user, "GET", target, Nodes.LONG_TIMEOUT)
                     .thenApply(reply -> reply.orRefusal().json()))
         .thenApply(gathered -> Matches.of(gathered.orRefusal()));
   }
@@ -119,18 +122,18 @@ record MessageViews(Nodes nodes) {
    *
    * @param connected connections that have published, as {@code /stats} shows them, with the field
    *     {@code published} for this topic
-   * @param others how many of the newest messages are from other connections, by host: publishers
-   *     over HTTP, and those that have disconnected
+   * @param others how many of the newest messages are from other connections, by host: HTTP
+   *     publishers and clients that have disconnected
    */
   record Publishers(
       List<JsonNode> connected, Map<String, Integer> others, List<Problem> problems) {}
 
-  CompletionStage<Publishers> publishers(Visitor visitor, String topic) {
+  CompletionStage<Publishers> publishers(ConsoleUser user, String topic) {
     String stats = "/stats?format=json&include_mem=false&topic=" + Paths.encode(topic);
     return nodes
-        .get(nodes.all(), visitor, stats)
+        .get(nodes.all(), user, stats)
         .thenCombine(
-            newest(visitor, topic, NEWEST).handle((found, none) -> Optional.ofNullable(found)),
+            newest(user, topic, NEWEST).handle((found, none) -> Optional.ofNullable(found)),
             (gathered, newest) -> {
               List<JsonNode> connected = new ArrayList<>();
               Nodes.elements(gathered, "/producers").forEach(each -> add(connected, each, topic));
@@ -169,16 +172,16 @@ record MessageViews(Nodes nodes) {
   }
 
   /** One message and its timeline, from the node that stores it. */
-  CompletionStage<JsonNode> message(Visitor visitor, QueryParameters query) {
+  CompletionStage<JsonNode> message(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    return nodes.first(nodes.of(topic), visitor, "/message/trace?" + visitor.rawQuery());
+    return nodes.first(nodes.of(topic), user, "/message/trace?" + user.rawQuery());
   }
 
   /**
    * A page of a channel's messages in one state.
    *
-   * @param skip as it was asked for
-   * @param next the parameter {@code skip} of the next page; empty if this is the last one
+   * @param skip the requested position
+   * @param next the {@code skip} value for the next page; empty if this is the last one
    */
   record Peeked(
       String skip, long total, List<JsonNode> messages, String next, List<Problem> problems) {}
@@ -186,10 +189,11 @@ record MessageViews(Nodes nodes) {
   /**
    * Lists a channel's messages without consuming them.
    *
-   * @param skip each node's name and its position, as {@code NAME/NUMBERS} with spaces between
-   *     them; empty at first
+   * @param skip each node's name and its position, as space-separated {@code NAME/NUMBERS}; empty
+   *     for the first page
    */
-  CompletionStage<Optional<Peeked>> peek(Visitor visitor, String topic, String query, String skip) {
+  CompletionStage<Optional<Peeked>> peek(
+      ConsoleUser user, String topic, String query, String skip) {
     Map<String, String> places = new HashMap<>();
     for (String place : skip.split(" ", -1)) {
       int slash = place.lastIndexOf('/');
@@ -200,7 +204,7 @@ record MessageViews(Nodes nodes) {
             nodes.heralds(topic),
             node -> {
               String from = Paths.encode(places.getOrDefault(node.name(), "0"));
-              return nodes.get(node, visitor, "/channel/peek?" + query + "&skip=" + from);
+              return nodes.get(node, user, "/channel/peek?" + query + "&skip=" + from);
             })
         .thenApply(gathered -> page(skip, gathered));
   }

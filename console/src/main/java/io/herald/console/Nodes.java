@@ -13,17 +13,17 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.WholeAnswer;
+import io.herald.protocol.http.ResponseDeadline;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpClient;
@@ -50,30 +50,44 @@ import java.util.stream.Collectors;
 
 /**
  * The nodes that the console shows: this one, the other nodes of the cluster, and registered nsqds.
- * Sends them requests of nsqd's HTTP API; this node gets them without a socket.
+ * Sends them nsqd HTTP API requests; requests to this node bypass the network.
  */
 final class Nodes {
-  /** For queries; a node that takes longer is reported as not answering. */
+  /**
+   * The timeout for queries. A node that takes longer is reported as not responding.
+   */
   static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
-  /** For changes and searches: a node gives up after 60 s and says so. */
+  /**
+   * The timeout for changes and searches. A node reports its own timeout after 60 s.
+   */
   static final Duration LONG_TIMEOUT = Duration.ofSeconds(65);
 
-  /** For how long a silent node is not asked again, so that the others need not wait for it. */
+  /**
+   * How long an unresponsive node is skipped, so that it does not delay results from the others.
+   */
   private static final Duration SILENT_FOR = Duration.ofSeconds(10);
 
-  /** The code of errors because a node does not answer. */
-  static final String SILENT = "NODE_SILENT";
+  /** The error code for a node that is not responding. */
+  static final String SILENT = "NODE_UNAVAILABLE";
 
   private static final int FORBIDDEN = 403;
 
-  /** Characters of another server's text in an error. Errors are retained, and are not charged. */
+  /**
+   * The maximum length of another server's text in an error, because errors are retained without
+   * being charged to a memory budget.
+   */
   private static final int ERROR_LENGTH_MAX = 500;
 
-  /** The buffers of a request to another node. This also limits the number of sockets. */
+  /**
+   * The memory charged for the buffers of a request to another node. This also limits the number
+   * of sockets.
+   */
   private static final int EXCHANGE_BYTES = 64 << 10;
 
-  /** Nodes come and go, so what is remembered of them is forgotten when it is this much. */
+  /**
+   * The number of entries at which cached node state is cleared, because nodes come and go.
+   */
   private static final int REMEMBERED_MAX = 2_000;
 
   private final HttpRuntime runtime;
@@ -81,13 +95,15 @@ final class Nodes {
   private final boolean isAlone;
   private final Supplier<HttpClient> client;
 
-  /** What the answers of all registered nsqds may take together, because anybody can be one. */
+  /**
+   * The combined limit for responses from all registered nsqds, because anyone can register as one.
+   */
   private final HeapBudget nsqdShare;
 
   private final Map<String, Integer> httpsPorts = new ConcurrentHashMap<>();
   private final Map<String, Silence> silent = new ConcurrentHashMap<>();
 
-  /** Since when a node does not answer, on the monotonic clock, and why. */
+  /** When a node stopped responding, on the monotonic clock, and why. */
   private record Silence(long sinceNanos, HttpError reason) {
     boolean isYoungerThan(Duration age) {
       return System.nanoTime() - sinceNanos < age.toNanos();
@@ -98,26 +114,26 @@ final class Nodes {
    * A node.
    *
    * @param name {@code broadcast_address:http_port}, as nsqadmin names it
-   * @param isHerald whether it belongs to the cluster; else it is an nsqd
-   * @param version of NSQ that it speaks
+   * @param isHerald whether it belongs to the cluster; otherwise it is an nsqd
+   * @param version the NSQ version that it implements
    */
   record Node(
       String name, String host, int httpPort, String version, boolean isSelf, boolean isHerald) {
 
-    /** Puts this node's name into the field {@code node} of an object that it has answered. */
+    /** Sets the {@code node} field of an object from this node's response to the node's name. */
     JsonNode mark(JsonNode answered) {
       return answered instanceof ObjectNode fields ? fields.put("node", name) : answered;
     }
   }
 
-  /** A node's answer, whose body is charged to a request's memory or refused with an error. */
-  record Reply(int status, byte[] body, AnswerMemory memory) {
+  /** A node's response. Its body is charged to the request's memory, or rejected with an error. */
+  record Reply(int status, byte[] body, ResponseMemory memory) {
     Reply {
       memory.take(body.length);
     }
 
-    /** A refusal of this node, whose body is in memory. */
-    static Reply of(akka.http.javadsl.model.HttpResponse refusal, AnswerMemory memory) {
+    /** Wraps an in-memory error response from this node. */
+    static Reply of(akka.http.javadsl.model.HttpResponse refusal, ResponseMemory memory) {
       HttpEntity.Strict body = (HttpEntity.Strict) refusal.entity();
       return new Reply(refusal.status().intValue(), body.getData().toArray(), memory);
     }
@@ -126,9 +142,9 @@ final class Nodes {
       return status >= 200 && status < 300;
     }
 
-    /** The body as JSON, or as a text if it is none. */
+    /** The body as JSON, or as a string if it is not JSON. */
     JsonNode json() {
-      memory.take(AnswerMemory.treeBytes(body));
+      memory.take(ResponseMemory.treeBytes(body));
       try {
         return HeraldJson.MAPPER.readTree(body);
       } catch (IOException text) {
@@ -136,7 +152,7 @@ final class Nodes {
       }
     }
 
-    /** This reply, or the node's refusal as a failure. */
+    /** Returns this reply, or throws the node's error. */
     Reply orRefusal() {
       if (isOk()) {
         return this;
@@ -150,28 +166,28 @@ final class Nodes {
   record Problem(String node, String problem) {}
 
   /**
-   * What several nodes answered.
+   * The responses from several nodes.
    *
-   * @param problems of those that did not
+   * @param problems the nodes that did not respond
    */
   record Gathered<A>(Map<Node, A> answers, List<Problem> problems) {
-    /** The answers by the nodes' names. */
+    /** The responses by node name. */
     Map<String, A> byName() {
       Map<String, A> byName = new TreeMap<>();
       answers.forEach((node, answer) -> byName.put(node.name(), answer));
       return byName;
     }
 
-    /** These answers; if there is none, the first refusal as a failure. */
+    /** Returns these responses, or throws the first error if there are none. */
     Gathered<A> orRefusal() {
       if (answers.isEmpty() && !problems.isEmpty()) {
-        throw new HttpError(502, "NODE_REFUSES", problems.get(0).problem());
+        throw new HttpError(502, "NODE_ERROR", problems.get(0).problem());
       }
       return this;
     }
   }
 
-  /** The elements of a list in all answers, each with the node that sent it. */
+  /** The elements of a list in all responses, each with the node that sent it. */
   static List<JsonNode> elements(Gathered<JsonNode> gathered, String pointer) {
     List<JsonNode> all = new ArrayList<>();
     gathered
@@ -181,15 +197,15 @@ final class Nodes {
   }
 
   /**
-   * What a console belongs to, and what it asks.
+   * The node that a console belongs to, and the services that it queries.
    *
-   * @param self the node that it belongs to, whose ports are known only after binding; empty for a
-   *     console on its own
+   * @param self the console's node, whose ports are known only after binding; empty for a
+   *     standalone console
    * @param own that node's nsqd endpoints
-   * @param lookups take changes of the directory
+   * @param lookups the endpoints that accept directory changes
    * @param forwarding authorizes requests to other nodes
-   * @param cluster Herald's nodes
-   * @param isStoreShared whether every Herald node can answer for the topics of all
+   * @param cluster the Herald nodes
+   * @param isStoreShared whether every Herald node can serve all topics
    */
   record Place(
       Optional<Supplier<ProducerInfo>> self,
@@ -197,14 +213,14 @@ final class Nodes {
       HttpSite lookups,
       Forwarding forwarding,
       Directory directory,
-      Supplier<ClusterAnswer> cluster,
+      Supplier<ClusterResponse> cluster,
       BooleanSupplier isStoreShared) {}
 
   /**
    * Creates the list.
    *
-   * @param isAlone whether only this node can be asked, because visitors authenticate with client
-   *     certificates, which the console cannot pass on
+   * @param isAlone whether only this node can be queried, because users authenticate with client
+   *     certificates, which the console cannot forward
    */
   Nodes(HttpRuntime runtime, Place place, boolean isAlone, Supplier<HttpClient> client) {
     this.runtime = runtime;
@@ -216,14 +232,14 @@ final class Nodes {
         new HeapBudget("nsqds", runtime.memory().bytesMax() / (place.self().isPresent() ? 4 : 1));
   }
 
-  /** The HTTP threads, for work that takes longer. */
+  /** The HTTP threads, for slower work. */
   Executor executor() {
     return runtime.executor();
   }
 
   /**
-   * The node that answers for all nodes that share its store, and for unknown names: this one, or
-   * the first that a standalone console knows.
+   * The node that handles requests for a shared store and for unknown names: this node, or the
+   * first one that a standalone console has discovered.
    */
   Node self() {
     if (place.self().isEmpty()) {
@@ -239,18 +255,18 @@ final class Nodes {
         name(host, own.httpPort()), host, own.httpPort(), HeraldVersion.NSQ_VERSION, true, true);
   }
 
-  /** Whether the console is on its own, and all nodes are other processes. */
-  boolean isSelfElsewhere() {
+  /** Whether the console is standalone, so all nodes are separate processes. */
+  boolean isStandalone() {
     return place.self().isEmpty();
   }
 
-  /** The name of a node that has registered. */
+  /** The name of a registered node. */
   static String name(ProducerInfo node) {
     return name(node.broadcastAddress(), node.httpPort());
   }
 
   private static String name(String host, int port) {
-    return port > 0 ? new Endpoint(host, port).toString() : host; // without a port: a unix socket
+    return port > 0 ? new Endpoint(host, port).toString() : host; // no port means a Unix socket
   }
 
   /** The names of the cluster's nodes, by address. */
@@ -259,15 +275,15 @@ final class Nodes {
   }
 
   /** The unique {@code --node-name}s of members, by address. */
-  static Map<String, String> names(List<MemberAnswer> members) {
+  static Map<String, String> names(List<MemberResponse> members) {
     Map<String, Long> uses =
-        members.stream().collect(groupingBy(MemberAnswer::name, Collectors.counting()));
+        members.stream().collect(groupingBy(MemberResponse::name, Collectors.counting()));
     return members.stream()
         .filter(member -> !member.name().isEmpty() && uses.get(member.name()) == 1)
-        .collect(toMap(MemberAnswer::httpAddress, MemberAnswer::name, (one, other) -> one));
+        .collect(toMap(MemberResponse::httpAddress, MemberResponse::name, (one, other) -> one));
   }
 
-  /** The other nodes that cannot be asked. */
+  /** The other nodes, if they cannot be queried. */
   List<Problem> hidden() {
     String self = self().name();
     return !isAlone
@@ -279,7 +295,7 @@ final class Nodes {
             .toList();
   }
 
-  /** All nodes that can be asked, this one first. */
+  /** All nodes that can be queried, this one first. */
   List<Node> all() {
     Map<String, Node> byName = new LinkedHashMap<>();
     if (place.self().isPresent()) {
@@ -290,7 +306,7 @@ final class Nodes {
       byName.put(first.name(), first);
     }
     Set<String> heralds =
-        place.cluster().get().members().stream().map(MemberAnswer::httpAddress).collect(toSet());
+        place.cluster().get().members().stream().map(MemberResponse::httpAddress).collect(toSet());
     for (ProducerInfo node : place.directory().producers()) {
       String name = name(node);
       byName.putIfAbsent(
@@ -306,7 +322,7 @@ final class Nodes {
     return List.copyOf(byName.values());
   }
 
-  /** The node of this name, or 404. */
+  /** The node with this name, or 404. */
   Node named(String name) {
     return all().stream()
         .filter(node -> node.name().equals(name))
@@ -314,13 +330,13 @@ final class Nodes {
         .orElseThrow(
             () ->
                 isAlone
-                    ? new HttpError(403, "NODE_HIDDEN", "only the console of that node can show it")
+                    ? new HttpError(403, "NODE_HIDDEN", "only that node's own console can show it")
                     : new HttpError(404, "NODE_NOT_FOUND", "there is no node " + name));
   }
 
   /**
-   * The nodes to ask about a topic, or to change it on: those that have it, or only this one if
-   * nodes share a store.
+   * The nodes to query or change for a topic: the ones that have it, or only this node if the store
+   * is shared.
    */
   List<Node> of(String topic) {
     Set<String> holders = holders(topic);
@@ -329,20 +345,24 @@ final class Nodes {
             .filter(node -> holders.contains(node.name()) || !hasOwnTopics(node))
             .filter(node -> hasOwnTopics(node) || node.equals(self()))
             .toList();
-    return nodes.isEmpty() ? List.of(self()) : nodes; // it explains best why the name is invalid
+    return nodes.isEmpty()
+        ? List.of(self())
+        : nodes; // this node gives the best error for an invalid name
   }
 
-  /** All nodes that can be asked and are no nsqds. */
+  /** All Herald nodes that can be queried. */
   List<Node> heralds() {
     return all().stream().filter(Node::isHerald).toList();
   }
 
-  /** The Herald nodes that can answer for a topic; nsqds cannot show their messages. */
+  /** The Herald nodes that can serve a topic; nsqds cannot show their messages. */
   List<Node> heralds(String topic) {
     return of(topic).stream().filter(Node::isHerald).toList();
   }
 
-  /** The names of all topics that are known, also of nodes that do not answer or have left. */
+  /**
+   * The names of all known topics, including topics on nodes that are unresponsive or have left.
+   */
   List<String> topics() {
     return place.directory().topics();
   }
@@ -361,23 +381,25 @@ final class Nodes {
     return !place.isStoreShared().getAsBoolean();
   }
 
-  /** Whether a change of a topic on this node does not affect the other nodes. */
+  /** Whether changing a topic on this node leaves the other nodes unaffected. */
   boolean hasOwnTopics(Node node) {
     return haveOwnTopics() || !node.isHerald();
   }
 
-  /** Whether a node has not answered lately; while a page is open, it is asked now and then. */
-  boolean isSilent(Node node) {
+  /**
+   * Whether a node has recently failed to respond. It is retried periodically while a page is open.
+   */
+  boolean isUnresponsive(Node node) {
     Silence silence = silent.get(node.name());
     return silence != null && silence.isYoungerThan(SILENT_FOR.multipliedBy(2));
   }
 
-  /** Asks several nodes at the same time; the stage does not fail. */
+  /** Queries several nodes concurrently; the stage never fails. */
   <A> CompletionStage<Gathered<A>> gather(
-      Collection<Node> nodes, Function<Node, CompletionStage<A>> question) {
+      Collection<Node> nodes, Function<Node, CompletionStage<A>> call) {
     Map<Node, CompletableFuture<A>> asked = new LinkedHashMap<>();
     nodes.forEach(
-        node -> asked.put(node, CompletableFuture.completedFuture(node).thenCompose(question)));
+        node -> asked.put(node, CompletableFuture.completedFuture(node).thenCompose(call)));
     return all(asked.values())
         .handleAsync(
             (done, failure) -> {
@@ -418,25 +440,28 @@ final class Nodes {
     return failed.handle((done, failure) -> failure).join();
   }
 
-  /** GETs an endpoint of nsqd's API; a refusal fails the stage. */
-  CompletionStage<JsonNode> get(Node node, Visitor visitor, String target) {
-    return ask(node, visitor, "GET", target, SHORT_TIMEOUT)
+  /** GETs an nsqd API endpoint; an error response fails the stage. */
+  CompletionStage<JsonNode> get(Node node, ConsoleUser user, String target) {
+    return ask(node, user, "GET", target, SHORT_TIMEOUT)
         .thenApply(reply -> reply.orRefusal().json());
   }
 
-  /** The same from several nodes; the stage does not fail. */
-  CompletionStage<Gathered<JsonNode>> get(Collection<Node> nodes, Visitor visitor, String target) {
-    return gather(nodes, node -> get(node, visitor, target));
+  /** GETs an endpoint from several nodes; the stage never fails. */
+  CompletionStage<Gathered<JsonNode>> get(Collection<Node> nodes, ConsoleUser user, String target) {
+    return gather(nodes, node -> get(node, user, target));
   }
 
-  /** The first node's good answer; or else why there is none, above all nodes that are silent. */
-  CompletionStage<JsonNode> first(List<Node> of, Visitor visitor, String target) {
-    CompletionStage<JsonNode> answer = getNaming(of.get(0), visitor, target);
+  /**
+   * The first successful response. If there is none, fails, preferring to report unresponsive
+   * nodes.
+   */
+  CompletionStage<JsonNode> first(List<Node> of, ConsoleUser user, String target) {
+    CompletionStage<JsonNode> answer = getNaming(of.get(0), user, target);
     for (Node next : of.subList(1, of.size())) {
       answer =
           answer.exceptionallyCompose(
               refusal ->
-                  getNaming(next, visitor, target)
+                  getNaming(next, user, target)
                       .exceptionallyCompose(
                           other ->
                               CompletableFuture.failedStage(isSilence(other) ? other : refusal)));
@@ -444,9 +469,9 @@ final class Nodes {
     return answer;
   }
 
-  /** The same as {@link #get}; an error because the node is silent has its name. */
-  private CompletionStage<JsonNode> getNaming(Node node, Visitor visitor, String target) {
-    return get(node, visitor, target)
+  /** Like {@link #get}, but the error for an unresponsive node includes its name. */
+  private CompletionStage<JsonNode> getNaming(Node node, ConsoleUser user, String target) {
+    return get(node, user, target)
         .exceptionallyCompose(
             failure ->
                 CompletableFuture.failedStage(
@@ -455,12 +480,12 @@ final class Nodes {
                         : failure));
   }
 
-  /** The error if what is asked for can only be on a node that does not answer. */
+  /** The error for data that can only be on an unresponsive node. */
   static HttpError silent(Problem of) {
     return new HttpError(
         502,
         SILENT,
-        "node %s may have it, but does not answer: %s".formatted(of.node(), of.problem()));
+        "node %s may have it, but is not responding: %s".formatted(of.node(), of.problem()));
   }
 
   private static boolean isSilence(Throwable failure) {
@@ -468,29 +493,32 @@ final class Nodes {
   }
 
   CompletionStage<Reply> ask(
-      Node node, Visitor visitor, String method, String target, Duration timeout) {
-    return ask(node, visitor, method, target, new byte[0], timeout);
+      Node node, ConsoleUser user, String method, String target, Duration timeout) {
+    return ask(node, user, method, target, new byte[0], timeout);
   }
 
-  /** Sends a request in the visitor's name, if authorized; fails if there is no usable answer. */
+  /** Sends a request on the user's behalf, if authorized; fails if there is no usable response. */
   CompletionStage<Reply> ask(
-      Node node, Visitor visitor, String method, String target, byte[] body, Duration timeout) {
+      Node node, ConsoleUser user, String method, String target, byte[] body, Duration timeout) {
     if (node.isSelf()) {
-      return ask(place.own(), visitor.ask(method, target, body));
+      return ask(place.own(), user.ask(method, target, body));
     }
     String sent = ownShare(target);
     return place
         .forwarding()
         .forward(
             node,
-            visitor,
+            user,
             method,
             sent,
             body,
-            () -> askOther(node, visitor, method, sent, body, timeout));
+            () -> askOther(node, user, method, sent, body, timeout));
   }
 
-  /** The console adds the nodes' statistics up, so each must report only its own partitions. */
+  /**
+   * Restricts a statistics request to the node's own partitions, because the console sums the
+   * results of all nodes.
+   */
   private static String ownShare(String target) {
     String stats = OwnerStats.PATH + "?";
     return target.startsWith(stats) && target.contains("topic=")
@@ -498,17 +526,20 @@ final class Nodes {
         : target;
   }
 
-  /** Hands a request to endpoints of this node. */
+  /** Passes a request to this node's endpoints. */
   CompletionStage<Reply> ask(HttpSite site, HttpRequest request) {
-    return site.handle(request).thenCompose(answer -> read(AnswerMemory.of(request), answer));
+    return site.handle(request).thenCompose(answer -> read(ResponseMemory.of(request), answer));
   }
 
-  /** Refuses a streamed response, such as a backup, because it has no size limit. */
-  CompletionStage<Reply> read(AnswerMemory memory, akka.http.javadsl.model.HttpResponse answer) {
+  /**
+   * Reads a response. Rejects a streamed response, such as a backup, because it has no size
+   * limit.
+   */
+  CompletionStage<Reply> read(ResponseMemory memory, akka.http.javadsl.model.HttpResponse answer) {
     if (!(answer.entity() instanceof HttpEntity.Strict whole)) {
       answer.entity().getDataBytes().runWith(Sink.cancelled(), runtime.materializer());
       return CompletableFuture.failedStage(
-          HttpError.invalid("cluster: not supported by this endpoint; ask each node"));
+          HttpError.invalid("cluster: not supported by this endpoint; query each node separately"));
     }
     return CompletableFuture.supplyAsync(
         () -> new Reply(answer.status().intValue(), whole.getData().toArrayUnsafe(), memory),
@@ -516,19 +547,21 @@ final class Nodes {
   }
 
   private CompletionStage<Reply> askOther(
-      Node node, Visitor visitor, String method, String target, byte[] body, Duration timeout) {
+      Node node, ConsoleUser user, String method, String target, byte[] body, Duration timeout) {
     forgetIfMany();
     Silence silence = silent.get(node.name());
     if (silence != null && silence.isYoungerThan(SILENT_FOR) && timeout.equals(SHORT_TIMEOUT)) {
       return CompletableFuture.failedStage(silence.reason());
     }
     Duration limit =
-        isSilent(node) ? SHORT_TIMEOUT : timeout; // others should not wait a minute for it
-    String credentials = credentials(node, visitor);
-    return httpsPort(node, visitor, credentials, limit)
+        isUnresponsive(node)
+            ? SHORT_TIMEOUT
+            : timeout; // do not make the others wait a minute for it
+    String credentials = credentials(node, user);
+    return httpsPort(node, user, credentials, limit)
         .thenCompose(
             httpsPort ->
-                send(node, visitor, httpsPort, target, credentials, method, body, limit)
+                send(node, user, httpsPort, target, credentials, method, body, limit)
                     .thenCompose(
                         reply -> {
                           int wanted = httpsPort(reply);
@@ -536,32 +569,31 @@ final class Nodes {
                             return CompletableFuture.completedFuture(reply);
                           }
                           httpsPorts.put(node.name(), wanted);
-                          return send(
-                              node, visitor, wanted, target, credentials, method, body, limit);
+                          return send(node, user, wanted, target, credentials, method, body, limit);
                         }));
   }
 
   /**
-   * The visitor's credentials, for nodes of this cluster only. Anybody who reaches port 4160 can
+   * The user's credentials, sent only to nodes of this cluster. Anyone who can reach port 4160 can
    * register as an nsqd, and nsqds need no tokens.
    */
-  String credentials(Node node, Visitor visitor) {
-    return place.self().isPresent() && node.isHerald() ? visitor.credentials() : "";
+  String credentials(Node node, ConsoleUser user) {
+    return place.self().isPresent() && node.isHerald() ? user.credentials() : "";
   }
 
   /**
-   * The port where a node wants to be asked over HTTPS; 0 = it answers HTTP. If that is not known
-   * yet, it is found out before credentials cross the network in the clear; and a node is probed
-   * before a request that may take long, so that no visitor waits a minute for a node that is down.
+   * A node's HTTPS port, or 0 if it accepts plain HTTP. An unknown port is discovered first, so
+   * that credentials never cross the network in the clear by mistake. A node is also probed before
+   * a slow request, so that a user does not wait a minute for a node that is down.
    */
   private CompletionStage<Integer> httpsPort(
-      Node node, Visitor visitor, String credentials, Duration limit) {
+      Node node, ConsoleUser user, String credentials, Duration limit) {
     Integer known = httpsPorts.get(node.name());
     int port = known == null ? 0 : known;
     if (limit.equals(SHORT_TIMEOUT) && (known != null || credentials.isEmpty())) {
       return CompletableFuture.completedFuture(port);
     }
-    return send(node, visitor, port, "/ping", "", "GET", new byte[0], SHORT_TIMEOUT)
+    return send(node, user, port, "/ping", "", "GET", new byte[0], SHORT_TIMEOUT)
         .thenApply(
             reply -> {
               int wanted = port == 0 ? httpsPort(reply) : port;
@@ -576,7 +608,7 @@ final class Nodes {
 
   private CompletionStage<Reply> send(
       Node node,
-      Visitor visitor,
+      ConsoleUser user,
       int httpsPort,
       String target,
       String credentials,
@@ -597,12 +629,12 @@ final class Nodes {
               if (failure == null) {
                 silent.remove(node.name());
                 return new Reply(
-                    answer.statusCode(), answer.body(), accountFor(node, visitor.memory()));
+                    answer.statusCode(), answer.body(), accountFor(node, user.memory()));
               }
               if (HttpError.rootOf(failure) instanceof HttpError shortage) {
-                throw shortage; // which is not that node's fault
+                throw shortage; // not the remote node's fault
               }
-              httpsPorts.remove(node.name()); // it may have been started anew
+              httpsPorts.remove(node.name()); // it may have restarted
               HttpError reason = reason(HttpError.rootOf(failure), timeout);
               silent.put(node.name(), new Silence(System.nanoTime(), reason));
               throw reason;
@@ -610,27 +642,28 @@ final class Nodes {
             runtime.executor());
   }
 
-  private AnswerMemory accountFor(Node node, AnswerMemory memory) {
+  private ResponseMemory accountFor(Node node, ResponseMemory memory) {
     return node.isHerald() ? memory : memory.within(nsqdShare);
   }
 
-  /** Sends a request, and charges its answer to the budget while it arrives. */
+  /** Sends a request and charges the response to the budget as it arrives. */
   private CompletionStage<HttpResponse<byte[]>> receive(
       Node node, java.net.http.HttpRequest request) {
     HeapBudget budget = runtime.memory().budget();
-    AnswerMemory memory = accountFor(node, new AnswerMemory(budget));
-    long anyMax = AnswerMemory.bodyBytesMax(budget);
+    ResponseMemory memory = accountFor(node, new ResponseMemory(budget));
+    long anyMax = ResponseMemory.bodyBytesMax(budget);
     long bytesMax = node.isHerald() ? anyMax : Math.min(anyMax, nsqdShare.bytesMax() / 3);
     BoundedBody.Limit limit =
         bytes -> {
           BoundedBody.require(bytes, bytesMax);
-          memory.growTo(EXCHANGE_BYTES / 2 + 2 * bytes); // its parts, and then one array
+          memory.growTo(
+              EXCHANGE_BYTES / 2 + 2 * bytes); // the chunks, plus the array that they are copied to
         };
     return CompletableFuture.completedFuture(request)
         .thenCompose(
             built -> {
               memory.take(EXCHANGE_BYTES);
-              return WholeAnswer.to(client.get(), built, head -> new BoundedBody(limit));
+              return ResponseDeadline.to(client.get(), built, head -> new BoundedBody(limit));
             })
         .whenComplete((answer, failure) -> memory.close());
   }
@@ -657,7 +690,7 @@ final class Nodes {
   private static HttpError reason(Throwable failure, Duration timeout) {
     String text =
         failure instanceof HttpTimeoutException || failure instanceof TimeoutException
-            ? "no answer within " + timeout.toSeconds() + " s"
+            ? "no response within " + timeout.toSeconds() + " s"
             : failure instanceof ConnectException
                 ? "connection refused"
                 : "cannot be reached: " + failure.getMessage();

@@ -11,8 +11,8 @@ import akka.stream.javadsl.Source;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
 import io.herald.http.server.HttpRuntime;
 import io.herald.lookup.tcp.SocketName;
 import java.net.http.HttpClient;
@@ -25,13 +25,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Posts each change that the console has made to {@code --notification-http-endpoint}, one after
- * the other and in the background. Failures are logged and not retried.
+ * Posts each console change to {@code --notification-http-endpoint}, sequentially and in the
+ * background. Failures are logged and not retried.
  */
 final class Notifications {
   private static final Logger LOG = LoggerFactory.getLogger(Notifications.class);
 
-  /** Only reached if a user changes thousands of topics while the server is slow. */
+  /**
+   * The maximum number of queued notifications. It is reached only if a user changes thousands
+   * of topics while the server is slow.
+   */
   private static final int WAITING_MAX = 10_000;
 
   private static final int STATUS_OK_MAX = 299;
@@ -44,8 +47,8 @@ final class Notifications {
    * The JSON that nsqadmin posts.
    *
    * @param action {@code pause_channel}, {@code delete_topic} and so on
-   * @param timestamp in Unix seconds
-   * @param remoteIp address and port of the visitor
+   * @param timestamp the time of the change, in Unix seconds
+   * @param remoteIp the user's address and port
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
   record Change(
@@ -84,7 +87,7 @@ final class Notifications {
             (answer, failure) -> {
               if (failure != null || answer.statusCode() > STATUS_OK_MAX) {
                 LOG.warn(
-                    "cannot send the notification of {} {}: --notification-http-endpoint {}",
+                    "cannot send the notification for {} {}: --notification-http-endpoint {}",
                     change.action(),
                     change.topic(),
                     reason(answer, failure));
@@ -95,34 +98,38 @@ final class Notifications {
 
   private static String reason(HttpResponse<?> answer, Throwable failure) {
     return failure == null
-        ? "answers " + answer.statusCode()
-        : "does not answer: " + HttpError.rootOf(failure);
+        ? "returned status " + answer.statusCode()
+        : "is not responding: " + HttpError.rootOf(failure);
   }
 
   /**
-   * Queues the notification of a change; returns at once.
+   * Queues the notification for a change and returns immediately.
    *
-   * @param path of the node's endpoint that has made it, such as {@code channel/pause}
+   * @param path the node endpoint that applied the change, such as {@code channel/pause}
    */
-  void send(Visitor visitor, String path, String topic, String channel, String node) {
+  void send(ConsoleUser visitor, String path, String topic, String channel, String node) {
     queue.ifPresent(
         open -> {
           Change change = change(visitor, action(path), topic, channel, node);
           if (open.offer(change) != QueueOfferResult.enqueued()) {
             LOG.warn(
-                "dropped the notification of {} {}: too many are waiting", change.action(), topic);
+                "dropped the notification for {} {}: the queue is full", change.action(), topic);
           }
         });
   }
 
-  /** nsqadmin's word for {@code channel/pause} is {@code pause_channel}. */
+  /**
+   * Converts a path to the nsqadmin action name: {@code channel/pause} becomes {@code
+   * pause_channel}.
+   */
   static String action(String path) {
     return path.equals("topic/tombstone")
         ? "tombstone_topic_producer"
         : path.replaceFirst("^(topic|channel)/(\\w+)$", "$2_$1").replace('/', '_');
   }
 
-  private Change change(Visitor visitor, String action, String topic, String channel, String at) {
+  private Change change(
+      ConsoleUser visitor, String action, String topic, String channel, String at) {
     HttpRequest request = visitor.request();
     String known = visitor.caller().name();
     return new Change(

@@ -11,28 +11,28 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.Count;
 import io.herald.config.AddressRange;
 import io.herald.config.Endpoint;
+import io.herald.console.CounterPoller.Observation;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
-import io.herald.console.NsqadminAnswers.Channel;
-import io.herald.console.NsqadminAnswers.ChannelStats;
-import io.herald.console.NsqadminAnswers.Counter;
-import io.herald.console.NsqadminAnswers.Counters;
-import io.herald.console.NsqadminAnswers.Done;
-import io.herald.console.NsqadminAnswers.InactiveTopics;
-import io.herald.console.NsqadminAnswers.ListedNode;
-import io.herald.console.NsqadminAnswers.ListedTopic;
-import io.herald.console.NsqadminAnswers.NodeList;
-import io.herald.console.NsqadminAnswers.NodeTopics;
-import io.herald.console.NsqadminAnswers.Topic;
-import io.herald.console.NsqadminAnswers.TopicStats;
-import io.herald.console.NsqadminAnswers.Topics;
-import io.herald.console.Watch.Observation;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.console.NsqadminResponses.Channel;
+import io.herald.console.NsqadminResponses.ChannelStats;
+import io.herald.console.NsqadminResponses.Counter;
+import io.herald.console.NsqadminResponses.Counters;
+import io.herald.console.NsqadminResponses.Done;
+import io.herald.console.NsqadminResponses.InactiveTopics;
+import io.herald.console.NsqadminResponses.ListedNode;
+import io.herald.console.NsqadminResponses.ListedTopic;
+import io.herald.console.NsqadminResponses.NodeList;
+import io.herald.console.NsqadminResponses.NodeTopics;
+import io.herald.console.NsqadminResponses.Topic;
+import io.herald.console.NsqadminResponses.TopicStats;
+import io.herald.console.NsqadminResponses.Topics;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.Responses;
 import io.herald.http.route.QueryParameters;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
@@ -62,15 +62,15 @@ import java.util.stream.Stream;
  * GET, PUT /config/OPTION
  * </pre>
  *
- * <p>If some nodes do not answer, the message is a warning; if none does, the status is 502.
+ * <p>If some nodes do not respond, the message is a warning; if none does, the status is 502.
  *
- * @param place has the settings of this node, and knows all others
+ * @param place provides this node's settings and the other nodes
  * @param configFrom the addresses that may read and change settings; empty = all
  */
 record NsqadminApi(
     Nodes nodes,
     Nodes.Place place,
-    Watch watch,
+    CounterPoller watch,
     Changes changes,
     AdminUsers users,
     Notifications notifications,
@@ -85,37 +85,37 @@ record NsqadminApi(
   private static final String LOOKUPDS = "nsqlookupd_http_addresses";
 
   /**
-   * Answers a request with a record.
+   * Handles a request and returns a record.
    *
-   * @param path below {@code /api/}
+   * @param path relative to {@code /api/}
    */
-  CompletionStage<?> answer(Visitor visitor, String path, QueryParameters query, byte[] body) {
+  CompletionStage<?> answer(ConsoleUser user, String path, QueryParameters query, byte[] body) {
     String[] parts = path.replaceAll("/+$", "").split("/", -1);
     String first = parts.length > 1 ? Paths.decode(parts[1]) : "";
     String second = parts.length > 2 ? Paths.decode(parts[2]) : "";
-    String method = visitor.request().method().value();
+    String method = user.request().method().value();
     boolean isRead = method.equals("GET") || method.equals("HEAD");
     String route = (isRead ? "GET " : method + " ") + parts[0] + "/*".repeat(parts.length - 1);
     if (isRead) {
-      visitor.requireRead();
+      user.requireRead();
     } else {
-      users.require(visitor.request());
+      users.require(user.request());
     }
     return switch (route) {
-      case "GET topics" -> completedFuture(topics(visitor, query));
-      case "GET topics/*" -> topic(visitor, first);
-      case "GET topics/*/*" -> channel(visitor, first, second);
-      case "GET nodes" -> completedFuture(new NodeList(listed(visitor), warning(silentLookups())));
-      case "GET nodes/*" -> node(visitor, first);
-      case "GET counter" -> counters(visitor);
+      case "GET topics" -> completedFuture(topics(user, query));
+      case "GET topics/*" -> topic(user, first);
+      case "GET topics/*/*" -> channel(user, first, second);
+      case "GET nodes" -> completedFuture(new NodeList(listed(user), warning(silentLookups())));
+      case "GET nodes/*" -> node(user, first);
+      case "GET counter" -> counters(user);
       case "GET graphite" -> {
-        visitor.requireReadAll(); // the target can name any topic
+        user.requireReadAll(); // the target can reference any topic
         yield graphite.rate(query);
       }
-      case "POST topics" -> create(visitor, read(visitor, body));
-      case "POST topics/*", "POST topics/*/*" -> act(visitor, first, second, read(visitor, body));
-      case "DELETE topics/*", "DELETE topics/*/*" -> delete(visitor, first, second);
-      case "DELETE nodes/*" -> tombstone(visitor, first, read(visitor, body));
+      case "POST topics" -> create(user, read(user, body));
+      case "POST topics/*", "POST topics/*/*" -> act(user, first, second, read(user, body));
+      case "DELETE topics/*", "DELETE topics/*/*" -> delete(user, first, second);
+      case "DELETE nodes/*" -> tombstone(user, first, read(user, body));
       default ->
           throw route.matches("\\w+ (topics(/\\*){0,2}|nodes(/\\*)?|counter|graphite)")
               ? new HttpError(405, "METHOD_NOT_ALLOWED")
@@ -123,27 +123,27 @@ record NsqadminApi(
     };
   }
 
-  private Record topics(Visitor visitor, QueryParameters query) {
+  private Record topics(ConsoleUser user, QueryParameters query) {
     List<Problem> silentLookups = silentLookups();
-    List<String> topics = place.directory().topics().stream().filter(visitor::maySee).toList();
+    List<String> topics = place.directory().topics().stream().filter(user::maySee).toList();
     if (!query.find("inactive").orElse("").equals("true")) {
-      return new Topics(NsqadminAnswers.orNull(topics), warning(silentLookups));
+      return new Topics(NsqadminResponses.orNull(topics), warning(silentLookups));
     }
     Map<String, List<String>> inactive = new TreeMap<>();
     topics.stream()
         .filter(topic -> nodes.holders(topic).isEmpty())
         .forEach(
             topic ->
-                inactive.put(topic, NsqadminAnswers.orNull(place.directory().channels(topic))));
+                inactive.put(topic, NsqadminResponses.orNull(place.directory().channels(topic))));
     return new InactiveTopics(inactive, warning(silentLookups));
   }
 
-  /** The nsqlookupds that do not answer a console on its own; fails if it knows of no node. */
+  /** The nsqlookupds that are not responding to a standalone console; fails if no node is known. */
   private List<Problem> silentLookups() {
     List<Problem> problems =
         place.directory() instanceof Upstream upstream ? upstream.problems() : List.of();
     if (place.directory().nodes().isEmpty() && !problems.isEmpty()) {
-      throw new HttpError(502, UPSTREAM + "no node answers" + list(": ", problems));
+      throw new HttpError(502, UPSTREAM + "no node is responding" + list(": ", problems));
     }
     return problems;
   }
@@ -151,23 +151,23 @@ record NsqadminApi(
   /** The nodes that have a topic, by name; 502 for an unknown topic, as in nsqadmin. */
   private Set<String> known(String topic) {
     if (place.directory().lookup(topic).isEmpty()) {
-      var unused = silentLookups(); // fails with the better reason if no nsqlookupd answers
+      var unused = silentLookups(); // fails with a more specific error if no nsqlookupd responds
       throw new HttpError(502, UPSTREAM + "TOPIC_NOT_FOUND");
     }
     return nodes.holders(topic);
   }
 
-  private CompletionStage<Topic> topic(Visitor visitor, String topic) {
-    requireSight(visitor, topic);
+  private CompletionStage<Topic> topic(ConsoleUser user, String topic) {
+    requireSight(user, topic);
     String query = "&include_clients=false&topic=" + Paths.encode(topic);
-    return stats(visitor, known(topic), query)
+    return stats(user, known(topic), query)
         .thenApply(all -> new Topic(TopicStats.sum(topic, all(all)), warning(all.problems())));
   }
 
-  private CompletionStage<Channel> channel(Visitor visitor, String topic, String channel) {
-    requireSight(visitor, topic);
+  private CompletionStage<Channel> channel(ConsoleUser user, String topic, String channel) {
+    requireSight(user, topic);
     String query = "&topic=" + Paths.encode(topic) + "&channel=" + Paths.encode(channel);
-    return stats(visitor, known(topic), query)
+    return stats(user, known(topic), query)
         .thenApply(
             all -> {
               List<ChannelStats> parts =
@@ -177,18 +177,18 @@ record NsqadminApi(
             });
   }
 
-  private static void requireSight(Visitor visitor, String topic) {
-    if (!visitor.maySee(topic)) {
+  private static void requireSight(ConsoleUser user, String topic) {
+    if (!user.maySee(topic)) {
       throw new HttpError(403, "FORBIDDEN");
     }
   }
 
-  /** What some nodes answer to {@code /stats}; fails if none does. */
+  /** The {@code /stats} of the given nodes; fails if none responds. */
   private CompletionStage<Gathered<List<TopicStats>>> stats(
-      Visitor visitor, Set<String> names, String query) {
+      ConsoleUser user, Set<String> names, String query) {
     Map<String, String> hosts =
         place.directory().nodes().stream()
-            .map(LookupRegistry.NodeAnswer::producer)
+            .map(LookupRegistry.NodeResponse::producer)
             .collect(Collectors.toMap(Nodes::name, ProducerInfo::hostname, (one, same) -> one));
     List<Node> asked = nodes.all().stream().filter(node -> names.contains(node.name())).toList();
     return nodes
@@ -196,10 +196,10 @@ record NsqadminApi(
             asked,
             node ->
                 nodes
-                    .get(node, visitor, "/stats?format=json&include_mem=false" + query)
+                    .get(node, user, "/stats?format=json&include_mem=false" + query)
                     .thenApply(
                         stats ->
-                            NsqadminAnswers.topics(
+                            NsqadminResponses.topics(
                                 stats,
                                 node.name(),
                                 hosts.getOrDefault(node.name(), node.host()),
@@ -209,7 +209,8 @@ record NsqadminApi(
 
   private static <A> Gathered<A> orUpstreamError(Gathered<A> gathered) {
     if (gathered.answers().isEmpty()) {
-      throw new HttpError(502, UPSTREAM + "no node answers" + list(": ", gathered.problems()));
+      throw new HttpError(
+          502, UPSTREAM + "no node is responding" + list(": ", gathered.problems()));
     }
     return gathered;
   }
@@ -230,10 +231,10 @@ record NsqadminApi(
             .collect(Collectors.joining("; ", prefix, ""));
   }
 
-  private List<ListedNode> listed(Visitor visitor) {
-    var unused = silentLookups(); // fails if no nsqlookupd answers
+  private List<ListedNode> listed(ConsoleUser user) {
+    var unused = silentLookups(); // fails if no nsqlookupd responds
     String self = lookupAddresses().stream().findFirst().orElse("");
-    List<LookupRegistry.NodeAnswer> listed = place.directory().nodes();
+    List<LookupRegistry.NodeResponse> listed = place.directory().nodes();
     Version newest =
         listed.stream()
             .map(each -> version(each.producer().version()))
@@ -251,9 +252,9 @@ record NsqadminApi(
                   nsqd.tcpPort(),
                   nsqd.httpPort(),
                   nsqd.version(),
-                  NsqadminAnswers.orNull(
+                  NsqadminResponses.orNull(
                       IntStream.range(0, node.topics().size())
-                          .filter(i -> visitor.maySee(node.topics().get(i)))
+                          .filter(i -> user.maySee(node.topics().get(i)))
                           .mapToObj(
                               i -> new ListedTopic(node.topics().get(i), node.tombstones().get(i)))
                           .toList()),
@@ -271,26 +272,26 @@ record NsqadminApi(
     }
   }
 
-  private CompletionStage<NodeTopics> node(Visitor visitor, String name) {
-    visitor.requireReadAll();
+  private CompletionStage<NodeTopics> node(ConsoleUser user, String name) {
+    user.requireReadAll();
     nodes.named(name);
-    return stats(visitor, Set.of(name), "").thenApply(all -> NodeTopics.of(name, all(all)));
+    return stats(user, Set.of(name), "").thenApply(all -> NodeTopics.of(name, all(all)));
   }
 
-  private CompletionStage<Counters> counters(Visitor visitor) {
+  private CompletionStage<Counters> counters(ConsoleUser user) {
     return watch
-        .observe(visitor)
+        .observe(user)
         .thenApply(NsqadminApi::orUpstreamError)
-        .thenApply(all -> new Counters(counters(all, visitor), warning(all.problems())));
+        .thenApply(all -> new Counters(counters(all, user), warning(all.problems())));
   }
 
-  private static Map<String, Counter> counters(Gathered<Observation> all, Visitor visitor) {
+  private static Map<String, Counter> counters(Gathered<Observation> all, ConsoleUser user) {
     Map<String, Counter> counters = new TreeMap<>();
     for (Map.Entry<Node, Observation> seen : all.answers().entrySet()) {
-      for (NodeFigures.TopicFigures topic : seen.getValue().now().topics()) {
-        if (visitor.maySee(topic.topicName())) {
-          visitor.memory().take(COUNTER_BYTES * topic.channels().size());
-          for (NodeFigures.ChannelFigures channel : topic.channels()) {
+      for (NodeCounters.TopicCounters topic : seen.getValue().now().topics()) {
+        if (user.maySee(topic.topicName())) {
+          user.memory().take(COUNTER_BYTES * topic.channels().size());
+          for (NodeCounters.ChannelCounters channel : topic.channels()) {
             long messages = channel.counts().value(Count.MESSAGES);
             var counter =
                 new Counter(
@@ -303,30 +304,30 @@ record NsqadminApi(
     return counters;
   }
 
-  private static JsonNode read(Visitor visitor, byte[] body) {
-    visitor.memory().take(AnswerMemory.treeBytes(body));
+  private static JsonNode read(ConsoleUser user, byte[] body) {
+    user.memory().take(ResponseMemory.treeBytes(body));
     try {
       JsonNode json = HeraldJson.MAPPER.readTree(body);
       if (json.isObject()) {
         return json;
       }
     } catch (IOException broken) {
-      // refused below, like any other body that is no object
+      // rejected below, like any other body that is not an object
     }
     throw new HttpError(400, "INVALID_BODY");
   }
 
   /** Creates a topic on one node, and a channel on all nodes that have the topic. */
-  private CompletionStage<Done> create(Visitor visitor, JsonNode body) {
+  private CompletionStage<Done> create(ConsoleUser user, JsonNode body) {
     String topic = validTopic(body);
     String channel = body.path("channel").asText("");
     if (!channel.isEmpty() && !ChannelName.isValid(channel)) {
       throw new HttpError(400, "INVALID_CHANNEL");
     }
-    CompletionStage<Done> created = change(visitor, "topic/create", topic, "");
+    CompletionStage<Done> created = change(user, "topic/create", topic, "");
     return channel.isEmpty()
         ? created
-        : created.thenCompose(done -> change(visitor, "channel/create", topic, channel));
+        : created.thenCompose(done -> change(user, "channel/create", topic, channel));
   }
 
   private static String validTopic(JsonNode body) {
@@ -337,41 +338,45 @@ record NsqadminApi(
     return topic;
   }
 
-  private CompletionStage<Done> act(Visitor visitor, String topic, String channel, JsonNode body) {
+  private CompletionStage<Done> act(ConsoleUser user, String topic, String channel, JsonNode body) {
     String action = body.path("action").asText("");
     if (!ACTIONS.contains(action)) {
       throw new HttpError(400, "INVALID_ACTION");
     }
-    requireKnown(visitor, topic);
-    return change(visitor, (channel.isEmpty() ? "topic/" : "channel/") + action, topic, channel);
+    requireKnown(user, topic);
+    return change(user, (channel.isEmpty() ? "topic/" : "channel/") + action, topic, channel);
   }
 
-  private CompletionStage<Done> delete(Visitor visitor, String topic, String channel) {
-    requireKnown(visitor, topic);
-    return change(visitor, channel.isEmpty() ? "topic/delete" : "channel/delete", topic, channel);
+  private CompletionStage<Done> delete(ConsoleUser user, String topic, String channel) {
+    requireKnown(user, topic);
+    return change(user, channel.isEmpty() ? "topic/delete" : "channel/delete", topic, channel);
   }
 
-  /** Others do not learn whether the topic exists: the route refuses and audits their change. */
-  private void requireKnown(Visitor visitor, String topic) {
-    if (visitor.maySee(topic)) {
+  /**
+   * Checks that the topic exists. Does not reveal to unauthorized users whether the topic
+   * exists; the route rejects and audits their change.
+   */
+  private void requireKnown(ConsoleUser user, String topic) {
+    if (user.maySee(topic)) {
       known(topic);
     }
   }
 
   /**
-   * Makes a change on all nodes that it concerns. If none of them has the topic or channel, it is a
-   * warning only, or nothing if the topic is just a name that is left over.
+   * Applies a change on all affected nodes. If none has the topic or channel, the result is only a
+   * warning, or no warning if the topic is just a leftover name.
    */
-  private CompletionStage<Done> change(Visitor visitor, String path, String topic, String channel) {
+  private CompletionStage<Done> change(
+      ConsoleUser user, String path, String topic, String channel) {
     boolean isInactive = nodes.holders(topic).isEmpty();
-    return make(visitor, path, topic, channel.isEmpty() ? "" : "&channel=" + Paths.encode(channel))
+    return make(user, path, topic, channel.isEmpty() ? "" : "&channel=" + Paths.encode(channel))
         .handle(
             (outcome, failure) -> {
               HttpError error = failure == null ? null : HttpError.of(failure);
               if (error != null && error.status() != 404) {
                 throw upstream(error);
               }
-              notifications.send(visitor, path, topic, channel, "");
+              notifications.send(user, path, topic, channel, "");
               if (error == null) {
                 return new Done(warning(outcome.problems()));
               }
@@ -380,11 +385,11 @@ record NsqadminApi(
   }
 
   private CompletionStage<Changes.Outcome> make(
-      Visitor visitor, String path, String topic, String more) {
+      ConsoleUser user, String path, String topic, String more) {
     String query = "topic=" + Paths.encode(topic) + more;
-    HttpRequest request = visitor.request().withUri(Uri.create("/" + path + "?" + query));
+    HttpRequest request = user.request().withUri(Uri.create("/" + path + "?" + query));
     return changes.make(
-        new Visitor(request, visitor.caller()),
+        new ConsoleUser(request, user.caller()),
         "POST",
         path,
         QueryParameters.parse(query),
@@ -401,49 +406,49 @@ record NsqadminApi(
    * Hides a node from consumers of a topic, and then removes the topic there, unless that would
    * remove it from all nodes.
    */
-  private CompletionStage<Done> tombstone(Visitor visitor, String name, JsonNode body) {
+  private CompletionStage<Done> tombstone(ConsoleUser user, String name, JsonNode body) {
     String topic = validTopic(body);
     Node node = nodes.named(name);
     List<Node> owners = nodes.hasOwnTopics(node) ? List.of(node) : List.of();
     String delete = "/topic/delete?topic=" + Paths.encode(topic);
-    return make(visitor, "topic/tombstone", topic, "&node=" + Paths.encode(name))
+    return make(user, "topic/tombstone", topic, "&node=" + Paths.encode(name))
         .thenCompose(
             done ->
                 nodes.gather(
                     owners,
                     owner ->
                         nodes
-                            .ask(owner, visitor, "POST", delete, Nodes.LONG_TIMEOUT)
+                            .ask(owner, user, "POST", delete, Nodes.LONG_TIMEOUT)
                             .thenApply(Nodes.Reply::orRefusal)))
         .handle(
             (deleted, failure) -> {
               if (failure != null) {
                 throw upstream(HttpError.of(failure));
               }
-              notifications.send(visitor, "topic/tombstone", topic, "", name);
+              notifications.send(user, "topic/tombstone", topic, "", name);
               return new Done(warning(deleted.problems()));
             });
   }
 
   /**
-   * {@code /config/OPTION}: the settings of this node, for the addresses of {@code
+   * {@code /config/OPTION}: the settings of this node, restricted to the addresses in {@code
    * --allow-config-from-cidr}, because nsqadmin does not authenticate callers here.
    */
-  CompletionStage<HttpResponse> config(Visitor visitor, String option, byte[] value) {
+  CompletionStage<HttpResponse> config(ConsoleUser user, String option, byte[] value) {
     boolean isNear =
         configFrom.isEmpty()
-            || visitor
-                .request()
+            || user.request()
                 .getAttribute(AttributeKeys.remoteAddress)
                 .flatMap(RemoteAddress::getAddress)
                 .filter(AddressRange.parse(configFrom)::contains)
                 .isPresent();
     if (!isNear) {
-      throw new HttpError(403, "FORBIDDEN", "only from --allow-config-from-cidr");
+      throw new HttpError(
+          403, "FORBIDDEN", "allowed only from addresses in --allow-config-from-cidr");
     }
-    String method = visitor.request().method().value();
+    String method = user.request().method().value();
     if (method.equals("PUT")) {
-      users.require(visitor.request());
+      users.require(user.request());
       requireValid(option, value);
     }
     if (method.equals("PUT")
@@ -452,13 +457,13 @@ record NsqadminApi(
       upstream.moveTo(addresses(value));
     }
     return option.equals(LOOKUPDS)
-        ? completedFuture(Answer.json(lookupAddresses()))
-        : place.own().handle(visitor.ask(method, "/config/" + Paths.encode(option), value));
+        ? completedFuture(Responses.json(lookupAddresses()))
+        : place.own().handle(user.ask(method, "/config/" + Paths.encode(option), value));
   }
 
   /**
-   * Refuses what nsqadmin refuses. The console of a node accepts new addresses of nsqlookupds for
-   * the scripts that set them, but the answer shows that there are only the nodes' own.
+   * Rejects the values that nsqadmin rejects. A node's console accepts new nsqlookupd addresses so
+   * that scripts keep working, but its response lists only the nodes' own addresses.
    */
   private static void requireValid(String option, byte[] value) {
     if (value.length == 0) {
@@ -482,17 +487,17 @@ record NsqadminApi(
   }
 
   /**
-   * Where the nodes answer lookups, this one first; for a console on its own, the servers that it
-   * asks.
+   * The nodes' lookup addresses, this node first; for a standalone console, the servers that it
+   * queries.
    */
   private List<String> lookupAddresses() {
     if (place.directory() instanceof Upstream upstream) {
       return upstream.lookupds();
     }
-    ClusterAnswer all = place.cluster().get();
+    ClusterResponse all = place.cluster().get();
     return all.members().stream()
-        .sorted(Comparator.comparing((MemberAnswer node) -> !node.address().equals(all.self())))
-        .map(MemberAnswer::lookupHttpAddress)
+        .sorted(Comparator.comparing((MemberResponse node) -> !node.address().equals(all.self())))
+        .map(MemberResponse::lookupHttpAddress)
         .filter(address -> !address.isEmpty())
         .toList();
   }

@@ -9,14 +9,14 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Reply;
-import io.herald.http.answer.Answer;
+import io.herald.http.response.Responses;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Answers {@code /stats?topic=T} on a node that serves the topic but runs none of its partitions,
+ * Handles {@code /stats?topic=T} on a node that serves the topic but runs none of its partitions,
  * with one entry from each node that does. Without {@code topic}, or with {@code local=true}, a
  * node reports only its own partitions, so that sums over all nodes count each partition once.
  */
@@ -31,29 +31,29 @@ final class OwnerStats {
   private OwnerStats() {}
 
   /**
-   * Adds the owners' statistics to this node's answer. Fails with 502 if no owner answers, because
-   * a missing topic would look deleted.
+   * Adds the owners' statistics to this node's response. Fails with 502 if no owner responds,
+   * because a missing topic would look deleted.
    */
-  static CompletionStage<HttpResponse> add(Nodes nodes, Visitor visitor, Reply own) {
-    Set<String> owners = nodes.holders(visitor.query().find("topic").orElseThrow());
+  static CompletionStage<HttpResponse> add(Nodes nodes, ConsoleUser user, Reply own) {
+    Set<String> owners = nodes.holders(user.query().find("topic").orElseThrow());
     List<Node> asked = // the registry may not list a new topic yet
         nodes.heralds().stream()
             .filter(node -> !node.isSelf() && (owners.isEmpty() || owners.contains(node.name())))
             .toList();
-    String target = PATH + "?" + visitor.rawQuery();
+    String target = PATH + "?" + user.rawQuery();
     return nodes
         .gather(
             asked,
             node ->
                 nodes
-                    .ask(node, visitor, "GET", target, Nodes.SHORT_TIMEOUT)
+                    .ask(node, user, "GET", target, Nodes.SHORT_TIMEOUT)
                     .thenApply(Reply::orRefusal))
         .thenApply(
             gathered -> {
               if (!owners.isEmpty() && gathered.answers().isEmpty() && !asked.isEmpty()) {
-                return Answer.problem(Nodes.silent(gathered.problems().get(0)));
+                return Responses.problem(Nodes.silent(gathered.problems().get(0)));
               }
-              return visitor.query().find("format").orElse("").equals("json")
+              return user.query().find("format").orElse("").equals("json")
                   ? json((ObjectNode) own.json(), gathered)
                   : text(new String(own.body(), UTF_8), gathered);
             });
@@ -67,7 +67,7 @@ final class OwnerStats {
         topics.forEach(topic -> all.add(owner.getKey().mark(topic)));
       }
     }
-    return Answer.json(own);
+    return Responses.json(own);
   }
 
   private static HttpResponse text(String own, Gathered<Reply> owners) {
@@ -78,6 +78,6 @@ final class OwnerStats {
         topics.append(text, text.indexOf(TOPICS) + TOPICS.length(), text.lastIndexOf(PRODUCERS));
       }
     }
-    return Answer.text(topics.isEmpty() ? own : own.replace(NO_TOPICS, TOPICS + topics));
+    return Responses.text(topics.isEmpty() ? own : own.replace(NO_TOPICS, TOPICS + topics));
   }
 }

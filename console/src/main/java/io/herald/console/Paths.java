@@ -17,12 +17,12 @@ final class Paths {
     return URLDecoder.decode(segment.replace("+", "%2B"), UTF_8);
   }
 
-  /** The page of a topic, below the console's root; likewise the next two. */
+  /** The path of a topic's page, relative to the console's root. */
   static String topic(String name) {
     return "topics/" + encode(name);
   }
 
-  static String channel(ClusterFigures.ChannelRow row) {
+  static String channel(ClusterCounters.ChannelRow row) {
     return topic(row.topic()) + "/" + encode(row.channel());
   }
 

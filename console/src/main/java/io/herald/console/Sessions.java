@@ -13,15 +13,18 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * The console's login sessions. A browser has only the random name of its session, in a cookie that
- * no script can read. The token stays here until the user logs out, is idle or logged in for too
- * long, or has too many other sessions. A restart of the node ends all sessions. Thread-safe.
+ * The console's login sessions. A browser holds only a random session ID, in a cookie that scripts
+ * cannot read. The token is stored here until the user logs out, the session times out, or the user
+ * opens too many other sessions. Restarting the node ends all sessions. Thread-safe.
  */
 final class Sessions {
-  /** Logins with the same token; the next one ends the one that was not used for longest. */
+  /** The maximum number of sessions per token; a new login evicts the least recently used one. */
   static final int LOGINS_MAX = 100;
 
-  /** By the hash of the name, so that the duration of a lookup reveals nothing about the name. */
+  /**
+   * The sessions, keyed by the hash of the session ID so that lookup timing reveals nothing
+   * about the ID.
+   */
   private final Map<String, Session> byHash = new LinkedHashMap<>();
 
   private final LongSupplier nanoTime;
@@ -43,7 +46,7 @@ final class Sessions {
         "; Path=" + settings.root() + "; HttpOnly; SameSite=Strict" + (isSecure ? "; Secure" : "");
   }
 
-  /** Begins a session with a valid token. Returns the header that gives it to the browser. */
+  /** Starts a session for a valid token. Returns the header that sets its cookie. */
   synchronized HttpHeader begin(String token) {
     byHash.values().removeIf(this::hasExpired);
     List<String> others =
@@ -60,7 +63,7 @@ final class Sessions {
     return RawHeader.create("Set-Cookie", cookie + "=" + name + attributes);
   }
 
-  /** The token with which the sender of a request has logged in. */
+  /** The token that the request's sender logged in with. */
   synchronized Optional<String> token(HttpRequest request) {
     return hash(request)
         .flatMap(
@@ -69,7 +72,7 @@ final class Sessions {
               if (session == null || hasExpired(session)) {
                 return Optional.empty();
               }
-              long now = nanoTime.getAsLong(); // and it becomes the last one that has been used
+              long now = nanoTime.getAsLong(); // the session also becomes the most recently used
               byHash.put(hash, new Session(session.token(), session.begunNanos(), now));
               return Optional.of(session.token());
             });

@@ -8,14 +8,14 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.config.Endpoint;
 import io.herald.config.UpstreamSettings;
 import io.herald.console.Nodes.Problem;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
-import io.herald.lookup.registry.LookupRegistry.NodeAnswer;
-import io.herald.lookup.registry.LookupRegistry.TopicAnswer;
+import io.herald.lookup.registry.LookupRegistry.NodeResponse;
+import io.herald.lookup.registry.LookupRegistry.TopicResponse;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
@@ -41,22 +41,22 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The directory of a standalone console: what nsqlookupds, or nsqds themselves, report. Changes of
- * the directory go to all nsqlookupds.
+ * The directory of a standalone console, built from what nsqlookupds or the nsqds themselves
+ * report. Directory changes are sent to all nsqlookupds.
  */
 final class Upstream implements Directory, HttpSite {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * Timeout of the probe for Herald: its nodes answer at once, and the others must not delay a
-   * page.
+   * Timeout for the probe that detects Herald. Herald nodes respond immediately, and other servers
+   * must not delay a page.
    */
   private static final Duration GREETING = Duration.ofSeconds(1);
 
   private final UpstreamSettings settings;
   private final Supplier<HttpClient> client;
   private final Executor executor;
-  private final Map<String, Boolean> heralds = new ConcurrentHashMap<>(); // by the node's name
+  private final Map<String, Boolean> heralds = new ConcurrentHashMap<>(); // by node name
   private volatile List<Endpoint> lookupds;
   private volatile Known newest = new Known(new TreeMap<>(), new TreeSet<>(), List.of(), List.of());
   private CompletionStage<Known> asked = CompletableFuture.completedFuture(newest);
@@ -65,16 +65,16 @@ final class Upstream implements Directory, HttpSite {
   /**
    * A snapshot of the directory.
    *
-   * @param nodes by name
-   * @param silent the servers that did not answer, listed as nodes so that views report them. Their
-   *     earlier answers remain in the snapshot
-   * @param clusters of Herald's nodes among the nsqlookupds
+   * @param nodes the nodes by name
+   * @param silent the servers that did not respond, listed as nodes so that views report them.
+   * Their earlier responses remain in the snapshot
+   * @param clusters the clusters of the nsqlookupds that are Herald nodes
    */
   private record Known(
-      NavigableMap<String, NodeAnswer> nodes,
+      NavigableMap<String, NodeResponse> nodes,
       NavigableSet<String> topics,
       List<ProducerInfo> silent,
-      List<ClusterAnswer> clusters) {}
+      List<ClusterResponse> clusters) {}
 
   Upstream(UpstreamSettings settings, Supplier<HttpClient> client, Executor executor) {
     this.settings = settings;
@@ -83,7 +83,7 @@ final class Upstream implements Directory, HttpSite {
     this.lookupds = settings.upstreamLookupds();
   }
 
-  /** Asks again if the last answers are a second old; the stage does not fail. */
+  /** Queries the servers again if the last responses are a second old; the stage never fails. */
   synchronized CompletionStage<?> refresh() {
     if (System.nanoTime() - askedNanos >= FRESH_NANOS) {
       askedNanos = System.nanoTime();
@@ -92,15 +92,15 @@ final class Upstream implements Directory, HttpSite {
     return asked;
   }
 
-  /** Makes the next {@link #refresh} ask again, so that it sees recent changes. */
+  /** Forces the next {@link #refresh} to query the servers, so that it sees recent changes. */
   synchronized void expire() {
     askedNanos = System.nanoTime() - FRESH_NANOS;
   }
 
-  /** The servers that did not answer. */
+  /** The servers that did not respond. */
   List<Problem> problems() {
     return newest.silent.stream()
-        .map(each -> new Problem(Nodes.name(each), "it does not answer"))
+        .map(each -> new Problem(Nodes.name(each), "it is not responding"))
         .toList();
   }
 
@@ -116,10 +116,10 @@ final class Upstream implements Directory, HttpSite {
 
   private CompletionStage<Known> ask() {
     Known known = new Known(new TreeMap<>(), new TreeSet<>(), new ArrayList<>(), new ArrayList<>());
-    List<CompletionStage<?>> questions = new ArrayList<>();
-    lookupds.forEach(lookupd -> questions.add(askLookupd(lookupd, known)));
-    settings.upstreamNsqds().forEach(nsqd -> questions.add(askNsqd(nsqd, known)));
-    return Nodes.all(questions)
+    List<CompletionStage<?>> requests = new ArrayList<>();
+    lookupds.forEach(lookupd -> requests.add(askLookupd(lookupd, known)));
+    settings.upstreamNsqds().forEach(nsqd -> requests.add(askNsqd(nsqd, known)));
+    return Nodes.all(requests)
         .thenCompose(done -> Nodes.all(known.nodes.keySet().stream().map(this::greet).toList()))
         .thenApply(done -> known.silent.isEmpty() ? known : withFormer(known));
   }
@@ -142,20 +142,22 @@ final class Upstream implements Directory, HttpSite {
         .exceptionally(silence -> addSilent(known, nsqd));
   }
 
-  /** Retains the entries of a silent nsqlookupd, because its nsqds continue without it. */
+  /**
+   * Retains the entries of an unresponsive nsqlookupd, because its nsqds keep running without it.
+   */
   private Known withFormer(Known known) {
     newest.nodes.forEach(known.nodes::putIfAbsent);
     known.topics.addAll(newest.topics);
     return known;
   }
 
-  /** Adds what an nsqlookupd answers; only one of Herald's knows of a cluster. */
+  /** Adds an nsqlookupd's response; only a Herald node also reports a cluster. */
   private static Known add(Known known, JsonNode nodes, JsonNode topics, JsonNode cluster) {
     synchronized (known) {
       nodes.path("producers").forEach(node -> add(known, producer(node), node));
       topics.path("topics").forEach(topic -> known.topics.add(topic.asText()));
       if (cluster.path("members").isArray()) {
-        known.clusters.add(HeraldJson.MAPPER.convertValue(cluster, ClusterAnswer.class));
+        known.clusters.add(HeraldJson.MAPPER.convertValue(cluster, ClusterResponse.class));
       }
       return known;
     }
@@ -183,7 +185,7 @@ final class Upstream implements Directory, HttpSite {
         json.path("topology_region").asText());
   }
 
-  /** Adds a node and its topics, as an nsqlookupd lists them or the node itself. */
+  /** Adds a node and its topics, as listed by an nsqlookupd or by the node itself. */
   private static Known add(Known known, ProducerInfo node, JsonNode listed) {
     if (!ServerAddress.isValid(node.broadcastAddress(), node.httpPort())) {
       return known; // it cannot be reached
@@ -197,7 +199,7 @@ final class Upstream implements Directory, HttpSite {
     }
     synchronized (known) {
       known.topics.addAll(tombstones.keySet());
-      NodeAnswer before = known.nodes.get(Nodes.name(node));
+      NodeResponse before = known.nodes.get(Nodes.name(node));
       if (before != null) {
         for (int i = 0; i < before.topics().size(); i++) {
           tombstones.merge(before.topics().get(i), before.tombstones().get(i), Boolean::logicalOr);
@@ -205,12 +207,13 @@ final class Upstream implements Directory, HttpSite {
       }
       known.nodes.put(
           Nodes.name(node),
-          new NodeAnswer(node, List.copyOf(tombstones.keySet()), List.copyOf(tombstones.values())));
+          new NodeResponse(
+              node, List.copyOf(tombstones.keySet()), List.copyOf(tombstones.values())));
       return known;
     }
   }
 
-  /** Checks once whether a node runs Herald, which has more to show. */
+  /** Checks once whether a node runs Herald, which provides more data. */
   private CompletionStage<?> greet(String node) {
     if (heralds.containsKey(node)) {
       return CompletableFuture.completedFuture(null);
@@ -219,7 +222,7 @@ final class Upstream implements Directory, HttpSite {
         .handle((answer, none) -> heralds.put(node, none == null && answer.has("ready")));
   }
 
-  /** GETs JSON; any status will do, because {@code /ready} is 503 while a node is not ready. */
+  /** GETs JSON; any status is accepted, because {@code /ready} is 503 while a node is not ready. */
   private CompletionStage<JsonNode> get(Endpoint address, String target, Duration timeout) {
     return new WebServer(client, address.url("http"), timeout)
         .get(target)
@@ -229,12 +232,12 @@ final class Upstream implements Directory, HttpSite {
                 return HeraldJson.MAPPER.readTree(answer.body());
               } catch (IOException notJson) {
                 throw new HttpError(
-                    502, Nodes.SILENT, address + " sent an answer that is not JSON");
+                    502, Nodes.SILENT, address + " sent a response that is not JSON");
               }
             });
   }
 
-  /** Makes a change at all nsqlookupds; returns the best answer. */
+  /** Applies a change on all nsqlookupds and returns the best response. */
   @Override
   public CompletionStage<HttpResponse> handle(HttpRequest request) {
     String target = request.getUri().toRelative().toString();
@@ -256,16 +259,17 @@ final class Upstream implements Directory, HttpSite {
   }
 
   @Override
-  public Optional<TopicAnswer> lookup(String topic) {
+  public Optional<TopicResponse> lookup(String topic) {
     Known known = newest;
     if (!known.topics.contains(topic)) {
       return Optional.empty();
     }
-    Stream<NodeAnswer> active = known.nodes.values().stream().filter(node -> isActive(node, topic));
-    return Optional.of(new TopicAnswer(List.of(), active.map(NodeAnswer::producer).toList()));
+    Stream<NodeResponse> active =
+        known.nodes.values().stream().filter(node -> isActive(node, topic));
+    return Optional.of(new TopicResponse(List.of(), active.map(NodeResponse::producer).toList()));
   }
 
-  private static boolean isActive(NodeAnswer node, String topic) {
+  private static boolean isActive(NodeResponse node, String topic) {
     int at = node.topics().indexOf(topic);
     return at >= 0 && !node.tombstones().get(at);
   }
@@ -275,7 +279,10 @@ final class Upstream implements Directory, HttpSite {
     return List.copyOf(newest.topics);
   }
 
-  /** Only asked for topics that no node has, and by HTTP's threads, which may wait. */
+  /**
+   * The channels of a topic. Called only for topics that no node has, and only from the HTTP
+   * threads, which may block.
+   */
   @Override
   public List<String> channels(String topic) {
     String target = "/channels?topic=" + Paths.encode(topic);
@@ -290,7 +297,7 @@ final class Upstream implements Directory, HttpSite {
   }
 
   @Override
-  public List<NodeAnswer> nodes() {
+  public List<NodeResponse> nodes() {
     return List.copyOf(newest.nodes.values());
   }
 
@@ -298,16 +305,16 @@ final class Upstream implements Directory, HttpSite {
   public List<ProducerInfo> producers() {
     Known known = newest;
     return Stream.concat(
-            known.nodes.values().stream().map(NodeAnswer::producer), known.silent.stream())
+            known.nodes.values().stream().map(NodeResponse::producer), known.silent.stream())
         .toList();
   }
 
-  /** Herald's nodes: those of the clusters that nsqlookupds belong to, and all others. */
-  ClusterAnswer cluster() {
+  /** All Herald nodes, whether or not they belong to the cluster of one of the nsqlookupds. */
+  ClusterResponse cluster() {
     Known known = newest;
-    List<MemberAnswer> members = new ArrayList<>();
+    List<MemberResponse> members = new ArrayList<>();
     String leader = "";
-    for (ClusterAnswer each : known.clusters) {
+    for (ClusterResponse each : known.clusters) {
       members.addAll(each.members());
       leader = leader.isEmpty() ? each.leader() : leader;
     }
@@ -321,12 +328,12 @@ final class Upstream implements Directory, HttpSite {
             members.add(member(name, node.producer()));
           }
         });
-    return new ClusterAnswer("", "", leader, members);
+    return new ClusterResponse("", "", leader, members);
   }
 
-  private static MemberAnswer member(String name, ProducerInfo node) {
+  private static MemberResponse member(String name, ProducerInfo node) {
     String tcp = new Endpoint(node.broadcastAddress(), node.tcpPort()).toString();
-    return new MemberAnswer(
+    return new MemberResponse(
         node.hostname(), "", "up", List.of(), true, "", tcp, name, "", "", -1, -1, List.of());
   }
 }

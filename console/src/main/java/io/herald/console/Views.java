@@ -9,25 +9,25 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.broker.stats.Count;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
-import io.herald.console.AuditTrail.Deed;
+import io.herald.console.AuditTrail.Action;
 import io.herald.console.AuditTrail.Entry;
-import io.herald.console.ClusterFigures.ChannelRow;
-import io.herald.console.ClusterFigures.NodeRow;
-import io.herald.console.ClusterFigures.TopicRow;
-import io.herald.console.Concerns.Concern;
+import io.herald.console.ClusterCounters.ChannelRow;
+import io.herald.console.ClusterCounters.NodeRow;
+import io.herald.console.ClusterCounters.TopicRow;
+import io.herald.console.CounterPoller.Observation;
+import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.MessageViews.Messages;
 import io.herald.console.MessageViews.Peeked;
 import io.herald.console.MessageViews.Publishers;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
-import io.herald.console.Watch.Observation;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import java.time.Duration;
 import java.time.Instant;
@@ -48,18 +48,22 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The data of the pages. Each view answers once, or repeatedly while a page is open. */
+/** The data for the pages. Each view is returned once, or repeatedly while a page is open. */
 final class Views {
   private static final int ROWS_MAX = 200;
   private static final int ROWS_DEFAULT = 50;
   private static final int BUSIEST = 8;
-  private static final Duration BOOKS_EVERY = Duration.ofMinutes(10);
+  private static final Duration CHECK_EVERY = Duration.ofMinutes(10);
 
-  /** Graphs in the cache; visitors choose the keys. Further graphs are not cached. */
+  /**
+   * The maximum number of cached graphs, because users choose the keys. Further graphs are not
+   * cached.
+   */
   private static final int GRAPHS_MAX = 32;
 
   private static final int SPARK_POINTS = 30;
-  private static final long GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(2); // they move every 10 s
+  private static final long GRAPH_FRESH_NANOS =
+      TimeUnit.SECONDS.toNanos(2); // graphs advance every 10 s
   private static final long LONG_GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
   private static final int MESSAGES_MAX = 200;
 
@@ -79,28 +83,28 @@ final class Views {
 
   private final Nodes nodes;
   private final MessageViews messageViews;
-  private final Watch watch;
-  private final Supplier<ClusterAnswer> cluster;
+  private final CounterPoller poller;
+  private final Supplier<ClusterResponse> cluster;
   private final AdminUsers users;
-  private final ConcernAges ages = new ConcernAges();
+  private final AlertAges ages = new AlertAges();
   private final Map<Graph, Drawn> graphs = new ConcurrentHashMap<>();
   private final AtomicReference<Summed> summed = new AtomicReference<>();
-  private final AtomicReference<Books> books = new AtomicReference<>(Books.NONE);
+  private final AtomicReference<CheckResult> lastCheck = new AtomicReference<>(CheckResult.NONE);
 
-  /** One view; its answer is a record or JSON. */
+  /** A view; its result is a record or JSON. */
   interface View {
-    CompletionStage<?> answer(Visitor visitor, QueryParameters query);
+    CompletionStage<?> answer(ConsoleUser user, QueryParameters query);
   }
 
-  Views(Nodes nodes, Watch watch, Supplier<ClusterAnswer> cluster, AdminUsers users) {
+  Views(Nodes nodes, CounterPoller poller, Supplier<ClusterResponse> cluster, AdminUsers users) {
     this.users = users;
     this.nodes = nodes;
     this.messageViews = new MessageViews(nodes);
-    this.watch = watch;
+    this.poller = poller;
     this.cluster = cluster;
   }
 
-  /** The view of this name, or 404. */
+  /** The view with this name, or 404. */
   View named(String name) {
     return switch (name) {
       case "me" -> this::me;
@@ -121,12 +125,12 @@ final class Views {
   }
 
   /**
-   * The visitor.
+   * The current user.
    *
-   * @param isOneOfSeveral whether the console shows its own node only, though there are others
-   * @param tcpPort of {@code node}, for NSQ clients; 0 if unknown
-   * @param lookupPort of {@code node}, where consumers look topics up; 0 if there is none
-   * @param names what people call nodes, by address
+   * @param isOneOfSeveral whether the console shows only its own node, although there are others
+   * @param tcpPort the port of {@code node} for NSQ clients; 0 if unknown
+   * @param lookupPort the port of {@code node} where consumers look up topics; 0 if there is none
+   * @param names node display names, by address
    */
   private record Me(
       String name,
@@ -140,22 +144,22 @@ final class Views {
       Map<String, String> names,
       String version) {}
 
-  private CompletionStage<Me> me(Visitor visitor, QueryParameters query) {
+  private CompletionStage<Me> me(ConsoleUser user, QueryParameters query) {
     return completedFuture(
         new Me(
-            visitor.caller().name(),
-            !visitor.credentials().isEmpty(),
-            visitor.caller().may(Role.ADMIN) && users.include(visitor.request()),
-            visitor.caller().isLimited(),
+            user.caller().name(),
+            !user.credentials().isEmpty(),
+            user.caller().may(Role.ADMIN) && users.include(user.request()),
+            user.caller().isLimited(),
             nodes.self().name(),
             !nodes.hidden().isEmpty(),
-            port(MemberAnswer::tcpAddress),
-            port(MemberAnswer::lookupHttpAddress),
+            port(MemberResponse::tcpAddress),
+            port(MemberResponse::lookupHttpAddress),
             nodes.names(),
             HeraldVersion.HERALD_VERSION));
   }
 
-  private int port(Function<MemberAnswer, String> address) {
+  private int port(Function<MemberResponse, String> address) {
     return member(nodes.self().name())
         .map(address)
         .filter(known -> !known.isEmpty())
@@ -163,23 +167,24 @@ final class Views {
         .orElse(0);
   }
 
-  private Optional<MemberAnswer> member(String node) {
+  private Optional<MemberResponse> member(String node) {
     return cluster.get().members().stream()
         .filter(member -> member.httpAddress().equals(node))
         .findFirst();
   }
 
-  private CompletionStage<ClusterFigures> figures(Visitor visitor) {
-    visitor.requireRead();
-    return watch.observe(visitor).thenApply(gathered -> sum(gathered, visitor));
+  private CompletionStage<ClusterCounters> snapshot(ConsoleUser user) {
+    user.requireRead();
+    return poller.observe(user).thenApply(gathered -> sum(gathered, user));
   }
 
   /**
-   * The last sum. Most viewers can share it, because they refresh at the same time and have the
-   * same access.
+   * The latest aggregate. Most viewers can share it, because they refresh at the same time and have
+   * the same access.
    */
-  private record Summed(Gathered<Observation> of, Caller caller, ClusterFigures figures) {
-    @SuppressWarnings("ReferenceEquality") // the same answers; comparing 10,000 topics takes longer
+  private record Summed(Gathered<Observation> of, Caller caller, ClusterCounters snapshot) {
+    @SuppressWarnings(
+        "ReferenceEquality") // compares by identity; comparing 10,000 topics would be slower
     boolean isOf(Gathered<Observation> gathered, Caller viewer) {
       return caller.equals(viewer)
           && of.problems().equals(gathered.problems())
@@ -190,14 +195,14 @@ final class Views {
     }
   }
 
-  private ClusterFigures sum(Gathered<Observation> gathered, Visitor visitor) {
+  private ClusterCounters sum(Gathered<Observation> gathered, ConsoleUser user) {
     Summed last = summed.get();
-    if (last != null && last.isOf(gathered, visitor.caller())) {
-      return last.figures();
+    if (last != null && last.isOf(gathered, user.caller())) {
+      return last.snapshot();
     }
-    ClusterFigures figures = ClusterFigures.of(gathered, visitor::maySee);
-    summed.set(new Summed(gathered, visitor.caller(), figures));
-    return figures;
+    ClusterCounters snapshot = ClusterCounters.of(gathered, user::maySee);
+    summed.set(new Summed(gathered, user.caller(), snapshot));
+    return snapshot;
   }
 
   private record Totals(
@@ -211,8 +216,8 @@ final class Views {
       double finishedPerSecond,
       long connections,
       int consumers) {
-    static Totals of(ClusterFigures figures) {
-      List<TopicRow> topics = figures.topics();
+    static Totals of(ClusterCounters snapshot) {
+      List<TopicRow> topics = snapshot.topics();
       return new Totals(
           topics.size(),
           topics.stream().mapToLong(topic -> topic.channels().size()).sum(),
@@ -220,39 +225,38 @@ final class Views {
           topics.stream().mapToLong(TopicRow::waiting).sum(),
           topics.stream().mapToLong(TopicRow::inFlight).sum(),
           topics.stream().mapToLong(TopicRow::deferred).sum(),
-          figures.total(NodeRow::publishedPerSecond),
-          figures.total(NodeRow::finishedPerSecond),
-          figures.nodes().stream().mapToLong(NodeRow::connections).sum(),
+          snapshot.total(NodeRow::publishedPerSecond),
+          snapshot.total(NodeRow::finishedPerSecond),
+          snapshot.nodes().stream().mapToLong(NodeRow::connections).sum(),
           topics.stream().mapToInt(TopicRow::consumers).sum());
     }
   }
 
   /**
-   * The last comparison of published messages with finished and waiting ones.
+   * The latest comparison of published messages with finished and waiting ones.
    *
    * @param unbalanced topics in which messages are missing
    */
-  private record Books(Instant at, List<String> unbalanced) {
-    static final Books NONE = new Books(Instant.MIN, List.of());
+  private record CheckResult(Instant at, List<String> unbalanced) {
+    static final CheckResult NONE = new CheckResult(Instant.MIN, List.of());
   }
 
   /**
-   * Lets the nodes compare their message counts from time to time while a page is open. Returns the
-   * result of the last comparison, without waiting for the next one.
+   * Periodically runs the nodes' consistency check while a page is open. Returns the latest result
+   * without waiting for the next one.
    */
-  private List<String> unbalanced(Visitor visitor) {
-    Books last = books.get();
+  private List<String> unbalanced(ConsoleUser user) {
+    CheckResult last = lastCheck.get();
     Instant now = Instant.now();
-    if (last.at().isBefore(now.minus(BOOKS_EVERY))
-        && !visitor.caller().isLimited()
-        && books.compareAndSet(last, new Books(now, last.unbalanced()))) {
+    if (last.at().isBefore(now.minus(CHECK_EVERY))
+        && !user.caller().isLimited()
+        && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
       nodes
           .gather(
-              nodes.heralds(),
-              node -> nodes.ask(node, visitor, "GET", "/verify", Nodes.LONG_TIMEOUT))
-          .thenAccept(gathered -> books.set(new Books(now, unbalanced(gathered))));
+              nodes.heralds(), node -> nodes.ask(node, user, "GET", "/verify", Nodes.LONG_TIMEOUT))
+          .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
-    return last.unbalanced().stream().filter(visitor::maySee).toList();
+    return last.unbalanced().stream().filter(user::maySee).toList();
   }
 
   private static List<String> unbalanced(Gathered<Nodes.Reply> verified) {
@@ -268,28 +272,28 @@ final class Views {
   private record Overview(
       String cluster,
       Totals totals,
-      List<Concern> concerns,
+      List<Alert> concerns,
       List<TopicRow> busiest,
       List<NodeRow> nodes,
-      History history,
+      MetricsSeries history,
       List<Problem> problems) {}
 
-  private CompletionStage<Overview> overview(Visitor visitor, QueryParameters query) {
-    ClusterAnswer members = cluster.get();
-    return figures(visitor)
+  private CompletionStage<Overview> overview(ConsoleUser user, QueryParameters query) {
+    ClusterResponse members = cluster.get();
+    return snapshot(user)
         .thenCompose(
-            figures ->
-                past(Optional.empty(), largest(figures.topics()), visitor, query)
+            snapshot ->
+                past(Optional.empty(), largest(snapshot.topics()), user, query)
                     .thenApply(
                         history ->
                             new Overview(
                                 members.cluster(),
-                                Totals.of(figures),
-                                concerns(figures, members, visitor),
-                                busiest(figures.topics()),
-                                figures.nodes(),
+                                Totals.of(snapshot),
+                                concerns(snapshot, members, user),
+                                busiest(snapshot.topics()),
+                                snapshot.nodes(),
                                 history,
-                                figures.problems())));
+                                snapshot.problems())));
   }
 
   private static List<TopicRow> busiest(List<TopicRow> topics) {
@@ -302,40 +306,45 @@ final class Views {
         .toList();
   }
 
-  private List<Concern> concerns(ClusterFigures figures, ClusterAnswer members, Visitor visitor) {
+  private List<Alert> concerns(
+      ClusterCounters snapshot, ClusterResponse members, ConsoleUser user) {
     Instant now = Instant.now();
-    List<Concern> found = Concerns.of(figures, members, unbalanced(visitor), now);
-    return visitor.caller().isLimited() ? found : ages.addTo(found, now); // who sees all of them
+    List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), now);
+    return user.caller().isLimited()
+        ? found
+        : ages.addTo(found, now); // only an unrestricted caller sees all alerts
   }
 
   /**
-   * Checks for problems without a visitor, so that the next one sees how long they have lasted.
+   * Checks for problems in the background, so that the next user sees how long they have lasted.
    *
-   * @param mayAskOthers whether other nodes answer without a token
+   * @param mayAskOthers whether other nodes can be queried without a token
    */
   CompletionStage<Void> checkNodes(HttpRequest own, boolean mayAskOthers) {
     if (!mayAskOthers && nodes.all().size() > 1) {
       return completedFuture(null);
     }
-    return figures(new Visitor(own, Caller.ANYBODY))
+    return snapshot(new ConsoleUser(own, Caller.ANONYMOUS))
         .thenAccept(
-            figures -> {
+            snapshot -> {
               Instant now = Instant.now();
-              ages.addTo(Concerns.of(figures, cluster.get(), books.get().unbalanced(), now), now);
+              ages.addTo(
+                  HealthAlerts.of(snapshot, cluster.get(), lastCheck.get().unbalanced(), now), now);
             });
   }
 
   /**
-   * The past of one node or of all; of these topics alone for a caller who may not see whole nodes.
+   * The metrics history of one node or all nodes; limited to these topics for a caller that may not
+   * see whole nodes.
    */
-  private CompletionStage<History> past(
-      Optional<Node> one, List<TopicRow> topics, Visitor visitor, QueryParameters query) {
-    return visitor.caller().isLimited()
-        ? history(one, topics, visitor, query).thenApply(History::total)
-        : history(one, visitor, query, "");
+  private CompletionStage<MetricsSeries> past(
+      Optional<Node> one, List<TopicRow> topics, ConsoleUser user, QueryParameters query) {
+    return user.caller().isLimited()
+        ? history(one, topics, user, query).thenApply(MetricsSeries::total)
+        : history(one, user, query, "");
   }
 
-  /** The largest topics, at most as many as nodes answer for at once. */
+  /** The largest topics, up to the number that a node accepts in one request. */
   private static List<TopicRow> largest(List<TopicRow> topics) {
     return topics.stream()
         .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
@@ -343,17 +352,17 @@ final class Views {
         .toList();
   }
 
-  /** A graph; simultaneous viewers with the same access share the answer. */
+  /** A graph's cache key; concurrent viewers with the same access share the result. */
   private record Graph(Caller caller, String credentials, List<Node> nodes, String parameters) {}
 
-  private record Drawn(long untilNanos, CompletionStage<History> history) {}
+  private record Drawn(long untilNanos, CompletionStage<MetricsSeries> history) {}
 
   /**
-   * The hour, day or weeks that the page asks for, of one node or of all; nodes without a history,
-   * such as nsqds, are left out.
+   * The metrics history for the requested span, from one node or all nodes. Nodes without one, such
+   * as nsqds, are omitted.
    */
-  private CompletionStage<History> history(
-      Optional<Node> one, Visitor visitor, QueryParameters query, String parameters) {
+  private CompletionStage<MetricsSeries> history(
+      Optional<Node> one, ConsoleUser user, QueryParameters query, String parameters) {
     String span = query.find("span").orElse("hour");
     String target = "/stats/history?span=" + Paths.encode(span) + parameters;
     List<Node> heralds =
@@ -362,69 +371,72 @@ final class Views {
     long now = System.nanoTime();
     long until = now + (span.equals("hour") ? GRAPH_FRESH_NANOS : LONG_GRAPH_FRESH_NANOS);
     graphs.values().removeIf(old -> now - old.untilNanos() > 0);
-    Graph graph = new Graph(visitor.caller(), visitor.credentials(), heralds, target + isWhole);
-    Supplier<CompletionStage<History>> draw =
+    Graph graph = new Graph(user.caller(), user.credentials(), heralds, target + isWhole);
+    Supplier<CompletionStage<MetricsSeries>> draw =
         () ->
-            ask(heralds, visitor, target)
-                .thenCompose(own -> isWhole ? withGone(own, visitor, target) : completedFuture(own))
-                .thenApply(History::sum);
+            ask(heralds, user, target)
+                .thenCompose(own -> isWhole ? withGone(own, user, target) : completedFuture(own))
+                .thenApply(MetricsSeries::sum);
     return graphs.size() < GRAPHS_MAX || graphs.containsKey(graph)
         ? graphs.computeIfAbsent(graph, any -> new Drawn(until, draw.get())).history()
         : draw.get();
   }
 
-  private CompletionStage<List<History>> ask(List<Node> of, Visitor visitor, String target) {
+  private CompletionStage<List<MetricsSeries>> ask(List<Node> of, ConsoleUser user, String target) {
     return nodes
-        .get(of, visitor, target)
+        .get(of, user, target)
         .thenApply(
             gathered ->
                 gathered.answers().values().stream()
-                    .map(json -> HeraldJson.MAPPER.convertValue(json, History.class))
+                    .map(json -> HeraldJson.MAPPER.convertValue(json, MetricsSeries.class))
                     .toList());
   }
 
-  /** Adds the history of nodes that do not answer now, which they sent to this node before. */
-  private CompletionStage<List<History>> withGone(
-      List<History> own, Visitor visitor, String target) {
+  /** Adds the metrics history that currently unresponsive nodes sent to this node earlier. */
+  private CompletionStage<List<MetricsSeries>> withGone(
+      List<MetricsSeries> own, ConsoleUser user, String target) {
     String answered = own.stream().map(each -> "&without=" + each.node()).collect(joining());
-    return ask(List.of(nodes.self()), visitor, target + "&others=true" + answered)
+    return ask(List.of(nodes.self()), user, target + "&others=true" + answered)
         .thenApply(gone -> Stream.concat(own.stream(), gone.stream()).toList());
   }
 
   /**
-   * Topics.
+   * A page of topics.
    *
-   * @param unseen the first of those that no node shows
-   * @param unseenTotal how many these are
+   * @param unseen the first few topics for which no node reports statistics
+   * @param unseenTotal the total number of such topics
    */
   private record Topics(
       int total,
       List<TopicRow> rows,
       List<Unseen> unseen,
       int unseenTotal,
-      History history,
+      MetricsSeries history,
       List<Problem> problems) {}
 
   /**
-   * A topic that is known by its name only.
+   * A topic that is known only by name.
    *
-   * @param nodes that have it and do not answer; empty if no node has it any more
+   * @param nodes the unresponsive nodes that have it; empty if no node has it anymore
    */
   private record Unseen(String topic, Set<String> nodes) {}
 
-  private List<Unseen> unseen(ClusterFigures figures, Visitor visitor) {
-    Set<String> seen = figures.topics().stream().map(TopicRow::topic).collect(Collectors.toSet());
-    Set<String> silent = figures.problems().stream().map(Problem::node).collect(Collectors.toSet());
+  private List<Unseen> unseen(ClusterCounters snapshot, ConsoleUser user) {
+    Set<String> seen = snapshot.topics().stream().map(TopicRow::topic).collect(Collectors.toSet());
+    Set<String> silent =
+        snapshot.problems().stream().map(Problem::node).collect(Collectors.toSet());
     silent.addAll(lost());
     return nodes.topics().stream()
-        .filter(topic -> !seen.contains(topic) && visitor.maySee(topic))
+        .filter(topic -> !seen.contains(topic) && user.maySee(topic))
         .map(topic -> new Unseen(topic, holders(topic)))
         .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
-        .filter(topic -> !topic.nodes().isEmpty() || nodes.haveOwnTopics()) // or about to be opened
+        .filter(topic -> !topic.nodes().isEmpty() || nodes.haveOwnTopics()) // otherwise it is about to be opened
         .toList();
   }
 
-  /** The nodes that have a topic; if lookup names none any more, it may be on one that is lost. */
+  /**
+   * The nodes that have a topic. If the lookup service lists none, the topic may be on a lost node.
+   */
   private Set<String> holders(String topic) {
     Set<String> known = nodes.holders(topic);
     return known.isEmpty() && nodes.haveOwnTopics() ? lost() : known;
@@ -433,11 +445,11 @@ final class Views {
   private Set<String> lost() {
     return cluster.get().members().stream()
         .filter(member -> member.status().equals("lost"))
-        .map(MemberAnswer::httpAddress)
+        .map(MemberResponse::httpAddress)
         .collect(Collectors.toSet());
   }
 
-  private CompletionStage<Topics> topics(Visitor visitor, QueryParameters query) {
+  private CompletionStage<Topics> topics(ConsoleUser user, QueryParameters query) {
     String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
     Comparator<TopicRow> order =
         Optional.ofNullable(TOPIC_ORDERS.get(query.find("sort").orElse("topic")))
@@ -445,20 +457,20 @@ final class Views {
     Comparator<TopicRow> asked = query.isTrue("descending") ? order.reversed() : order;
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);
-    return figures(visitor)
+    return snapshot(user)
         .thenCompose(
-            figures -> {
-              List<TopicRow> all = new ArrayList<>(figures.topics()); // by name
+            snapshot -> {
+              List<TopicRow> all = new ArrayList<>(snapshot.topics()); // sorted by name
               if (!filter.isEmpty()) {
                 all.removeIf(row -> !row.topic().toLowerCase(Locale.ROOT).contains(filter));
               }
               all.sort(asked);
               List<TopicRow> rows = all.stream().skip(offset).limit(limit).toList();
               List<Unseen> unseen =
-                  unseen(figures, visitor).stream()
+                  unseen(snapshot, user).stream()
                       .filter(each -> each.topic().toLowerCase(Locale.ROOT).contains(filter))
                       .toList();
-              return history(Optional.empty(), rows, visitor, query)
+              return history(Optional.empty(), rows, user, query)
                   .thenApply(
                       hour ->
                           new Topics(
@@ -467,61 +479,64 @@ final class Views {
                               unseen.stream().limit(ROWS_MAX).toList(),
                               unseen.size(),
                               hour,
-                              figures.problems()));
+                              snapshot.problems()));
             });
   }
 
-  private CompletionStage<History> history(
-      Optional<Node> one, List<TopicRow> rows, Visitor visitor, QueryParameters query) {
+  private CompletionStage<MetricsSeries> history(
+      Optional<Node> one, List<TopicRow> rows, ConsoleUser user, QueryParameters query) {
     if (rows.isEmpty()) {
-      return completedFuture(History.sum(List.of()));
+      return completedFuture(MetricsSeries.sum(List.of()));
     }
     String topics =
         rows.stream()
             .map(row -> "&topic=" + Paths.encode(row.topic()))
             .collect(Collectors.joining());
-    return history(one, visitor, query, "&points=" + SPARK_POINTS + topics);
+    return history(one, user, query, "&points=" + SPARK_POINTS + topics);
   }
 
   /**
-   * A topic.
+   * The data for a topic's page.
    *
-   * @param nsqds those of its nodes that show no messages and keep no history
+   * @param nsqds the nsqd instances that host the topic; they provide neither messages nor a
+   * metrics history
    * @param parts each node's part of the topic
    */
   private record TopicPage(
       TopicRow topic,
       List<String> nsqds,
       Map<String, TopicRow> parts,
-      History history,
+      MetricsSeries history,
       Map<String, JsonNode> descriptions,
       Optional<Messages> messages,
       List<Problem> problems) {}
 
-  /** A topic; with {@code messages=N} also its newest messages. */
-  private CompletionStage<TopicPage> topic(Visitor visitor, QueryParameters query) {
-    String name = visible(visitor, query);
+  /**
+   * Builds a topic's page data, including its newest messages if {@code messages=N} is set.
+   */
+  private CompletionStage<TopicPage> topic(ConsoleUser user, QueryParameters query) {
+    String name = visible(user, query);
     String topic = "?topic=" + Paths.encode(name);
-    CompletionStage<History> history =
-        history(Optional.empty(), visitor, query, "&topic=" + Paths.encode(name));
+    CompletionStage<MetricsSeries> history =
+        history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
     CompletionStage<Gathered<JsonNode>> described =
-        nodes.get(nodes.heralds(name), visitor, "/topic/describe" + topic);
+        nodes.get(nodes.heralds(name), user, "/topic/describe" + topic);
     CompletionStage<Optional<Messages>> messages =
         query.find("messages").isPresent()
             ? messageViews
-                .newest(visitor, name, query.number("messages", 1, MESSAGES_MAX, 1))
+                .newest(user, name, query.number("messages", 1, MESSAGES_MAX, 1))
                 .handle((found, none) -> Optional.ofNullable(found))
             : completedFuture(Optional.empty());
-    CompletionStage<ClusterFigures> seen = figures(visitor);
+    CompletionStage<ClusterCounters> seen = snapshot(user);
     return Nodes.all(List.of(seen, history, described, messages))
         .thenApply(
             done -> {
-              ClusterFigures figures = now(seen);
-              List<Problem> problems = of(name, figures.problems());
+              ClusterCounters snapshot = now(seen);
+              List<Problem> problems = of(name, snapshot.problems());
               return new TopicPage(
-                  row(figures, name),
+                  row(snapshot, name),
                   nsqds(name),
-                  figures.parts(name),
+                  snapshot.parts(name),
                   now(history),
                   now(described).byName(),
                   now(messages),
@@ -529,44 +544,46 @@ final class Views {
             });
   }
 
-  private CompletionStage<Publishers> publishers(Visitor visitor, QueryParameters query) {
-    String topic = visible(visitor, query);
-    return figures(visitor).thenCompose(seen -> messageViews.publishers(visitor, topic));
+  private CompletionStage<Publishers> publishers(ConsoleUser user, QueryParameters query) {
+    String topic = visible(user, query);
+    return snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
   }
 
-  /** The requested topic; 404 if the visitor may not see it. */
-  private static String visible(Visitor visitor, QueryParameters query) {
+  /** The requested topic; 404 if the user may not see it. */
+  private static String visible(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    if (visitor.caller().isLimited() && !visitor.maySee(topic)) {
+    if (user.caller().isLimited() && !user.maySee(topic)) {
       throw new HttpError(404, "TOPIC_NOT_FOUND");
     }
     return topic;
   }
 
-  private TopicRow row(ClusterFigures figures, String name) {
-    return figures.topics().stream()
+  private TopicRow row(ClusterCounters snapshot, String name) {
+    return snapshot.topics().stream()
         .filter(each -> each.topic().equals(name))
         .findFirst()
-        .orElseThrow(() -> missing(figures, name));
+        .orElseThrow(() -> missing(snapshot, name));
   }
 
-  /** The problems of nodes that have a part of a topic. */
+  /** The problems of the nodes that host part of a topic. */
   private List<Problem> of(String topic, List<Problem> problems) {
     Set<String> holders = nodes.holders(topic);
     return problems.stream().filter(each -> holders.contains(each.node())).toList();
   }
 
-  /** Why no node shows a topic: there is none, or those that have it do not answer. */
-  private HttpError missing(ClusterFigures figures, String topic) {
-    List<Problem> silent = of(topic, figures.problems());
+  /**
+   * The error for a topic that no node reports: it does not exist, or its nodes are not responding.
+   */
+  private HttpError missing(ClusterCounters snapshot, String topic) {
+    List<Problem> silent = of(topic, snapshot.problems());
     if (!silent.isEmpty()) {
       Problem first = silent.get(0);
-      String text = "%s is on node %s, which does not answer: %s";
+      String text = "%s is on node %s, which is not responding: %s";
       return new HttpError(502, Nodes.SILENT, text.formatted(topic, first.node(), first.problem()));
     }
     String holders = String.join(" or ", holders(topic));
     if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {
-      String text = "%s may be on node %s, which does not answer";
+      String text = "%s may be on node %s, which is not responding";
       return new HttpError(502, Nodes.SILENT, text.formatted(topic, holders));
     }
     return new HttpError(404, "TOPIC_NOT_FOUND");
@@ -577,25 +594,28 @@ final class Views {
   }
 
   /**
-   * A channel; see {@link TopicPage}.
+   * The data for a channel's page; see {@link TopicPage}.
    *
-   * @param counters the fields of {@code channel} that the page lists without knowing them
+   * @param counters the fields of {@code channel} that the page displays generically
    */
   private record ChannelPage(
       ChannelRow channel,
       List<String> counters,
       List<String> nsqds,
       Map<String, ChannelRow> parts,
-      History history,
+      MetricsSeries history,
       int consumers,
       List<JsonNode> clients,
       List<JsonNode> latencies,
       Optional<Peeked> messages,
       List<Problem> problems) {}
 
-  /** A channel; with {@code peek=STATE} also its messages in that state. */
-  private CompletionStage<ChannelPage> channel(Visitor visitor, QueryParameters query) {
-    String topic = visible(visitor, query);
+  /**
+   * Builds a channel's page data, including its messages in a given state if {@code peek=STATE}
+   * is set.
+   */
+  private CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
+    String topic = visible(user, query);
     String channel = query.require("channel", "MISSING_ARG_CHANNEL");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);
@@ -608,28 +628,28 @@ final class Views {
             .map(
                 state ->
                     messageViews.peek(
-                        visitor,
+                        user,
                         topic,
                         both + "&limit=100&state=" + Paths.encode(state),
                         query.find("skip").orElse("")))
             .orElse(completedFuture(Optional.empty()));
     CompletionStage<Gathered<JsonNode>> stats =
-        nodes.get(nodes.all(), visitor, "/stats?format=json&include_mem=false&" + both);
-    CompletionStage<History> history = history(Optional.empty(), visitor, query, "&" + both);
-    CompletionStage<ClusterFigures> seen = figures(visitor);
+        nodes.get(nodes.all(), user, "/stats?format=json&include_mem=false&" + both);
+    CompletionStage<MetricsSeries> history = history(Optional.empty(), user, query, "&" + both);
+    CompletionStage<ClusterCounters> seen = snapshot(user);
     return Nodes.all(List.of(seen, history, stats, messages))
         .thenApply(
             done -> {
-              ClusterFigures figures = now(seen);
+              ClusterCounters snapshot = now(seen);
               String found = "/topics/0/channels/0";
               List<JsonNode> clients = Nodes.elements(now(stats), found + "/clients");
               clients.sort(order(sort, isDescending));
               return new ChannelPage(
-                  row(row(figures, topic), channel)
+                  row(row(snapshot, topic), channel)
                       .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
                   Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
                   nsqds(topic),
-                  parts(figures, topic, channel),
+                  parts(snapshot, topic, channel),
                   now(history),
                   clients.size(),
                   clients.stream().skip(offset).limit(limit).toList(),
@@ -639,7 +659,7 @@ final class Views {
             });
   }
 
-  /** Each node's latencies of a channel: the exact ones, if these are measured. */
+  /** A channel's exact latencies on each node, if they are measured. */
   private static List<JsonNode> latencies(Gathered<JsonNode> stats, String channel) {
     List<JsonNode> latencies = new ArrayList<>();
     for (Map.Entry<Node, JsonNode> each : stats.answers().entrySet()) {
@@ -657,15 +677,15 @@ final class Views {
   }
 
   private static Map<String, ChannelRow> parts(
-      ClusterFigures figures, String topic, String channel) {
+      ClusterCounters snapshot, String topic, String channel) {
     Map<String, ChannelRow> byNode = new TreeMap<>();
-    figures
+    snapshot
         .parts(topic)
         .forEach((node, part) -> row(part, channel).ifPresent(row -> byNode.put(node, row)));
     return byNode;
   }
 
-  /** Compares JSON objects by a field, which may be a number or a text. */
+  /** Compares JSON objects by a field, which may be a number or a string. */
   private static Comparator<JsonNode> order(String field, boolean isDescending) {
     Comparator<JsonNode> ascending =
         Comparator.<JsonNode>comparingDouble(each -> each.path(field).asDouble())
@@ -674,14 +694,14 @@ final class Views {
     return isDescending ? ascending.reversed() : ascending;
   }
 
-  /** The settings on each node; nodes with their own disks may differ. */
+  /** The settings on each node; they can differ between independent nodes. */
   private record Settings(Map<String, JsonNode> nodes, List<Problem> problems) {}
 
-  private CompletionStage<Settings> config(Visitor visitor, QueryParameters query) {
+  private CompletionStage<Settings> config(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String path = query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
     return nodes
-        .get(nodes.heralds(topic), visitor, path + visitor.rawQuery())
+        .get(nodes.heralds(topic), user, path + user.rawQuery())
         .thenApply(gathered -> new Settings(gathered.orRefusal().byName(), gathered.problems()));
   }
 
@@ -689,57 +709,57 @@ final class Views {
       String cluster,
       String leader,
       List<NodeRow> nodes,
-      List<MemberAnswer> members,
+      List<MemberResponse> members,
       List<Problem> problems) {}
 
-  private CompletionStage<NodeList> nodes(Visitor visitor, QueryParameters query) {
-    ClusterAnswer members = cluster.get();
-    return figures(visitor)
+  private CompletionStage<NodeList> nodes(ConsoleUser user, QueryParameters query) {
+    ClusterResponse members = cluster.get();
+    return snapshot(user)
         .thenApply(
-            figures ->
+            snapshot ->
                 new NodeList(
                     members.cluster(),
                     members.leader(),
-                    figures.nodes(),
+                    snapshot.nodes(),
                     members.members(),
-                    figures.problems()));
+                    snapshot.problems()));
   }
 
   /**
-   * A node.
+   * The data for a node's page.
    *
-   * @param total how many topics it has that the visitor may see
-   * @param topics the part of them that was asked for
+   * @param total the number of its topics that the user may see
+   * @param topics the requested page of those topics
    */
   private record NodePage(
       Optional<NodeRow> node,
-      Optional<MemberAnswer> member,
+      Optional<MemberResponse> member,
       JsonNode memory,
       JsonNode logLevel,
       int total,
       List<TopicRow> topics,
-      History history,
+      MetricsSeries history,
       List<Problem> problems) {}
 
-  private CompletionStage<NodePage> node(Visitor visitor, QueryParameters query) {
+  private CompletionStage<NodePage> node(ConsoleUser user, QueryParameters query) {
     String name = query.require("node", "MISSING_ARG_NODE");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     Node node = nodes.named(name);
-    List<Node> asked = visitor.caller().isLimited() ? List.of() : List.of(node);
+    List<Node> asked = user.caller().isLimited() ? List.of() : List.of(node);
     CompletionStage<Gathered<JsonNode>> memory =
-        nodes.get(asked, visitor, "/stats?format=json&topic=_&include_clients=false");
-    CompletionStage<Gathered<JsonNode>> level = nodes.get(asked, visitor, "/config/log_level");
-    return figures(visitor)
+        nodes.get(asked, user, "/stats?format=json&topic=_&include_clients=false");
+    CompletionStage<Gathered<JsonNode>> level = nodes.get(asked, user, "/config/log_level");
+    return snapshot(user)
         .thenCompose(
-            figures -> {
-              List<TopicRow> topics = figures.parts().getOrDefault(name, List.of());
-              CompletionStage<History> history =
-                  past(Optional.of(node), largest(topics), visitor, query);
+            snapshot -> {
+              List<TopicRow> topics = snapshot.parts().getOrDefault(name, List.of());
+              CompletionStage<MetricsSeries> history =
+                  past(Optional.of(node), largest(topics), user, query);
               return Nodes.all(List.of(history, memory, level))
                   .thenApply(
                       done ->
                           new NodePage(
-                              figures.nodes().stream()
+                              snapshot.nodes().stream()
                                   .filter(row -> row.node().equals(name))
                                   .findFirst(),
                               member(name),
@@ -751,26 +771,26 @@ final class Views {
                               topics.size(),
                               topics.stream().skip(offset).limit(ROWS_DEFAULT).toList(),
                               now(history),
-                              figures.problems()));
+                              snapshot.problems()));
             });
   }
 
   /**
-   * What people did.
+   * A page of audited actions.
    *
-   * @param total number of deeds that are remembered and fit the filter
+   * @param total the number of retained actions that match the filter
    */
-  private record Audit(int total, List<Deed> deeds, List<Problem> problems) {}
+  private record Audit(int total, List<Action> deeds, List<Problem> problems) {}
 
-  /** The last changes on all nodes, the newest first. */
-  private CompletionStage<Audit> audit(Visitor visitor, QueryParameters query) {
-    if (visitor.caller().isLimited()) { // do not ask: the refusals would fill the audit log
+  /** The latest changes on all nodes, newest first. */
+  private CompletionStage<Audit> audit(ConsoleUser user, QueryParameters query) {
+    if (user.caller().isLimited()) { // skip the query: the rejections would fill the audit log
       throw new HttpError(403, "FORBIDDEN");
     }
     String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
-        .get(nodes.heralds(), visitor, "/audit")
+        .get(nodes.heralds(), user, "/audit")
         .thenApply(gathered -> audit(gathered.orRefusal(), filter, offset));
   }
 
@@ -781,21 +801,21 @@ final class Views {
             .toList();
     Map<String, String> names = nodes.names();
     List<String> asked = gathered.answers().keySet().stream().map(Node::name).toList();
-    List<Deed> deeds =
+    List<Action> deeds =
         AuditTrail.of(all, !nodes.haveOwnTopics(), asked, node -> names.getOrDefault(node, node))
             .stream()
             .filter(deed -> deed.text().toLowerCase(Locale.ROOT).contains(filter))
             .toList();
-    List<Deed> page = deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList();
+    List<Action> page = deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList();
     return new Audit(deeds.size(), page, gathered.problems());
   }
 
-  private CompletionStage<Finder.Found> find(Visitor visitor, QueryParameters query) {
-    return figures(visitor)
+  private CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {
+    return snapshot(user)
         .thenCompose(
-            figures -> {
-              List<String> unseen = unseen(figures, visitor).stream().map(Unseen::topic).toList();
-              return new Finder(nodes, visitor, figures).find(unseen, query);
+            snapshot -> {
+              List<String> unseen = unseen(snapshot, user).stream().map(Unseen::topic).toList();
+              return new Finder(nodes, user, snapshot).find(unseen, query);
             });
   }
 

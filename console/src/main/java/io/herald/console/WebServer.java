@@ -3,7 +3,7 @@ package io.herald.console;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.WholeAnswer;
+import io.herald.protocol.http.ResponseDeadline;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -12,12 +12,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * A server outside the cluster whose URL the settings name, with a password if it needs one.
+ * An external server whose URL is configured in the settings, including any password.
  *
- * @param timeout until a request fails
+ * @param timeout the request timeout
  */
 record WebServer(Supplier<HttpClient> client, String url, Duration timeout) {
-  /** GETs what is below the URL. */
+  /** GETs a target relative to the URL. */
   CompletionStage<HttpResponse<byte[]>> get(String target) {
     return send(request(url.replaceFirst("/$", "") + target).GET());
   }
@@ -35,9 +35,9 @@ record WebServer(Supplier<HttpClient> client, String url, Duration timeout) {
   }
 
   private CompletionStage<HttpResponse<byte[]>> send(HttpRequest.Builder request) {
-    return WholeAnswer.to(
+    return ResponseDeadline.to(
         client.get(),
         request.build(),
-        BoundedBody.upTo(AnswerMemory.bodyBytesMax(HeapBudget.CLIENTS)));
+        BoundedBody.upTo(ResponseMemory.bodyBytesMax(HeapBudget.CLIENTS)));
   }
 }

@@ -1,16 +1,16 @@
 /**
- * The web console (4171): pages for people, and nsqadmin's API for scripts.
+ * The web console (4171): pages for operators, and the nsqadmin API for scripts.
  *
  * <pre>
  * browser ─► ConsoleSite ─┬─► Assets     the page and its scripts
- *                         ├─► Views ─────┬─► ClusterFigures, Concerns    counters of all nodes
+ *                         ├─► Views ─────┬─► ClusterCounters, HealthAlerts  counters of all nodes
  *                         │  (once, or   │
  *                         │  as a stream)└─► Nodes ─┬─► this node's own endpoints, without a socket
  *                         ├─► Changes ──────────────┤
  *                         └─► NsqadminApi ──────────┴─► HTTP of the other nodes, nsqds included
  * </pre>
  *
- * <p>The console has no rights of its own. Whatever it asks or changes goes through the nodes'
- * endpoints with the visitor's credentials, which decide and write the audit log.
+ * <p>The console itself has no permissions. Every query and change is sent with the user's
+ * credentials to the nodes' endpoints, which authorize it and write the audit log.
  */
 package io.herald.console;

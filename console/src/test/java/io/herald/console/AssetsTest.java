@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.http.javadsl.model.HttpRequest;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import org.junit.jupiter.api.Test;
 
 class AssetsTest {

@@ -2,7 +2,7 @@ package io.herald.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.console.AuditTrail.Deed;
+import io.herald.console.AuditTrail.Action;
 import io.herald.console.AuditTrail.Entry;
 import java.time.Instant;
 import java.util.List;
@@ -28,12 +28,12 @@ class AuditTrailTest {
   private static List<String> told(boolean isEverywhere, Stream<Entry> entries) {
     return AuditTrail.of(entries.toList(), isEverywhere, NODES, node -> node.replace(":4151", ""))
         .stream()
-        .map(Deed::text)
+        .map(Action::text)
         .toList();
   }
 
   @Test
-  void whatHappensOnAllNodesIsOneSentence() {
+  void anActionOnAllNodesIsOneSentence() {
     Stream<Entry> entries =
         Stream.of(
                 everywhere(0, "/channel/pause", ""),
@@ -63,7 +63,7 @@ class AuditTrailTest {
   }
 
   @Test
-  void itIsSaidWhereAndWhetherItWorked() {
+  void reportsWhereAnActionRanAndWhetherItSucceeded() {
     Stream<Entry> entries =
         Stream.of(
             entry(0, "a:4151", "/channel/seek", "to=timestamp:1797854400000&dry_run=false", 200),
@@ -72,13 +72,12 @@ class AuditTrailTest {
             entry(60, "a:4151", "/channel/%d", "%zz", 401));
     assertThat(told(false, entries))
         .containsExactly(
-            "alice tried to call POST /channel/%d for orders/billing (%zz); refused by a: 401",
-            "alice moved orders/billing to another message (to=2026-12-21T12:00:00Z) on a;"
-                + " refused by c: 503");
+            "alice tried to call POST /channel/%d for orders/billing (%zz); rejected by a: 401",
+            "alice moved orders/billing to another message (to=2026-12-21T12:00:00Z) on a; rejected by c: 503");
   }
 
   @Test
-  void aCommonStoreHasNoPlaces() {
+  void aSharedStoreOmitsNodeNames() {
     assertThat(told(true, Stream.of(entry(0, "b:4151", "/channel/empty", "", 200))))
         .containsExactly("alice emptied orders/billing");
   }

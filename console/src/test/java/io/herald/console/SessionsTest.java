@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Logins end; the cookie used to be the token, which stays valid. */
+/** Sessions expire. The cookie used to be the token itself, which stays valid. */
 class SessionsTest {
   private final AtomicLong nanoTime = new AtomicLong(-5);
   private final Sessions sessions =
@@ -46,7 +46,7 @@ class SessionsTest {
   }
 
   @Test
-  void aSessionEndsWhenItIsNotUsed() {
+  void anIdleSessionExpires() {
     HttpRequest person = login("secret");
     pass(Duration.ofMinutes(9));
     assertThat(sessions.token(person)).contains("secret");
@@ -57,7 +57,7 @@ class SessionsTest {
   }
 
   @Test
-  void aSessionEndsInAnyCase() {
+  void anActiveSessionEventuallyExpires() {
     HttpRequest person = login("secret");
     for (int i = 0; i < 7; i++) {
       assertThat(sessions.token(person)).contains("secret");
@@ -67,7 +67,7 @@ class SessionsTest {
   }
 
   @Test
-  void theLoginThatWasNotUsedForLongestMakesRoom() {
+  void evictsTheLeastRecentlyUsedSession() {
     HttpRequest other = login("other");
     List<HttpRequest> people =
         Stream.generate(() -> login("secret")).limit(Sessions.LOGINS_MAX).toList();

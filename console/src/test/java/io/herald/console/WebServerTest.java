@@ -11,10 +11,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 
-/** Servers that are not well. */
+/** Misbehaving servers. */
 class WebServerTest {
   @Test
-  void aServerThatHangsBehindItsHeadersIsNotAwaitedForever() throws Exception {
+  void timesOutIfAServerHangsAfterItsHeaders() throws Exception {
     HttpServer hanging =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     hanging.createContext("/", exchange -> exchange.sendResponseHeaders(200, 10));

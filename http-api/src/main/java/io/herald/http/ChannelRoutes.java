@@ -11,18 +11,18 @@ import io.herald.broker.redrive.Redrive.RedriveFilter;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.ChannelSeek;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpAnswers.Begun;
-import io.herald.http.answer.HttpAnswers.Cancelled;
-import io.herald.http.answer.HttpAnswers.Moved;
-import io.herald.http.answer.HttpAnswers.Redriven;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.ResponseBodies.Cancelled;
+import io.herald.http.response.ResponseBodies.ChannelCreated;
+import io.herald.http.response.ResponseBodies.Moved;
+import io.herald.http.response.ResponseBodies.Redriven;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
@@ -42,7 +42,7 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 
 /**
- * Endpoints for channels that nsqd does not have: replay, cancelling deferred messages, redriving
+ * Channel endpoints that nsqd does not have: replay, canceling deferred messages, and redriving
  * dead letters.
  */
 record ChannelRoutes(Broker broker) {
@@ -50,7 +50,7 @@ record ChannelRoutes(Broker broker) {
   private static final int CANCEL_IDS_MAX = 100;
   private static final int REDRIVE_LIMIT_DEFAULT = 1000;
 
-  /** Heap for one round of a redrive: a 1 MiB message as dead letter, parsed and republished. */
+  /** Heap for one redrive batch: a 1 MiB message read as a dead letter, parsed and republished. */
   private static final long REDRIVE_BYTES = 8 << 20;
 
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
@@ -64,8 +64,8 @@ record ChannelRoutes(Broker broker) {
   }
 
   /**
-   * Creates a channel. Without {@code from} it behaves as in nsqd: it begins with the next message,
-   * and may exist already.
+   * Creates a channel. Without {@code from}, it behaves as in nsqd: the channel starts at the next
+   * message and may already exist.
    */
   private CompletionStage<?> create(Exchange exchange) {
     TopicName topic = exchange.topic();
@@ -76,7 +76,7 @@ record ChannelRoutes(Broker broker) {
     }
     return new ChannelSeek(broker)
         .create(topic, channel, SeekParameter.parse("from", from.get()))
-        .thenApply(answers -> new Begun(topic, channel, answers.rows(Position.class)));
+        .thenApply(answers -> new ChannelCreated(topic, channel, answers.rows(Position.class)));
   }
 
   private CompletionStage<Moved> seek(Exchange exchange) {
@@ -96,7 +96,7 @@ record ChannelRoutes(Broker broker) {
                         seek(
                             exchange,
                             SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8)))))
-        .thenApplyAsync(Answer::json, exchange.runtime().executor());
+        .thenApplyAsync(Responses::json, exchange.runtime().executor());
   }
 
   private CompletionStage<Moved> seek(Exchange exchange, SeekTarget target) {
@@ -109,23 +109,25 @@ record ChannelRoutes(Broker broker) {
   }
 
   private static Moved moved(
-      TopicName topic, ChannelName channel, boolean isDryRun, PartitionAnswers answers) {
-    Collection<Sought> all = answers.as(Sought.class).values();
+      TopicName topic, ChannelName channel, boolean isDryRun, PartitionResults answers) {
+    Collection<SeekResult> all = answers.as(SeekResult.class).values();
     return new Moved(
         topic,
         channel,
         isDryRun,
-        sum(all, Sought::replayed),
-        sum(all, Sought::skipped),
-        sum(all, Sought::dropped),
-        answers.rows(Sought.class));
+        sum(all, SeekResult::replayed),
+        sum(all, SeekResult::skipped),
+        sum(all, SeekResult::dropped),
+        answers.rows(SeekResult.class));
   }
 
-  private static long sum(Collection<Sought> all, ToLongFunction<Sought> count) {
+  private static long sum(Collection<SeekResult> all, ToLongFunction<SeekResult> count) {
     return all.stream().mapToLong(count).sum();
   }
 
-  /** The partition to seek in; only an offset makes sense for a single one. */
+  /**
+   * The partition to seek in; all by default. It cannot be combined with a message ID.
+   */
   private static int partition(QueryParameters query, SeekTarget target) {
     int partition =
         (int) query.number("partition", 0, MessageId.PARTITION_MAX, PartitionRequest.ALL);
@@ -136,7 +138,7 @@ record ChannelRoutes(Broker broker) {
     return partition;
   }
 
-  /** Cancels one message after the other, and is refused only if none of them is deferred. */
+  /** Cancels the messages one by one. Fails only if none of them is deferred. */
   private CompletionStage<Cancelled> cancel(Exchange exchange) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();

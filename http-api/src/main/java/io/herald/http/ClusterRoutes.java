@@ -7,11 +7,11 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpResponse;
-import io.herald.http.NodeStatus.Forgotten;
-import io.herald.http.NodeStatus.HealthAnswer;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpAnswers.CopiesLeft;
-import io.herald.http.answer.HttpError;
+import io.herald.http.NodeStatus.HealthResult;
+import io.herald.http.NodeStatus.RemovalResult;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.ResponseBodies.RemovalProgress;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
@@ -29,9 +29,9 @@ final class ClusterRoutes {
   private ClusterRoutes() {}
 
   /**
-   * Adds the probes, which both ports have.
+   * Adds the health probes, which both ports serve.
    *
-   * @param trouble why the port's node is unhealthy, once its actors have been asked
+   * @param trouble why the node is unhealthy; evaluated after its actors have been checked
    */
   static void addProbesTo(
       RouteTable routes, NodeStatus node, HttpRuntime runtime, Supplier<Optional<String>> trouble) {
@@ -44,20 +44,20 @@ final class ClusterRoutes {
   private static CompletionStage<HttpResponse> ping(
       HttpRuntime runtime, Supplier<Optional<String>> trouble) {
     return NodeActors.of(runtime.system())
-        .trouble()
+        .checkHealth()
         .thenApplyAsync( // completes on an actor's thread, which may be the broker's event loop
             asked ->
                 trouble
                     .get()
-                    .map(reason -> Answer.plain(500, "NOK - " + reason))
-                    .orElseGet(() -> Answer.plain(200, "OK")),
+                    .map(reason -> Responses.plain(500, "NOK - " + reason))
+                    .orElseGet(() -> Responses.plain(200, "OK")),
             runtime.executor());
   }
 
-  /** Adds the cluster's endpoints, which the lookup port has. */
+  /** Adds the cluster endpoints, which the lookup port serves. */
   static void addTo(RouteTable routes, NodeStatus node) {
-    String unknown = "there is no node of this name or address";
-    String noCopy = "no node of this name or address keeps a copy";
+    String unknown = "no node has this name or address";
+    String noCopy = "no node with this name or address holds a replica";
     routes
         .addOwn("GET", "/cluster", READ_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
@@ -68,9 +68,9 @@ final class ClusterRoutes {
             exchange -> removed(node.forget(node(exchange)), unknown))
         .addOwn(
             "POST",
-            "/cluster/free",
+            "/cluster/replace",
             ADMIN_NODE,
-            exchange -> removed(orCannotLeave(node.free(node(exchange))), noCopy))
+            exchange -> removed(orCannotLeave(node.removeMember(node(exchange))), noCopy))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node));
   }
 
@@ -89,7 +89,8 @@ final class ClusterRoutes {
     } else if (until.get().equals("empty")) {
       node.drainUntilEmpty();
     } else {
-      throw HttpError.invalid("until: the only value is 'empty', to wait until no message is left");
+      throw HttpError.invalid(
+          "until: the only valid value is 'empty', which waits until no messages are" + " left");
     }
     return completedFuture(Done.getInstance());
   }
@@ -97,8 +98,8 @@ final class ClusterRoutes {
   /**
    * Starts moving a node's replicas to other nodes; repeating the request reports how many remain.
    */
-  private static CompletionStage<CopiesLeft> remove(Exchange exchange, NodeStatus node) {
-    return orCannotLeave(node.remove(node(exchange))).thenApply(CopiesLeft::new);
+  private static CompletionStage<RemovalProgress> remove(Exchange exchange, NodeStatus node) {
+    return orCannotLeave(node.remove(node(exchange))).thenApply(RemovalProgress::new);
   }
 
   private static <T> CompletionStage<T> orCannotLeave(CompletionStage<T> change) {
@@ -111,7 +112,8 @@ final class ClusterRoutes {
         });
   }
 
-  private static CompletionStage<Done> removed(CompletionStage<Forgotten> result, String unknown) {
+  private static CompletionStage<Done> removed(
+      CompletionStage<RemovalResult> result, String unknown) {
     return result.thenApply(
         how ->
             switch (how) {
@@ -124,12 +126,12 @@ final class ClusterRoutes {
   }
 
   private static CompletionStage<HttpResponse> health(
-      CompletionStage<HealthAnswer> health,
+      CompletionStage<HealthResult> health,
       BiFunction<Boolean, SortedMap<String, String>, Record> answer,
       HttpRuntime runtime) {
     return health.thenApplyAsync(
         found ->
-            Answer.json(answer.apply(found.ok(), new TreeMap<>(found.problems())))
+            Responses.json(answer.apply(found.ok(), new TreeMap<>(found.problems())))
                 .withStatus(found.ok() ? 200 : 503),
         runtime.executor());
   }

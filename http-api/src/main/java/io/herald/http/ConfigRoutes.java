@@ -9,9 +9,9 @@ import io.herald.config.LoadedSettings;
 import io.herald.config.Secrets;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.protocol.text.GoDuration;
@@ -31,7 +31,10 @@ final class ConfigRoutes {
   private static final String LOG_LEVEL = "log_level";
   private static final String LOOKUPDS = "nsqlookupd_tcp_addresses";
 
-  /** A list of addresses takes far more memory than its JSON. */
+  /**
+   * The maximum size of a value. It is small because a parsed list of addresses uses far more
+   * memory than its JSON.
+   */
   private static final int VALUE_BYTES_MAX = 64 << 10;
 
   private final ConfigOptions options;
@@ -39,7 +42,9 @@ final class ConfigRoutes {
   private final Nsqlookupds lookupds;
   private final Supplier<NodeInfo> node;
 
-  /** {@code node} supplies the ports that the node listens on. */
+  /**
+   * Creates the routes; {@code node} supplies the ports that the node listens on.
+   */
   ConfigRoutes(LoadedSettings settings, Nsqlookupds lookupds, Supplier<NodeInfo> node) {
     this.lookupds = lookupds;
     this.options = new ConfigOptions(settings);
@@ -54,7 +59,7 @@ final class ConfigRoutes {
         : CompletableFuture.completedFuture(show(exchange));
   }
 
-  /** Reads the value of a PUT from its body, and notes it for the audit log. */
+  /** Reads the value of a PUT from its body, and records it for the audit log. */
   static CompletionStage<String> value(Exchange exchange, int bytesMax) {
     HttpError badLength = new HttpError(413, "INVALID_VALUE");
     return exchange
@@ -81,7 +86,7 @@ final class ConfigRoutes {
               orBound(settings.broadcastHttpPort(), node.get().httpPort());
           default -> options.find(option).orElseThrow(ConfigRoutes::invalidOption);
         };
-    return value instanceof String text ? Answer.text(text) : value;
+    return value instanceof String text ? Responses.text(text) : value;
   }
 
   private static int orBound(int announced, int bound) {
@@ -110,7 +115,7 @@ final class ConfigRoutes {
         return addresses;
       }
     } catch (JsonProcessingException | IllegalArgumentException invalid) {
-      // refused below
+      // rejected below
     }
     throw new HttpError(400, "INVALID_VALUE");
   }
@@ -121,10 +126,10 @@ final class ConfigRoutes {
 
   /**
    * The values of /config/:opt. nsqd's options have nsqd's names and types, and features that
-   * Herald lacks appear as switched off. Herald's own options are texts.
+   * Herald lacks appear as disabled. Herald's own options are strings.
    */
   static final class ConfigOptions {
-    /** Options of nsqd and nsqadmin that are numbers or switches; sizes are in bytes. */
+    /** nsqd and nsqadmin options that are numbers or booleans; sizes are in bytes. */
     private static final Set<String> NUMBERS =
         Set.of(
             "mem_queue_size",
@@ -141,7 +146,7 @@ final class ConfigRoutes {
             "statsd_exclude_ephemeral",
             "proxy_graphite");
 
-    /** Their durations, which are in nanoseconds. */
+    /** nsqd and nsqadmin options that are durations, in nanoseconds. */
     private static final Set<String> DURATIONS =
         Set.of(
             "msg_timeout",
@@ -189,7 +194,7 @@ final class ConfigRoutes {
           .forEach(values::remove);
     }
 
-    /** The value of an option: a bare text, or anything else as JSON. */
+    /** The value of an option: a string is returned bare, anything else as JSON. */
     Optional<Object> find(String name) {
       return Optional.ofNullable(values.get(name));
     }
@@ -211,7 +216,7 @@ final class ConfigRoutes {
       values.put(ofNsqd, value);
     }
 
-    /** nsqd's numbers (nsqd.go). */
+    /** The numeric values that nsqd uses (nsqd.go). */
     private static int requiredNumber(TlsSettings.Required required) {
       return switch (required) {
         case FALSE -> 0;
@@ -220,7 +225,7 @@ final class ConfigRoutes {
       };
     }
 
-    /** The protocol's own numbers, as Go has them. */
+    /** The TLS version codes, as in Go. */
     private static int versionNumber(TlsSettings.Version version) {
       return switch (version) {
         case TLS1_0 -> 0x0301;

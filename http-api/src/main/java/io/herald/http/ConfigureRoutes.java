@@ -13,10 +13,10 @@ import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
-import io.herald.http.answer.HttpAnswers.Config;
-import io.herald.http.answer.HttpAnswers.ConfigValue;
-import io.herald.http.answer.HttpAnswers.Declared;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.ResponseBodies.Config;
+import io.herald.http.response.ResponseBodies.ConfigValue;
+import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
@@ -71,7 +71,7 @@ record ConfigureRoutes(Broker broker) {
         .flatMap(channel -> topicsOf(exchange.topic(), channel.getKey(), channel.getValue()));
   }
 
-  /** The topics that a channel creates and publishes to because of these settings. */
+  /** The topics that a channel with these settings creates and publishes to. */
   private static Stream<TopicName> topicsOf(
       TopicName topic, ChannelName channel, Map<String, String> settings) {
     boolean limitsAttempts = !settings.getOrDefault("max-attempts", "").matches("0?");
@@ -85,12 +85,12 @@ record ConfigureRoutes(Broker broker) {
     return show(exchange.topic(), channel(exchange, settings));
   }
 
-  /** The channel whose settings are meant; empty for those of the topic. */
+  /** The channel whose settings are requested; empty for the topic's settings. */
   private static Optional<ChannelName> channel(Exchange exchange, RuntimeSettings settings) {
     return settings.equals(CHANNEL) ? Optional.of(exchange.channel()) : Optional.empty();
   }
 
-  /** Answers with the settings after the change. */
+  /** Returns the settings after the change. */
   private CompletionStage<Config> change(Exchange exchange, RuntimeSettings settings) {
     TopicName topic = exchange.topic();
     Optional<ChannelName> channel = channel(exchange, settings);
@@ -103,14 +103,15 @@ record ConfigureRoutes(Broker broker) {
         .thenCompose(done -> BrokerException.afterStoring(show(topic, channel)));
   }
 
-  /** Creates the topic and its channels unless they exist, and applies the declared settings. */
+  /** Creates the topic and its channels if they do not exist, and applies the declared settings. */
   private CompletionStage<Declared> apply(Exchange exchange, byte[] body) {
     TopicName topic = exchange.topic();
     return exchange
         .holding(DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body)))
         .thenApply(
             declared -> {
-              exchange.remark(String.join(",", declared.changes())); // the query does not show them
+              exchange.remark(
+                  String.join(",", declared.changes())); // the changes are not in the query string
               return declared;
             });
   }
@@ -160,13 +161,12 @@ record ConfigureRoutes(Broker broker) {
     if (deadLetterTopic == null) {
       return CompletableFuture.completedFuture(null);
     }
-    return DeadLetterPath.circle(broker, topic, change.channel().orElseThrow(), deadLetterTopic)
+    return DeadLetterPath.findCycle(broker, topic, change.channel().orElseThrow(), deadLetterTopic)
         .thenAccept(
             circle ->
                 circle.ifPresent(
                     way -> {
-                      throw HttpError.invalid(
-                          "dead-letter-topic: dead letters would come back: " + way);
+                      throw HttpError.invalid("dead-letter-topic: dead letters would loop: " + way);
                     }));
   }
 
@@ -190,8 +190,8 @@ record ConfigureRoutes(Broker broker) {
   }
 
   /**
-   * Reads the settings, which are all parameters but topic and channel. Underscores in names count
-   * as dashes.
+   * Reads the settings, which are all parameters except topic and channel. Underscores in names
+   * count as dashes.
    */
   private static Map<String, String> values(QueryParameters query, RuntimeSettings settings) {
     Map<String, String> given = query.toMap();

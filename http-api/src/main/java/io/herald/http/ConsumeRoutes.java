@@ -17,10 +17,10 @@ import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.NodeClock;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MessageAnswer;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MessageResponse;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
@@ -42,8 +42,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Consuming without a connection: messages are taken with one request and finished, requeued or
- * touched with others, through any node.
+ * Consuming over HTTP: one request receives messages, and later requests to any node finish,
+ * requeue or touch them.
  */
 record ConsumeRoutes(Broker broker) {
   private static final int MESSAGES_MAX = 1000;
@@ -51,18 +51,21 @@ record ConsumeRoutes(Broker broker) {
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
 
   /**
-   * Shorter than the server's request-timeout, after which the client would not receive the
-   * messages.
+   * The maximum wait time. It is shorter than the server's request-timeout, after which the
+   * client would not receive the messages.
    */
   private static final Duration WAIT_MAX = Duration.ofSeconds(50);
 
   private static final int AGENT_LENGTH_MAX = 256;
   private static final Duration SHORTEST = Duration.ofSeconds(1);
 
-  /** Enough for the receipts of as many messages as one request can take. */
+  /**
+   * The maximum body size, which fits the receipts for the largest batch that one request can
+   * receive.
+   */
   private static final int BODY_BYTES_MAX = 64 << 10;
 
-  /** Heap for the request to the broker that each {@link Holding} needs, and for each id in it. */
+  /** Heap for the broker request that each {@link Holding} needs, and for each ID in it. */
   private static final long HOLDING_BYTES = 1200;
 
   private static final long ID_BYTES = 64;
@@ -71,10 +74,11 @@ record ConsumeRoutes(Broker broker) {
   record Messages(TopicName topic, ChannelName channel, List<Message> messages) {}
 
   /**
-   * A message, with the names of {@link MessageAnswer}.
+   * A message, with the same field names as {@link MessageResponse}.
    *
-   * @param receipt proves to the other requests who has received the message; an id can be guessed
-   * @param attempts how often it has been delivered, this time included
+   * @param receipt proves in later requests that the caller received the message, since an ID can
+   *     be guessed
+   * @param attempts the number of deliveries, including this one
    */
   record Message(
       String id,
@@ -87,7 +91,7 @@ record ConsumeRoutes(Broker broker) {
       @JsonSerialize(using = HeraldJson.Payload.class) String body,
       String bodyEncoding) {
     private static Message of(Received message) {
-      MessageAnswer.Text body = MessageAnswer.Text.of(message.body(), false);
+      MessageResponse.Text body = MessageResponse.Text.of(message.body(), false);
       return new Message(
           MessageId.toString(message.id()),
           MessageId.toString(message.id()) + MessageId.toString(message.holder()),
@@ -103,7 +107,7 @@ record ConsumeRoutes(Broker broker) {
   /**
    * {@code POST /channel/finish}, {@code /channel/requeue} and {@code /channel/touch}.
    *
-   * @param notInFlight ids that are not among these messages: already finished, or timed out
+   * @param notInFlight IDs of the messages that were already finished or had timed out
    */
   record Outcome(TopicName topic, ChannelName channel, int done, List<String> notInFlight) {}
 
@@ -127,7 +131,7 @@ record ConsumeRoutes(Broker broker) {
     ChannelName channel = exchange.channel();
     if (channel.isEphemeral()) {
       throw HttpError.invalid(
-          "channel: must not be ephemeral, because it would end between two requests");
+          "channel: must not be ephemeral, because it would be deleted between" + " requests");
     }
     QueryParameters query = exchange.query();
     CompletableFuture<Void> responded = new CompletableFuture<>();
@@ -145,12 +149,13 @@ record ConsumeRoutes(Broker broker) {
     return received
         .thenApplyAsync(
             taken ->
-                Answer.json(new Messages(topic, channel, taken.stream().map(Message::of).toList())),
+                Responses.json(
+                    new Messages(topic, channel, taken.stream().map(Message::of).toList())),
             exchange.runtime().executor())
         .whenComplete((response, failure) -> responded.complete(null));
   }
 
-  /** What the channel's list of clients shows. */
+  /** The entry for this caller in the channel's client list. */
   private static ClientStats client(Exchange exchange) {
     String peer = exchange.peer();
     String agent = exchange.request().getHeader("user-agent").map(HttpHeader::value).orElse("");
@@ -176,15 +181,14 @@ record ConsumeRoutes(Broker broker) {
     return exchange
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
-            body -> // parsed twice, so that only the body is kept while it waits for memory
+            body -> // parsed twice, so that only the raw body is retained while waiting for memory
             exchange.holding(
                     heapBytes(idsOf(exchange.query(), body)) + body.length,
                     () -> settle(topic, channel, kind, idsOf(exchange.query(), body), delay)))
         .thenApply(
             outcome -> {
               if (outcome.done() == 0) {
-                String message =
-                    "no message with such a receipt is in flight to a client without a connection";
+                String message = "no message with this receipt is in flight to an HTTP consumer";
                 throw new HttpError(404, "MESSAGE_NOT_IN_FLIGHT", message);
               }
               return outcome;
@@ -235,7 +239,7 @@ record ConsumeRoutes(Broker broker) {
     return ids.values().stream().mapToLong(held -> HOLDING_BYTES + ID_BYTES * held.size()).sum();
   }
 
-  /** The messages of the receipts in the query and in the body. */
+  /** The message IDs from the receipts in the query and the body. */
   private static Map<Holding, List<Long>> idsOf(QueryParameters query, byte[] body) {
     Map<Holding, List<Long>> ids = new HashMap<>();
     Stream.concat(
@@ -257,8 +261,8 @@ record ConsumeRoutes(Broker broker) {
     long holder = QueryParameters.id(receipt.substring(half));
     if (id == MessageId.NONE || holder == MessageId.NONE) {
       throw HttpError.invalid(
-          "receipt: must be the one that /channel/receive has answered with the message, of 32 of"
-              + " the digits 0-9 and a-f");
+          "receipt: must be the 32 hex digits that /channel/receive returned with the"
+              + " message");
     }
     ids.computeIfAbsent(new Holding(MessageId.partition(id), holder), any -> new ArrayList<>())
         .add(id);

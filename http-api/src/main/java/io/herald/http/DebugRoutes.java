@@ -5,9 +5,9 @@ import static io.herald.http.route.Access.ADMIN_NODE;
 import akka.http.javadsl.model.HttpResponse;
 import akka.pattern.Patterns;
 import io.herald.config.HeapBudget;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
@@ -49,10 +49,10 @@ final class DebugRoutes {
 
   private DebugRoutes() {}
 
-  /** Adds the endpoints; nsqd and nsqlookupd differ in the path of the index. */
+  /** Adds the endpoints; nsqd and nsqlookupd use different index paths. */
   static void addTo(RouteTable routes, String indexPath, HttpRuntime runtime) {
     routes
-        .addNow("GET", indexPath, ADMIN_NODE, exchange -> Answer.html(INDEX))
+        .addNow("GET", indexPath, ADMIN_NODE, exchange -> Responses.html(INDEX))
         .add(
             "GET",
             "/debug/pprof/profile",
@@ -63,28 +63,30 @@ final class DebugRoutes {
             "GET",
             "/debug/pprof/goroutine",
             ADMIN_NODE,
-            exchange -> Answer.plain(200, jcmd("threadPrint")));
+            exchange -> Responses.plain(200, jcmd("threadPrint")));
   }
 
-  /** Any positive rate makes the JVM measure how long threads wait for locks. */
+  /**
+   * Enables JVM lock contention monitoring if the rate is positive.
+   */
   static HttpResponse setBlockRate(Exchange exchange) {
     String rate = exchange.query().find("rate").orElse("");
     try {
       ManagementFactory.getThreadMXBean()
           .setThreadContentionMonitoringEnabled(Integer.parseInt(rate) > 0);
-      return Answer.plain(200, "");
+      return Responses.plain(200, "");
     } catch (NumberFormatException notANumber) {
-      return Answer.plain(
+      return Responses.plain(
           400,
           "invalid block rate : strconv.Atoi: parsing %s: invalid syntax"
               .formatted(HeraldJson.text(rate)));
     }
   }
 
-  @SuppressWarnings("DoNotCall") // an operator asks for exactly this
+  @SuppressWarnings("DoNotCall") // the operator explicitly requested this
   static HttpResponse freeMemory(Exchange exchange) {
     System.gc();
-    return Answer.plain(200, "");
+    return Responses.plain(200, "");
   }
 
   /** Memory use by pool; on request, also the number of instances of each class. */
@@ -101,10 +103,10 @@ final class DebugRoutes {
     if (exchange.query().flag("histogram", false)) {
       out.append('\n').append(jcmd("gcClassHistogram")); // stops the JVM for a full collection
     }
-    return Answer.plain(200, out.toString());
+    return Responses.plain(200, out.toString());
   }
 
-  /** The output of a command of the JVM's tool jcmd, by its name in JMX. */
+  /** The output of a jcmd command, identified by its JMX name. */
   private static String jcmd(String command) {
     try {
       return (String)
@@ -121,7 +123,9 @@ final class DebugRoutes {
 
   /** /debug/pprof/profile?seconds=N: records the JVM for N seconds with Java Flight Recorder. */
   private record FlightRecording(HttpRuntime runtime, AtomicBoolean busy) {
-    /** Shorter than the server's request-timeout. */
+    /**
+     * The maximum recording time, which is shorter than the server's request-timeout.
+     */
     private static final int SECONDS_MAX = 50;
 
     private static final int SECONDS_DEFAULT = 30;
@@ -152,7 +156,7 @@ final class DebugRoutes {
               runtime.system().classicSystem().scheduler(),
               runtime.materializer().executionContext(),
               () -> CompletableFuture.completedFuture(read(recording)))
-          .thenApply(bytes -> Answer.file("herald.jfr", bytes))
+          .thenApply(bytes -> Responses.file("herald.jfr", bytes))
           .whenComplete((answer, failure) -> busy.set(false));
     }
 

@@ -5,8 +5,8 @@ import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.SettingException;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
 import io.herald.protocol.name.ChannelName;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -26,10 +26,10 @@ import java.util.stream.StreamSupport;
  *  "channels": {"billing": {"max-attempts": 3}, "shipping": {}}}
  * </pre>
  *
- * <p>Every field is optional. Channels without settings may be a list of names, or a text with
- * commas between them.
+ * <p>Every field is optional. Channels without settings may be a list of names, or a
+ * comma-separated string.
  *
- * @param partitions at least so many; 0 = any number
+ * @param partitions the minimum number of partitions; 0 = any
  */
 record DeclarationBody(
     int partitions,
@@ -43,7 +43,7 @@ record DeclarationBody(
   /** Heap for a channel or setting, in all copies that exist while a declaration is applied. */
   private static final int ENTRY_BYTES = 400;
 
-  /** An estimate of the heap that a declaration takes until it is applied. */
+  /** Estimates the heap that a declaration uses until it is applied. */
   static long heapBytes(byte[] json) {
     long entries = 1;
     for (byte each : json) {
@@ -52,7 +52,7 @@ record DeclarationBody(
     return entries * ENTRY_BYTES + 4L * json.length;
   }
 
-  /** Reads JSON, or refuses it with a sentence that names what is wrong. */
+  /** Parses JSON, or rejects it with a message that says what is wrong. */
   static DeclarationBody read(byte[] json) {
     JsonNode wanted;
     try {
@@ -80,7 +80,9 @@ record DeclarationBody(
         partitions, isOrdered, checked(RuntimeSettings.TOPIC, settings, ""), channels);
   }
 
-  /** As in YAML, where a name may stand alone. */
+  /**
+   * Whether a value is absent, null or blank. As in YAML, a key may have no value.
+   */
   private static boolean isNothing(JsonNode value) {
     boolean isBlank = value.isTextual() && value.asText().isBlank();
     return value.isMissingNode() || value.isNull() || isBlank;
@@ -126,7 +128,7 @@ record DeclarationBody(
       ChannelName channel = channel(each.getKey());
       String where = CHANNELS + "." + channel + ": ";
       if (!each.getValue().isObject() && !isNothing(each.getValue())) {
-        throw HttpError.invalid(where + "must be settings by name");
+        throw HttpError.invalid(where + "must be an object of settings");
       }
       Map<String, String> settings = new TreeMap<>();
       for (Map.Entry<String, JsonNode> of : each.getValue().properties()) {
@@ -141,12 +143,12 @@ record DeclarationBody(
 
   private static ChannelName channel(String name) {
     if (!ChannelName.isValid(name)) {
-      throw HttpError.invalid(CHANNELS + ": " + name + " is no name of a channel");
+      throw HttpError.invalid(CHANNELS + ": " + name + " is not a valid channel name");
     }
     return new ChannelName(name);
   }
 
-  /** Settings in their normal form; refuses the first one that is unknown or invalid. */
+  /** Normalizes the settings; rejects the first unknown or invalid one. */
   static Map<String, String> checked(
       RuntimeSettings known, Map<String, String> given, String where) {
     Map<String, String> checked = new TreeMap<>();
@@ -166,7 +168,7 @@ record DeclarationBody(
     return DeclareTopic.of(partitions, settings, channels);
   }
 
-  /** The changes that the topic needs; empty if it matches, apart from its partitions. */
+  /** The changes that the topic needs; empty if it already matches, ignoring partitions. */
   List<String> changes(Optional<ConfigShown> topic) {
     List<String> changes = new ArrayList<>();
     if (topic.isEmpty()) {

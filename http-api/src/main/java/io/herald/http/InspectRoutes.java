@@ -9,9 +9,9 @@ import static java.util.stream.Collectors.joining;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.Broker;
-import io.herald.broker.CopyReport;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.ReplicaReport;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribeHistory;
 import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.DescribePartition;
@@ -30,23 +30,23 @@ import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.redrive.Redrive;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.PartitionAnswer;
-import io.herald.broker.request.PartitionAnswers;
-import io.herald.broker.request.PartitionAnswers.Row;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpAnswers.Books;
-import io.herald.http.answer.HttpAnswers.Found;
-import io.herald.http.answer.HttpAnswers.OfTopic;
-import io.herald.http.answer.HttpAnswers.Peek;
-import io.herald.http.answer.HttpAnswers.TopicDescription;
-import io.herald.http.answer.HttpAnswers.Trace;
-import io.herald.http.answer.HttpError;
-import io.herald.http.answer.MessageAnswer;
-import io.herald.http.answer.MessageAnswer.ChannelPlace;
-import io.herald.http.answer.MessageAnswer.InChannel;
-import io.herald.http.answer.MessageAnswer.Place;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MessageResponse;
+import io.herald.http.response.MessageResponse.ChannelPlace;
+import io.herald.http.response.MessageResponse.InChannel;
+import io.herald.http.response.MessageResponse.Place;
+import io.herald.http.response.ResponseBodies.ConsistencyReport;
+import io.herald.http.response.ResponseBodies.Found;
+import io.herald.http.response.ResponseBodies.OfTopic;
+import io.herald.http.response.ResponseBodies.Peek;
+import io.herald.http.response.ResponseBodies.TopicDescription;
+import io.herald.http.response.ResponseBodies.Trace;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
@@ -77,7 +77,10 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   /** How much of each partition one search may read. */
   private static final long SCAN_BYTES_MAX = 64 << 20;
 
-  /** Enough to recognize a message by, little enough for a thousand of them. */
+  /**
+   * The size of a body preview: enough to recognize a message, but small enough to return a
+   * thousand of them.
+   */
   private static final int PREVIEW_BYTES = 1024;
 
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers, HttpRuntime runtime) {
@@ -85,20 +88,23 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     routes
         .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
         .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
-        .addOwn("GET", "/verify/copies", SEARCH_NODE, it -> of.apply(it).verifyCopies(it))
+        .addOwn("GET", "/verify/replicas", SEARCH_NODE, it -> of.apply(it).verifyReplicas(it))
         .addOwn("GET", "/message/trace", SEARCH_TOPIC, it -> of.apply(it).trace(it))
         .addOwn("GET", "/message/search", SEARCH_TOPIC, it -> of.apply(it).search(it))
         .addOwn("GET", "/message/read", SEARCH_TOPIC, it -> of.apply(it).read(it))
         .addOwn("GET", "/channel/peek", SEARCH_TOPIC, it -> of.apply(it).peek(it));
   }
 
-  /** Partitions answer on the event loops; everything that follows runs on HTTP's threads. */
-  private CompletionStage<PartitionAnswers> ask(TopicName topic, PartitionRequest request) {
+  /**
+   * Queries the partitions. They reply on the event loops, so all later stages are moved to the
+   * HTTP threads.
+   */
+  private CompletionStage<PartitionResults> ask(TopicName topic, PartitionRequest request) {
     return broker.ask(topic, request).thenApplyAsync(Function.identity(), runtime.executor());
   }
 
-  /** The partitions' answers, unchanged and side by side. */
-  private <A extends PartitionAnswer> CompletionStage<OfTopic<A>> ask(
+  /** The unmodified result of each partition. */
+  private <A extends PartitionResult> CompletionStage<OfTopic<A>> ask(
       TopicName topic, PartitionRequest request, Class<A> kind) {
     return ask(topic, request).thenApply(answers -> new OfTopic<>(topic, answers.rows(kind)));
   }
@@ -113,7 +119,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     return ask(topic, new DescribePartition()).thenApply(answers -> description(topic, answers));
   }
 
-  private static TopicDescription description(TopicName topic, PartitionAnswers answers) {
+  private static TopicDescription description(TopicName topic, PartitionResults answers) {
     PartitionDescription first = answers.as(PartitionDescription.class).values().iterator().next();
     return TopicDescription.of(
         topic,
@@ -122,21 +128,21 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
         answers.rows(PartitionDescription.class, PartitionDescription::contents));
   }
 
-  /** Checks the books of the query's topic, or of all topics. */
-  private CompletionStage<Books> verify(Exchange exchange) {
+  /** Runs the consistency check for the requested topic, or for all topics. */
+  private CompletionStage<ConsistencyReport> verify(Exchange exchange) {
     return exchange.query().find("topic").isPresent()
         ? verify(List.of(exchange.topic()))
         : broker.topics().thenCompose(topics -> verify(List.copyOf(topics)));
   }
 
-  private CompletionStage<Books> verify(List<TopicName> topics) {
-    CompletionStage<List<OfTopic<PartitionBooks>>> books =
+  private CompletionStage<ConsistencyReport> verify(List<TopicName> topics) {
+    CompletionStage<List<OfTopic<PartitionMessageCounts>>> counts =
         CompletableFuture.completedFuture(new ArrayList<>());
-    for (TopicName topic : topics) { // one after the other, so that the others are not held up
-      books =
-          books.thenCompose(
+    for (TopicName topic : topics) { // sequentially, so that other topics are not held up
+      counts =
+          counts.thenCompose(
               sofar ->
-                  ask(topic, new CheckBooks(), PartitionBooks.class)
+                  ask(topic, new CheckConsistency(), PartitionMessageCounts.class)
                       .handle(
                           (found, failure) -> {
                             if (failure == null) {
@@ -148,19 +154,22 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
                             return sofar;
                           }));
     }
-    return books.thenApply(all -> new Books(all.stream().allMatch(InspectRoutes::balances), all));
+    return counts.thenApply(
+        all -> new ConsistencyReport(all.stream().allMatch(InspectRoutes::isConsistent), all));
   }
 
-  /** With {@code begin=true}, begins a comparison, unless one is under way. */
-  private CompletionStage<CopyReport> verifyCopies(Exchange exchange) {
-    boolean isNew = exchange.query().find("begin").filter("true"::equals).isPresent();
-    String none = "the store of this node keeps no copies on other nodes";
+  /** With {@code start=true}, starts a replica comparison unless one is in progress. */
+  private CompletionStage<ReplicaReport> verifyReplicas(Exchange exchange) {
+    boolean isNew = exchange.query().find("start").filter("true"::equals).isPresent();
+    String none = "this node does not use the replicated store";
     return CompletableFuture.completedFuture(
-        broker.compareCopies(isNew).orElseThrow(() -> new HttpError(404, "NO_COPIES", none)));
+        broker
+            .compareReplicas(isNew)
+            .orElseThrow(() -> new HttpError(404, "NOT_REPLICATED", none)));
   }
 
-  private static boolean balances(OfTopic<PartitionBooks> books) {
-    return books.partitions().stream()
+  private static boolean isConsistent(OfTopic<PartitionMessageCounts> counts) {
+    return counts.partitions().stream()
         .flatMap(partition -> partition.answer().channels().stream())
         .allMatch(channel -> channel.differences().isEmpty());
   }
@@ -174,14 +183,17 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
             found ->
                 new Trace(
                     topic,
-                    MessageAnswer.of(found.message()),
+                    MessageResponse.of(found.message()),
                     found.channels().stream().map(ChannelPlace::of).toList()))
         .exceptionallyCompose(
             failure ->
                 isUnknown(failure) ? notFound(topic, id) : CompletableFuture.failedStage(failure));
   }
 
-  /** An id of a partition that the topic does not have is unknown like any other. */
+  /**
+   * Whether a failure means that the message ID is unknown. This includes IDs from a nonexistent
+   * partition.
+   */
   static boolean isUnknown(Throwable failure) {
     return HttpError.of(failure).code().matches("(MESSAGE|PARTITION)_NOT_FOUND");
   }
@@ -230,14 +242,14 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
                             .filter(letter -> Redrive.isOf(letter, topic, channel))
                             .map(
                                 letter ->
-                                    MessageAnswer.of(
+                                    MessageResponse.of(
                                         letter, entry.message().headers(), bodyBytes))),
             runtime.executor());
   }
 
   private static Optional<InChannel> shown(ChannelPeek.Entry entry) {
     return Optional.of(
-        new InChannel(MessageAnswer.of(entry.message()), Place.of(entry.trace()), null));
+        new InChannel(MessageResponse.of(entry.message()), Place.of(entry.trace()), null));
   }
 
   /** Merges the messages of all partitions, up to the limit. */
@@ -284,7 +296,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   private static List<Integer> skip(QueryParameters query) {
     String text = query.find("skip").orElse("0");
     if (!text.matches("[0-9]{1,6}(,[0-9]{1,6}){0,%d}".formatted(PARTITION_MAX))) {
-      throw HttpError.invalid("skip: must be the field next of the previous answer");
+      throw HttpError.invalid("skip: must be the 'next' field of the previous response");
     }
     return Stream.of(text.split(","))
         .map(number -> Math.min(Integer.parseInt(number), PeekChannel.SKIP_MAX))
@@ -311,10 +323,10 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   private CompletionStage<Found> search(Exchange exchange) {
     TopicName topic = exchange.topic();
     return collect(topic, search(exchange.query()), SearchFound.class)
-        .thenApply(answers -> found(topic, new PartitionAnswers(new TreeMap<>(answers))));
+        .thenApply(answers -> found(topic, new PartitionResults(new TreeMap<>(answers))));
   }
 
-  private static Found found(TopicName topic, PartitionAnswers answers) {
+  private static Found found(TopicName topic, PartitionResults answers) {
     SortedMap<Integer, SearchFound> partitions = answers.as(SearchFound.class);
     return new Found(
         topic,
@@ -322,19 +334,19 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
         partitions.values().stream()
             .flatMap(found -> found.hits().stream())
             .sorted(Comparator.comparingLong(StoredMessage::timestampNanos))
-            .map(MessageAnswer::of)
+            .map(MessageResponse::of)
             .toList(),
         answers.rows(SearchFound.class, SearchFound::range));
   }
 
-  /** Messages as they are stored, for programs that read much. */
+  /** Messages in their stored format, for bulk readers. */
   private CompletionStage<HttpResponse> read(Exchange exchange) {
     int partition = (int) exchange.query().number("partition", 0, PARTITION_MAX, 0);
     return ask(exchange.topic(), new ReadHistory(partition, from(exchange.query())))
         .thenApply(answers -> answers.as(HistoryPart.class).get(partition))
         .thenApply(
             part ->
-                Answer.binary(part.frames())
+                Responses.binary(part.frames())
                     .addHeader(RawHeader.create("X-Herald-From", "" + part.fromOffset()))
                     .addHeader(RawHeader.create("X-Herald-Next", "" + part.nextOffset()))
                     .addHeader(RawHeader.create("X-Herald-End", "" + part.endOffset())));
@@ -383,7 +395,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     return text;
   }
 
-  /** How much of bodies is to be shown: the parameter {@code body}. */
+  /** How many bytes of each body to return, from the {@code body} parameter. */
   private static int bodyBytes(QueryParameters query) {
     return switch (query.find("body").orElse("preview")) {
       case "preview" -> PREVIEW_BYTES;

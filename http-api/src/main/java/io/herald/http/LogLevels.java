@@ -5,7 +5,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import io.herald.config.LogLevel;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.Access;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.Exchange;
@@ -21,14 +21,16 @@ import java.util.Optional;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log levels of this process, and the endpoints that show and change them in nsqd's and
- * Youzan's ways: the root level, and those of single loggers. FATAL silences the log, because
- * nothing here logs above ERROR. Changes last until the process ends.
+ * The log levels of this process, for the root logger and individual loggers, and the nsqd and
+ * Youzan endpoints that show and change them. FATAL silences the log, because Herald never logs
+ * above ERROR. Changes last until the process exits.
  */
 public final class LogLevels {
   private static final String LOGGER_NAME = "[\\w.$-]{1,200}";
 
-  /** Logback never forgets a logger, so their number is limited. */
+  /**
+   * The maximum number of loggers. A limit is needed because Logback never removes a logger.
+   */
   private static final int LOGGERS_MAX = 20_000;
 
   private static final String LOGGER_RULE =
@@ -37,23 +39,27 @@ public final class LogLevels {
   private static final String YOUZAN_RULE =
       "BAD_LEVEL_STRING: loglevel must be 0 (error), 1 (warn), 2 (info), 3 (debug) or 4 (debug)";
 
-  /** nsqd's numbers of the levels begin with 1. */
+  /**
+   * The levels in nsqd's order, numbered from 1.
+   */
   private static final List<LogLevel> OF_NSQD =
       List.of(LogLevel.DEBUG, LogLevel.INFO, LogLevel.WARN, LogLevel.ERROR, LogLevel.FATAL);
 
-  /** Youzan's begin with 0; nothing here logs below DEBUG. */
+  /**
+   * The levels in Youzan's order, numbered from 0. Herald never logs below DEBUG.
+   */
   private static final List<LogLevel> OF_YOUZAN =
       List.of(LogLevel.ERROR, LogLevel.WARN, LogLevel.INFO, LogLevel.DEBUG, LogLevel.DEBUG);
 
   private static volatile LogLevel atStart = LogLevel.INFO;
 
-  /** The loggers that requests have changed, with the levels that they had of their own before. */
+  /** The loggers changed by requests, with their previous explicit levels. */
   private static final Map<String, Optional<Level>> changed =
       new HashMap<>(); // guarded by the class
 
   private LogLevels() {}
 
-  /** Sets the root level, also as the one that a reset returns to. */
+  /** Sets the root level, which is also the level that a reset restores. */
   public static void start(LogLevel level) {
     atStart = level;
     set(level);
@@ -85,7 +91,7 @@ public final class LogLevels {
     return number(logger(exchange));
   }
 
-  /** PUT /config/log_level; {@code reset}, beside nsqd's words, takes changes back. */
+  /** PUT /config/log_level. Accepts nsqd's level names, and {@code reset} to undo changes. */
   static synchronized int set(Exchange exchange, String word) {
     String logger = logger(exchange);
     if (!logger.isEmpty() && !mayChange(logger)) {
@@ -126,7 +132,10 @@ public final class LogLevels {
     return Done.getInstance();
   }
 
-  /** The logger parameter. nsqd does not have it and ignores malformed queries here. */
+  /**
+   * The {@code logger} parameter. A malformed query is ignored, as in nsqd, which has no such
+   * parameter.
+   */
   private static String logger(Exchange exchange) {
     String logger = exchange.queryOrEmpty("logger");
     if (!logger.isEmpty() && !isLoggerName(logger)) {
@@ -135,7 +144,7 @@ public final class LogLevels {
     return logger;
   }
 
-  /** The effective level of a logger; of the root logger if the name is empty. */
+  /** The effective level of a logger, or of the root logger if the name is empty. */
   private static int number(String logger) {
     Logger nearest = logger.isEmpty() ? root() : context().exists(logger);
     for (String name = logger; nearest == null; nearest = context().exists(name)) {
@@ -146,8 +155,8 @@ public final class LogLevels {
   }
 
   /**
-   * Whether this logger's level can be changed. The audit log's cannot, so that nobody can silence
-   * it first; nor can one beyond the limit.
+   * Whether this logger's level can be changed. The audit logger's cannot, so that an attacker
+   * cannot silence it. New loggers beyond the limit cannot be changed either.
    */
   private static boolean mayChange(String logger) {
     boolean isAudit = logger.equals(AuditLog.NAME) || logger.startsWith(AuditLog.NAME + ".");

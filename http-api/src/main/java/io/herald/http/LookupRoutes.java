@@ -17,9 +17,9 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
@@ -37,7 +37,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
-/** nsqlookupd's HTTP endpoints (port 4161), and the cluster's. */
+/** The nsqlookupd HTTP endpoints (port 4161) and the cluster endpoints. */
 public final class LookupRoutes extends RouteTable {
   private static final String MISSING_TOPIC = "MISSING_ARG_TOPIC";
 
@@ -59,22 +59,22 @@ public final class LookupRoutes extends RouteTable {
     add("POST", "/channel/create", ADMIN_TOPIC, this::createChannel);
     add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel);
     addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan);
-    ClusterRoutes.addProbesTo(this, node, runtime, NodeActors.of(runtime.system())::lastTrouble);
+    ClusterRoutes.addProbesTo(this, node, runtime, NodeActors.of(runtime.system())::lastProblem);
     ClusterRoutes.addTo(this, node);
     DebugRoutes.addTo(this, "/debug/pprof", runtime);
   }
 
   /**
-   * Adds /topic/apply, which programs call here because they know only the addresses of lookups.
+   * Adds /topic/apply, because clients may be configured with lookup addresses only.
    *
-   * @param nsqd the node's nsqd endpoints, which make the change
+   * @param nsqd the node's nsqd endpoints, which apply the change
    */
   public LookupRoutes withTopics(HttpSite nsqd) {
     addOwnReading("POST", "/topic/apply", ADMIN_TOPIC, exchange -> nsqd.handle(exchange.request()));
     return this;
   }
 
-  /** A node in the answer to Youzan's clients. */
+  /** A node in the response to Youzan clients. */
   private record Address(
       @JsonProperty("NodeIP") String ip, @JsonProperty("HttpPort") String httpPort) {
     static Address of(String hostAndPort) {
@@ -88,8 +88,8 @@ public final class LookupRoutes extends RouteTable {
   private record Lookupds(Address lookupdleader, List<Address> lookupdnodes) {}
 
   /**
-   * Youzan's clients first ask for all nsqlookupds, and then those. Every node knows all topics, so
-   * the answer is this one, at the address that the client has used.
+   * Lists the nsqlookupds for Youzan clients, which then query each one. Every node can look up
+   * all topics, so the list contains only this node, at the address that the client used.
    */
   private static Lookupds lookupds(Exchange exchange) {
     Address self =
@@ -104,7 +104,7 @@ public final class LookupRoutes extends RouteTable {
 
   private CompletionStage<Object> find(Exchange exchange) {
     String topic = exchange.query().require("topic", MISSING_TOPIC);
-    CompletionStage<Optional<LookupRegistry.TopicAnswer>> found =
+    CompletionStage<Optional<LookupRegistry.TopicResponse>> found =
         isToPublish(exchange)
             ? CompletableFuture.completedFuture(lookup.whereToPublish(topic))
             : lookup.whereToConsume(topic, exchange.query().flag("standby", false));
@@ -116,14 +116,14 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /**
-   * The lookup answer that Youzan's clients need before they publish or receive headers. They
-   * connect to a node for each partition; here every node that has the topic counts as one.
+   * The lookup response that Youzan clients need before they publish or receive headers. They
+   * connect to one node per partition, so each node that has the topic is reported as a partition.
    */
   private record WithPartitions(
-      @JsonUnwrapped LookupRegistry.TopicAnswer topic,
+      @JsonUnwrapped LookupRegistry.TopicResponse topic,
       Map<Integer, ProducerInfo> partitions,
       Meta meta) {
-    static WithPartitions of(LookupRegistry.TopicAnswer topic) {
+    static WithPartitions of(LookupRegistry.TopicResponse topic) {
       Map<Integer, ProducerInfo> partitions = new TreeMap<>();
       topic.producers().forEach(producer -> partitions.put(partitions.size(), producer));
       return new WithPartitions(topic, partitions, new Meta(partitions.size(), true));
@@ -132,7 +132,9 @@ public final class LookupRoutes extends RouteTable {
 
   private record Meta(int partitionNum, boolean extendSupport) {}
 
-  /** Youzan's {@code access}: {@code w} for publishers, {@code r} and none for consumers. */
+  /**
+   * Youzan's {@code access} parameter: {@code w} for publishers, {@code r} or absent for consumers.
+   */
   private static boolean isToPublish(Exchange exchange) {
     return switch (exchange.query().find("access").orElse("r")) {
       case "r" -> false;
@@ -144,7 +146,7 @@ public final class LookupRoutes extends RouteTable {
   /** A producer; nsqadmin requires both lists to have the same length. */
   private record Node(
       @JsonUnwrapped ProducerInfo producer, List<Boolean> tombstones, List<String> topics) {
-    static Node of(LookupRegistry.NodeAnswer node, Predicate<String> isShown) {
+    static Node of(LookupRegistry.NodeResponse node, Predicate<String> isShown) {
       List<Boolean> tombstones = new ArrayList<>();
       for (int i = 0; i < node.topics().size(); i++) {
         if (isShown.test(node.topics().get(i))) {
@@ -156,26 +158,28 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /**
-   * Open to every authenticated caller, because publishers find the nodes here; lists only the
-   * caller's topics.
+   * Lists the nodes, showing only the caller's topics. Open to every authenticated caller,
+   * because publishers use it to find nodes.
    */
   private Object nodes(Exchange exchange) {
-    List<LookupRegistry.NodeAnswer> nodes =
+    List<LookupRegistry.NodeResponse> nodes =
         isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
-    Caller caller = exchange.caller().orElse(Caller.ANYBODY);
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     Predicate<String> isShown = topic -> caller.may(Role.READ) && caller.mayUse(topic);
     return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
   }
 
-  /** Converts one row at a time: each repeats its producer. */
+  /**
+   * Builds the debug response one row at a time, because each row repeats its producer.
+   */
   private HttpResponse debug() {
-    return Answer.json(
+    return Responses.json(
         HeraldJson.write(
             json -> {
               json.writeStartObject();
               for (var rows : lookup.debug().entrySet()) {
                 json.writeArrayFieldStart(rows.getKey());
-                for (LookupRegistry.DebugAnswer row : rows.getValue()) {
+                for (LookupRegistry.DebugResponse row : rows.getValue()) {
                   json.writeObject(debug(row));
                 }
                 json.writeEndArray();
@@ -184,8 +188,10 @@ public final class LookupRoutes extends RouteTable {
             }));
   }
 
-  /** In alphabetical order, as Go writes a map. */
-  private static Map<String, Object> debug(LookupRegistry.DebugAnswer row) {
+  /**
+   * Converts a row to a map with its keys in alphabetical order, as Go serializes it.
+   */
+  private static Map<String, Object> debug(LookupRegistry.DebugResponse row) {
     Map<String, Object> fields =
         HeraldJson.MAPPER.convertValue(
             row.producer(), new TypeReference<TreeMap<String, Object>>() {});

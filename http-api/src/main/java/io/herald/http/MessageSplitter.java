@@ -1,6 +1,6 @@
 package io.herald.http;
 
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.BodyBuffer;
 
 /** Splits the body of an /mpub request into messages, however it is fragmented. */
@@ -51,10 +51,7 @@ abstract class MessageSplitter {
       grow(bytes, start, length);
     }
 
-    /**
-     * Like nsqd, reads a line that is too long to its end before refusing it, but does not store
-     * it.
-     */
+    /** Like nsqd, reads an oversized line to its end before rejecting it, but does not store it. */
     private void grow(byte[] bytes, int from, int to) {
       overlong = overlong || to - from > messageBytesMax - messages.openBytes();
       if (!overlong) {
@@ -75,15 +72,18 @@ abstract class MessageSplitter {
   }
 
   /**
-   * The binary form of /mpub: the MPUB body without its outer size. What follows the last message
-   * is ignored, as nsqd does.
+   * The binary form of /mpub: the MPUB body without its outer size. Any data after the last message
+   * is ignored, as in nsqd.
    *
    * <pre>
    * int32 n | n × (int32 size | body)
    * </pre>
    */
   static final class Binary extends MessageSplitter {
-    /** A message takes five bytes at least; the count takes four (nsqd, readMPUB). */
+    /**
+     * The minimum encoded size of a message. The count that precedes the messages takes four
+     * bytes (nsqd, readMPUB).
+     */
     private static final int MESSAGE_BYTES_MIN = 5;
 
     private final int bodyBytesMax;

@@ -10,10 +10,10 @@ import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.Broker;
 import io.herald.broker.stats.TopicStats;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.HttpError;
 import io.herald.http.metrics.MetricsPage;
 import io.herald.http.metrics.MetricsPage.Detail;
 import io.herald.http.metrics.NodeMetrics;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpRuntime;
@@ -28,26 +28,32 @@ import java.util.concurrent.CompletionStage;
  * {@code GET /metrics}, see {@link io.herald.http.metrics}. Parameters:
  *
  * <ul>
- *   <li>{@code topic}, {@code channel}: only these, as for /stats
+ *   <li>{@code topic}, {@code channel}: filters, as for /stats
  *   <li>{@code topics}: only topics whose whole names match this regular expression
- *   <li>{@code per_topic}: {@code false} for totals instead of a line for each topic; by default
- *       {@code --metrics-per-topic}
- *   <li>{@code format=nsq_exporter}: with the names of nsq_exporter
+ *   <li>{@code per_topic}: {@code false} for totals instead of per-topic series; defaults to {@code
+ *       --metrics-per-topic}
+ *   <li>{@code format=nsq_exporter}: use the metric names of nsq_exporter
  * </ul>
  */
 record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolean isPerTopic) {
 
-  /** A smaller page does not wait for memory, so that a scrape can report the shortage. */
+  /**
+   * The size up to which a page does not wait for memory, so that a scrape can still report a
+   * memory shortage.
+   */
   private static final long SMALL_PAGE_BYTES = 256 << 10;
 
-  /** As for /stats: a topic that is missing after a start would seem to be deleted. */
+  /**
+   * Serves the metrics. Waits for all topics to load, as /stats does; otherwise a topic would
+   * look deleted after startup.
+   */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
     return broker.counted().thenComposeAsync(done -> reserved(exchange), runtime.executor());
   }
 
   private CompletionStage<HttpResponse> reserved(Exchange exchange) {
     QueryParameters query = exchange.query();
-    StatsView view = StatsView.of(broker.stats(), query, Caller.ANYBODY);
+    StatsView view = StatsView.of(broker.stats(), query, Caller.ANONYMOUS);
     Detail detail = detail(query);
     Collection<TopicStats> topics = topics(view, query);
     long bytes = MetricsPage.heapBytes(detail, topics);
@@ -57,7 +63,8 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
           exchange.chargeStream(bytes);
-          exchange.onDisconnect(page::discard); // the charge ends at once, the stream only later
+          exchange.onDisconnect(
+              page::discard); // releases the memory immediately; the stream ends later
           return CompletableFuture.completedFuture(response(page));
         });
   }
@@ -73,7 +80,7 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
   private Detail detail(QueryParameters query) {
     Optional<String> format = query.find("format");
     if (format.isPresent() && !format.get().equals("nsq_exporter")) {
-      throw HttpError.invalid("format: the only value is 'nsq_exporter'");
+      throw HttpError.invalid("format: the only valid value is 'nsq_exporter'");
     }
     boolean isEach = query.flag("per_topic", isPerTopic);
     return format.isPresent() ? Detail.NSQ_EXPORTER : isEach ? Detail.EACH : Detail.TOTALS;
@@ -86,7 +93,7 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
       return topics;
     }
     try {
-      Pattern pattern = new RegexSet(RegexSet.FROM_ANYBODY).compile(names.get());
+      Pattern pattern = new RegexSet(RegexSet.FROM_CLIENT).compile(names.get());
       return topics.stream().filter(topic -> pattern.matches(topic.name().value())).toList();
     } catch (PatternSyntaxException failure) {
       throw HttpError.invalid("topics: invalid regular expression: " + failure.getDescription());

@@ -1,6 +1,6 @@
 package io.herald.http;
 
-import io.herald.http.answer.ClusterAnswer;
+import io.herald.http.response.ClusterResponse;
 import java.io.InputStream;
 import java.util.Map;
 import java.util.Set;
@@ -8,72 +8,73 @@ import java.util.concurrent.CompletionStage;
 
 /** The node behind the endpoints: its health, its view of the cluster, and its shutdown. */
 public interface NodeStatus {
-  /** Whether clients should be sent here. The stage does not fail. */
-  CompletionStage<HealthAnswer> ready();
+  /** Whether clients should be routed to this node. The stage never fails. */
+  CompletionStage<HealthResult> ready();
 
-  /** Whether the process works; if not, it should be restarted. The stage does not fail. */
-  CompletionStage<HealthAnswer> alive();
+  /** Whether the process is working; if not, it should be restarted. The stage never fails. */
+  CompletionStage<HealthResult> alive();
 
-  /** The cluster as this node sees it, without asking other nodes. */
-  ClusterAnswer cluster();
+  /** The cluster as this node sees it, without querying other nodes. */
+  ClusterResponse cluster();
 
   /**
-   * Removes a node that is gone for good from the lists of all nodes.
+   * Removes a node that is permanently lost from every node's member list.
    *
    * @param node its name or its cluster address
    */
-  CompletionStage<Forgotten> forget(String node);
+  CompletionStage<RemovalResult> forget(String node);
 
   /**
-   * Frees the place of a node that kept a copy of all messages and is gone for good.
+   * Removes a permanently lost node from the Raft groups in which it held replicas.
    *
    * @param node its name or its cluster address
    */
-  CompletionStage<Forgotten> free(String node);
+  CompletionStage<RemovalResult> removeMember(String node);
 
   /**
-   * Moves a node's replicas to other nodes, so that it can be switched off.
+   * Moves a node's replicas to other nodes, so that it can be shut down.
    *
    * @param node its name or its cluster address
    * @return completes with the number of replicas that remain on it; fails with an
-   *     IllegalStateException for the operator if that is impossible
+   *     IllegalStateException with a message for the operator if they cannot be moved
    */
   CompletionStage<Integer> remove(String node);
 
   /**
-   * A backup of everything that is stored, which begins when it is first read. Blocks.
+   * A backup of all stored data, which starts on the first read. Blocks.
    *
-   * @param topics only these; empty for all
-   * @throws IllegalStateException with a sentence for the operator if this store has none
+   * @param topics the topics to include; empty for all
+   * @throws IllegalStateException with a message for the operator if this store does not support
+   *     backups
    */
   InputStream backup(Set<String> topics);
 
-  /** Starts the same shutdown as SIGTERM and returns at once. */
+  /** Starts the same shutdown as SIGTERM and returns immediately. */
   void drain();
 
   /**
-   * Refuses publishes, and starts the shutdown when consumers have finished all messages; returns
-   * at once. {@link #drain} does not wait any longer.
+   * Rejects publishes and starts the shutdown once consumers have finished all messages. Returns
+   * immediately. Calling {@link #drain} cuts the wait short.
    */
   void drainUntilEmpty();
 
-  /** The result of removing a node for good, by {@code POST /cluster/forget}. */
-  enum Forgotten {
-    /** The node did not answer, and has been removed from all lists. */
+  /** The result of permanently removing a node with {@code POST /cluster/forget}. */
+  enum RemovalResult {
+    /** The node did not respond and has been removed from all member lists. */
     DONE,
-    /** There is no such node on any list. */
+    /** The node is not on any member list. */
     UNKNOWN,
-    /** The node still answers, so it would return immediately. It must be stopped first. */
+    /** The node still responds, so it would rejoin immediately. It must be stopped first. */
     REACHABLE
   }
 
   /**
    * The outcome of a health check.
    *
-   * @param problems what is wrong, by the name of the check; empty if all is well
+   * @param problems the failures, keyed by check name; empty if healthy
    */
-  record HealthAnswer(boolean ok, Map<String, String> problems) {
-    public HealthAnswer {
+  record HealthResult(boolean ok, Map<String, String> problems) {
+    public HealthResult {
       problems = Map.copyOf(problems);
     }
   }

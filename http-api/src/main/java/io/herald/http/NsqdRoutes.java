@@ -19,17 +19,17 @@ import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.NodeClock;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpError;
 import io.herald.http.metrics.NodeMetrics;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.CallerBroker;
 import io.herald.http.route.Exchange;
@@ -57,30 +57,37 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** nsqd's HTTP endpoints (port 4151). */
+/** The nsqd HTTP endpoints (port 4151). */
 public final class NsqdRoutes implements HttpSite {
   static final int PARTITIONS_MAX = 1024;
   private static final int HISTORY_TOPICS_MAX = 200;
 
-  /** Each takes about 4 MiB, and keeps deleted files on the disk. */
+  /**
+   * The maximum number of concurrent backups. Each uses about 4 MiB and keeps deleted files on
+   * disk.
+   */
   private static final int BACKUPS_MAX = 4;
 
   /**
-   * Heap for a request to one partition or to one channel in it, for the answer, and for the
-   * retries that a busy broker adds.
+   * Heap for a request to one partition or to one channel in it, for the reply, and for the retries
+   * that a busy broker adds.
    */
   private static final long ASK_BYTES = 4096;
 
-  /** Up to this many partitions and channels, the limit of connections bounds the memory. */
+  /**
+   * The number of partitions and channels that a request can involve without reserving memory.
+   * Up to this number, the connection limit bounds memory use.
+   */
   private static final long ASKED_UNCHARGED_MAX = 32;
 
-  /** Heap for one topic or channel in /stats, while the answer is built. */
+  /** Heap for one topic or channel in /stats, while the response is built. */
   private static final long STATS_LINE_BYTES = 2048;
 
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
   private static final String TOPIC_IS_SHARED =
-      "all nodes share this topic, so it cannot be removed from the tombstoned node alone; to"
-          + " delete it everywhere, delete it at the lookup port first";
+      "all nodes share this topic, so it cannot be removed from just the"
+          + " tombstoned node; to delete it everywhere, delete it on the lookup port"
+          + " first";
 
   private final HttpRuntime runtime;
   private final Broker broker;
@@ -91,7 +98,10 @@ public final class NsqdRoutes implements HttpSite {
   private final Optional<FastPath> fastPath;
   private final Set<Exchange> backups = new HashSet<>(); // being sent; guarded by itself
 
-  /** {@code node} supplies the values of /info, because ports are known only after binding. */
+  /**
+   * Creates the routes. {@code node} supplies the values of /info, because ports are known only
+   * after binding.
+   */
   public NsqdRoutes(
       HttpRuntime runtime,
       HttpGate gate,
@@ -155,7 +165,7 @@ public final class NsqdRoutes implements HttpSite {
     ConsumeRoutes.addTo(routes, brokers);
     ConfigureRoutes.addTo(routes, brokers);
     InspectRoutes.addTo(routes, brokers, runtime);
-    ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyBecause);
+    ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
     return routes;
   }
@@ -174,7 +184,7 @@ public final class NsqdRoutes implements HttpSite {
     String name = exchange.queryOrEmpty("topic");
     Map<TopicName, TopicStats> topics = broker.stats().topics();
     if (name.isEmpty() && exchange.path().equals("/stats")) {
-      // Earlier answers are no estimate for the first burst of requests.
+      // The first burst of requests has no earlier responses to estimate from.
       long lines = topics.values().stream().mapToLong(each -> 1L + each.channels().size()).sum();
       return lines > ASKED_UNCHARGED_MAX ? lines * STATS_LINE_BYTES : 0;
     }
@@ -199,7 +209,7 @@ public final class NsqdRoutes implements HttpSite {
     return CompletableFuture.supplyAsync(
         () -> {
           try {
-            return Answer.stream(status.backup(topics), beginBackup(exchange));
+            return Responses.stream(status.backup(topics), beginBackup(exchange));
           } catch (IllegalStateException other) {
             throw new HttpError(409, "NO_BACKUP", other.getMessage());
           }
@@ -207,7 +217,7 @@ public final class NsqdRoutes implements HttpSite {
         runtime.executor());
   }
 
-  /** Counts a backup, which has opened nothing yet, until the result is run. */
+  /** Counts a backup, before it opens any files, until the returned action runs. */
   private Runnable beginBackup(Exchange exchange) {
     synchronized (backups) {
       backups.removeIf(Exchange::isDisconnected); // their streams may never start
@@ -230,12 +240,12 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   private String health() {
-    return broker.unhealthyBecause().map(reason -> "NOK - " + reason).orElse("OK");
+    return broker.unhealthyReason().map(reason -> "NOK - " + reason).orElse("OK");
   }
 
   private HttpResponse info() {
     NodeInfo now = node.get();
-    return Answer.json(
+    return Responses.json(
         HeraldJson.MAPPER
             .createObjectNode()
             .put("version", HeraldVersion.NSQ_VERSION)
@@ -252,9 +262,12 @@ public final class NsqdRoutes implements HttpSite {
             .put("topology_region", settings.topologyRegion()));
   }
 
-  /** After a start, stats wait for the last topic: one that is missing would seem to be deleted. */
+  /**
+   * Serves /stats. After startup, waits for all topics to load, because a missing topic would
+   * look deleted.
+   */
   private CompletionStage<HttpResponse> stats(Exchange exchange) {
-    Caller caller = exchange.caller().orElse(Caller.ANYBODY);
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     StatsView view = StatsView.of(broker.stats(), exchange.query(), caller);
     boolean isJson = exchange.query().find("format").orElse("").equals("json");
     return broker
@@ -262,16 +275,17 @@ public final class NsqdRoutes implements HttpSite {
         .thenApplyAsync(
             done ->
                 isJson
-                    ? Answer.json(StatsView.StatsJson.write(view, health()))
-                    : Answer.text(StatsView.StatsText.write(view, health(), NodeClock.instant())),
+                    ? Responses.json(StatsView.StatsJson.write(view, health()))
+                    : Responses.text(
+                        StatsView.StatsText.write(view, health(), NodeClock.instant())),
             runtime.executor());
   }
 
   /**
-   * Does not wait for topics that are still being opened: the node's own graph is available at
-   * once.
+   * Serves the metrics history. Does not wait for topics that are still loading, so the node's
+   * own graph is available immediately.
    */
-  private CompletionStage<StoredHistory.Past> statsHistory(Exchange exchange) {
+  private CompletionStage<MetricsHistory.Result> statsHistory(Exchange exchange) {
     QueryParameters query = exchange.query();
     List<String> topics = query.all("topic");
     if (topics.size() > HISTORY_TOPICS_MAX) {
@@ -280,28 +294,28 @@ public final class NsqdRoutes implements HttpSite {
     if (query.find("channel").isPresent() && topics.size() != 1) {
       throw HttpError.invalid("channel: must be given with exactly one topic");
     }
-    int points = (int) query.number("points", 1, Integer.MAX_VALUE, StoredHistory.POINTS_MAX);
-    StoredHistory.Span span = span(query.find("span").orElse("hour"));
+    int points = (int) query.number("points", 1, Integer.MAX_VALUE, MetricsHistory.POINTS_MAX);
+    MetricsHistory.Span span = span(query.find("span").orElse("hour"));
     return CompletableFuture.supplyAsync(
         () -> past(span, topics, points, query), runtime.executor());
   }
 
-  private static StoredHistory.Span span(String name) {
-    return Stream.of(StoredHistory.Span.values())
+  private static MetricsHistory.Span span(String name) {
+    return Stream.of(MetricsHistory.Span.values())
         .filter(span -> span.name().toLowerCase(Locale.ROOT).equals(name))
         .findFirst()
         .orElseThrow(() -> HttpError.invalid("span: must be hour, day or weeks"));
   }
 
-  /** The history of this node, or one that another node has sent to it. */
-  private StoredHistory.Past past(
-      StoredHistory.Span span, List<String> topics, int points, QueryParameters query) {
+  /** The metrics history of this node, or one that another node has sent to it. */
+  private MetricsHistory.Result past(
+      MetricsHistory.Span span, List<String> topics, int points, QueryParameters query) {
     String channel = query.find("channel").orElse("");
-    List<StoredHistory.Name> names =
+    List<MetricsHistory.Name> names =
         topics.isEmpty()
-            ? List.of(new StoredHistory.Name("", ""))
-            : topics.stream().map(topic -> new StoredHistory.Name(topic, channel)).toList();
-    StoredHistory history = broker.stats().storedHistory().orElseThrow();
+            ? List.of(new MetricsHistory.Name("", ""))
+            : topics.stream().map(topic -> new MetricsHistory.Name(topic, channel)).toList();
+    MetricsHistory history = broker.stats().metricsHistory().orElseThrow();
     return query.isTrue("others")
         ? history.ofOthers(
             span, Set.copyOf(query.all("without")), names, points, NodeClock.instant())
@@ -334,7 +348,9 @@ public final class NsqdRoutes implements HttpSite {
         "CHANNEL_NOT_FOUND");
   }
 
-  /** Lets a deletion succeed that another node has just made for the whole cluster. */
+  /**
+   * Treats a deletion as successful if another node has just performed it for the whole cluster.
+   */
   private CompletionStage<Done> deleted(
       CompletionStage<Done> deletion, Registration subject, String notFound) {
     return deletion.exceptionallyCompose(
@@ -359,7 +375,7 @@ public final class NsqdRoutes implements HttpSite {
     return broker.expandTopic(topic, partitions);
   }
 
-  /** The number of partitions, under Youzan's name; 0 if absent. */
+  /** The number of partitions, from Youzan's parameter; 0 if absent. */
   private static int partitions(Exchange exchange) {
     Optional<String> asked = exchange.query().find("partition_num");
     if (asked.isEmpty()) {
@@ -372,7 +388,7 @@ public final class NsqdRoutes implements HttpSite {
     return partitions;
   }
 
-  /** Whether the topic is to be ordered; {@code orderedmulti} is Youzan's name for it. */
+  /** Whether the topic should be ordered; {@code orderedmulti} is Youzan's name for it. */
   private static boolean isOrdered(Exchange exchange) {
     QueryParameters query = exchange.query();
     String asked = query.find("ordered").or(() -> query.find("orderedmulti")).orElse("false");
@@ -390,7 +406,10 @@ public final class NsqdRoutes implements HttpSite {
     return onChannel(channel -> new PauseChannel(channel, paused));
   }
 
-  /** nsqd answers an invalid name here with TOPIC_NOT_FOUND. */
+  /**
+   * Creates the handler for a topic action. As in nsqd, an invalid name results in
+   * TOPIC_NOT_FOUND.
+   */
   private static Function<Exchange, CompletionStage<?>> onTopic(
       Function<TopicName, CompletionStage<Done>> action) {
     return exchange -> {

@@ -10,16 +10,16 @@ import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.BodyBuffer;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
@@ -33,12 +33,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * /pub and /mpub, with nsqd's checks in nsqd's order; and /pub_ext, which takes headers as Youzan's
- * nsqd does.
+ * /pub and /mpub, with nsqd's checks in nsqd's order; and /pub_ext, which accepts headers as
+ * Youzan's nsqd does.
  */
 record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) {
   private static final String OK = "OK";
-  private static final String KEY_HEADER = "Herald-Publish-Key";
+  private static final String KEY_HEADER = "Idempotency-Key";
 
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
@@ -51,7 +51,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     return spend(
         exchange,
         bytes,
-        place ->
+        reservation ->
             exchange
                 .body(limits.maxMsgSize(), tooBig)
                 .thenCompose(body -> publish(exchange, body))
@@ -66,9 +66,9 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private CompletionStage<HttpResponse> spend(
       Exchange exchange,
       long bodyBytes,
-      Function<HeapBudget.Place, CompletionStage<HttpResponse>> work) {
+      Function<HeapBudget.Reservation, CompletionStage<HttpResponse>> work) {
     if (bodyBytes > runtime.memory().bytesMax()) {
-      throw new HttpError(413, "BODY_TOO_BIG - more than the memory of this node");
+      throw new HttpError(413, "BODY_TOO_BIG - larger than this node has memory for");
     }
     return exchange.spend(runtime.memory().publishes(), ClientMemory.ofPublish(bodyBytes, 1), work);
   }
@@ -86,7 +86,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         metadata(exchange).with(Headers.ofFirst(headers(exchange))));
   }
 
-  /** The message's headers as JSON: those of the request, and those in {@code ext}. */
+  /** The message headers as JSON, from the request headers and the {@code ext} parameter. */
   private String headers(Exchange exchange) {
     try {
       Map<String, String> headers = Headers.parse(exchange.query().find("ext").orElse(""));
@@ -101,7 +101,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       }
       trace.putAll(headers);
       String traced = Headers.toJson(trace);
-      String json = fits(traced) ? traced : Headers.toJson(headers); // nobody has asked for a trace
+      String json =
+          fits(traced) ? traced : Headers.toJson(headers); // tracing was not explicitly requested
       if (!fits(json)) {
         throw new IllegalArgumentException(
             "headers may have at most %d bytes as JSON".formatted(limits.maxHeaderSize()));
@@ -120,25 +121,27 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     return header.lowercaseName().startsWith(FastPath.HEADER_PREFIX);
   }
 
-  /** The publisher's address and the publish key, if there is one. */
+  /** The publisher's address and the deduplication key, if there is one. */
   private static PublishMetadata metadata(Exchange exchange) {
     PublishMetadata metadata = PublishMetadata.of(exchange.remoteAddress());
     Optional<String> key = exchange.request().getHeader(KEY_HEADER).map(HttpHeader::value);
     if (key.isEmpty()) {
       return metadata;
     }
-    if (!PublishKey.isValid(key.get())) {
-      throw new HttpError(400, "INVALID_PUBLISH_KEY - " + KEY_HEADER + " is " + PublishKey.RULE);
+    if (!DedupKey.isValid(key.get())) {
+      throw new HttpError(400, "INVALID_IDEMPOTENCY_KEY - " + KEY_HEADER + " is " + DedupKey.RULE);
     }
-    return metadata.once(PublishKey.of(key.get()));
+    return metadata.once(DedupKey.of(key.get()));
   }
 
   private static HttpResponse answer(Published published) {
     HttpResponse ok =
-        Answer.text(OK)
+        Responses.text(OK)
             .addHeader(
                 RawHeader.create("Herald-Message-Id", MessageId.toString(published.firstId())));
-    return published.isRepeat() ? ok.addHeader(RawHeader.create("Herald-Duplicate", "true")) : ok;
+    return published.isDuplicate()
+        ? ok.addHeader(RawHeader.create("Herald-Duplicate", "true"))
+        : ok;
   }
 
   CompletionStage<HttpResponse> mpub(Exchange exchange) {
@@ -149,7 +152,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     TopicName topic = exchange.topic("INVALID_TOPIC");
     for (HttpHeader header : exchange.request().getHeaders()) {
       if (isOfMessage(header)) {
-        throw new HttpError(400, "INVALID_REQUEST - only /pub takes headers for a message");
+        throw new HttpError(400, "INVALID_REQUEST - only /pub accepts message headers");
       }
     }
     long deferMillis = deferMillis(exchange.query());
@@ -161,9 +164,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     return spend(
         exchange,
         held,
-        place -> {
+        reservation -> {
           MessageIntake intake =
-              new MessageIntake(topic, key, deferMillis, metadata, splitter(binary, held), place);
+              new MessageIntake(
+                  topic, key, deferMillis, metadata, splitter(binary, held), reservation);
           return exchange
               .read(intake::accept)
               .thenCompose(done -> intake.finish())
@@ -179,23 +183,25 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   }
 
   /**
-   * Builds the response. If some pieces were published before an error, a header says how many
-   * messages they had, so that a client need not send them again.
+   * Builds the response. If some chunks were published before an error, a header reports their
+   * message count, so the client does not have to resend them.
    */
   private static HttpResponse answer(MessageIntake intake, Throwable failure) {
     if (failure == null) {
       return Optional.ofNullable(intake.first)
           .map(PublishRoutes::answer)
-          .orElseGet(() -> Answer.text(OK));
+          .orElseGet(() -> Responses.text(OK));
     }
-    HttpResponse refused = Answer.error(HttpError.of(failure));
+    HttpResponse refused = Responses.error(HttpError.of(failure));
     return intake.published == 0
         ? refused
         : refused.addHeader(
             RawHeader.create("X-Herald-Published", Long.toString(intake.published)));
   }
 
-  /** Messages with the same key go to the same partition. */
+  /**
+   * The request's partition key. Messages with the same key go to the same partition.
+   */
   private static String key(Exchange exchange) {
     return exchange.query().find("key").orElse("");
   }
@@ -215,10 +221,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
   /**
    * Publishes the body of an /mpub request. Up to {@link #ATOMIC_BYTES} of messages are published
-   * atomically. A longer body is split into consecutive publishes of about {@link #PIECE_BYTES}, so
-   * that memory stays bounded. Text is published while it arrives; if a later part is refused, the
-   * earlier ones stay published. Longer bodies with a publish key are refused, because a repeat
-   * could not be recognized.
+   * atomically. A larger body is split into consecutive publishes of about {@link #PIECE_BYTES} to
+   * bound memory use. A text body is published as it arrives; if a later part is rejected, the
+   * earlier parts stay published. Larger bodies with a deduplication key are rejected, because a
+   * duplicate could not be detected.
    */
   private final class MessageIntake {
     /** Maximum size of an atomic publish: nsqd's default max-body-size. */
@@ -234,7 +240,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private final long deferMillis;
     private final PublishMetadata metadata;
     private final MessageSplitter splitter;
-    private final HeapBudget.Place place;
+    private final HeapBudget.Reservation reservation;
     private long bodyBytes;
     private long published;
     private Published first; // null = nothing published yet
@@ -246,16 +252,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         long deferMillis,
         PublishMetadata metadata,
         MessageSplitter splitter,
-        HeapBudget.Place place) {
+        HeapBudget.Reservation reservation) {
       this.topic = topic;
       this.key = key;
       this.deferMillis = deferMillis;
       this.metadata = metadata;
       this.splitter = splitter;
-      this.place = place;
+      this.reservation = reservation;
     }
 
-    /** Takes a piece of the body; after a refusal, the rest is dropped. */
+    /** Consumes a chunk of the body; after an error, the rest is discarded. */
     CompletionStage<Done> accept(ByteString chunk) {
       if (refusal != null) {
         return DONE;
@@ -270,8 +276,9 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         }
         refuseTooLarge();
         BodyBuffer messages = splitter.messages;
-        if (!place.covers(ClientMemory.ofPublish(messages.closedBytes(), messages.count()))) {
-          throw new HttpError(503, "NOT_AVAILABLE", "too little memory for so many short messages");
+        if (!reservation.covers(ClientMemory.ofPublish(messages.closedBytes(), messages.count()))) {
+          throw new HttpError(
+              503, "NOT_AVAILABLE", "not enough memory for this many small messages");
         }
       } catch (HttpError broken) {
         refusal = broken;
@@ -283,7 +290,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           : DONE;
     }
 
-    /** Ends the body: publishes the rest, or fails with the refusal. */
+    /** Ends the body: publishes the rest, or fails with the earlier error. */
     CompletionStage<Done> finish() {
       if (refusal == null) {
         try {
@@ -306,7 +313,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       }
       if (metadata.key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
         throw new HttpError(
-            413, "BODY_TOO_BIG - with a publish key up to " + ATOMIC_BYTES + " bytes of messages");
+            413,
+            "BODY_TOO_BIG - with a deduplication key, the limit is "
+                + ATOMIC_BYTES
+                + " bytes of messages");
       }
     }
 

@@ -2,7 +2,7 @@ package io.herald.http;
 
 import io.herald.broker.seek.SeekTarget;
 import io.herald.config.NodeClock;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.TimeText;
@@ -25,7 +25,7 @@ final class SeekParameter {
    * Reads {@code beginning}, {@code end}, {@code offset:N}, {@code id:ID} or a time, which may be
    * written as {@code timestamp:T}.
    *
-   * @param name of the parameter, for the refusal
+   * @param name the parameter name, for the error message
    */
   static SeekTarget parse(String name, String text) {
     if (text.equals("beginning")) {
@@ -84,7 +84,7 @@ final class SeekParameter {
     throw HttpError.invalid(name + ": must be 0 to " + max);
   }
 
-  /** A time of a message. */
+  /** Parses a message timestamp. */
   static SeekTarget moment(String name, String text) {
     return time(text)
         .map(SeekTarget::time)
@@ -105,7 +105,7 @@ final class SeekParameter {
   private static SeekTarget message(String name, String text) {
     long id = QueryParameters.id(text);
     if (id == MessageId.NONE) {
-      throw HttpError.invalid(name + "=id:ID: must be the 16 hex digits of a message id");
+      throw HttpError.invalid(name + "=id:ID: must be the 16 hex digits of a message ID");
     }
     return SeekTarget.message(MessageId.partition(id), MessageId.offset(id), 0);
   }

@@ -19,8 +19,8 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.AnswerBuffer;
-import io.herald.http.answer.HeraldJson;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.ResponseBuffer;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -41,12 +41,12 @@ import java.util.stream.Collectors;
 /**
  * Selects the counters for a /stats request, by nsqd's rules.
  *
- * @param topic only this topic; empty = all
- * @param channel only this channel; empty = all
+ * @param topic the topic to show; empty for all topics
+ * @param channel the channel to show; empty for all channels
  * @param includeClients whether clients are listed, not only counted
- * @param includeMemory whether the heap is shown
- * @param caller the sender of the request. If it is limited to some topics, the others are left
- *     out, and so are their producers, which nsqd lists without a count
+ * @param includeMemory whether memory statistics are included
+ * @param caller the sender of the request. If it is limited to some topics, other topics and
+ * their producers are omitted
  */
 record StatsView(
     BrokerStats stats,
@@ -105,7 +105,7 @@ record StatsView(
         .toList();
   }
 
-  /** Number of messages that the client has published, by requested topic. */
+  /** The number of messages that the client has published to each requested topic. */
   List<Map.Entry<TopicName, AtomicLong>> published(ClientStats client) {
     return client.published().entrySet().stream()
         .filter(entry -> topic.isEmpty() || entry.getKey().value().equals(topic))
@@ -181,7 +181,7 @@ record StatsView(
       write(topic, MESSAGES, MESSAGE_BYTES);
       json.writeBooleanField("paused", topic.paused());
       writeLatency("e2e_processing_latency", topic.latency());
-      json.writeNumberField("partitions", topic.partitionCount()); // nsqd has none
+      json.writeNumberField("partitions", topic.partitionCount()); // not in nsqd
       write(topic, STORED_BYTES);
       if (topic.value(INHERITED) > 0) {
         write(topic, INHERITED);
@@ -265,7 +265,9 @@ record StatsView(
       writeTls(transport);
     }
 
-    /** Omits empty fields, as nsqd does. */
+    /**
+     * Writes a client's authentication details, omitting empty fields as nsqd does.
+     */
     private void writeAuth(ClientAuth auth) throws IOException {
       if (auth.authed()) {
         json.writeBooleanField("authed", true);
@@ -278,7 +280,10 @@ record StatsView(
       }
     }
 
-    /** One of all topics of a producer; nsqd shows only one, at random. */
+    /**
+     * Writes a producer's count for one topic. Herald lists every topic, whereas nsqd shows only
+     * one, chosen at random.
+     */
     private void writePublished(Map.Entry<TopicName, AtomicLong> entry) throws IOException {
       json.writeStringField("topic", entry.getKey().value());
       json.writeNumberField("count", entry.getValue().get());
@@ -292,7 +297,9 @@ record StatsView(
       json.writeBooleanField("tls_negotiated_protocol_is_mutual", transport.mutual());
     }
 
-    /** As in nsqd's next release, without those that are 0. */
+    /**
+     * Writes the delivery counts as the next nsqd release does, omitting zero counts.
+     */
     private void writeDeliveries(ChannelStats channel) throws IOException {
       for (Count deliveries : List.of(ZONE_LOCAL, REGION_LOCAL, GLOBAL)) {
         if (channel.value(deliveries) > 0) {
@@ -307,7 +314,9 @@ record StatsView(
       }
     }
 
-    /** Always written, because nsqadmin crashes without it. */
+    /**
+     * Writes the latency object. It is always present, because nsqadmin crashes without it.
+     */
     private void writeLatency(String name, LatencyWindow.Summary latency) throws IOException {
       json.writeObjectFieldStart(name);
       json.writeNumberField("count", latency.count());
@@ -322,12 +331,15 @@ record StatsView(
     }
   }
 
-  /** /stats for people: nsqd's lines and columns (nsqd, printStats and ClientV2Stats.String). */
-  record StatsText(StatsView view, Instant now, AnswerBuffer out) {
+  /**
+   * The text format of /stats: nsqd's lines and columns (nsqd, printStats and
+   * ClientV2Stats.String).
+   */
+  record StatsText(StatsView view, Instant now, ResponseBuffer out) {
     private static final long NANOS_OF_MINUTE = 60_000_000_000L;
 
     static byte[] write(StatsView view, String health, Instant now) {
-      try (AnswerBuffer out = new AnswerBuffer()) {
+      try (ResponseBuffer out = new ResponseBuffer()) {
         new StatsText(view, now, out).write(health);
         return out.toByteArray();
       }
@@ -388,11 +400,13 @@ record StatsView(
     private static String describe(LatencyWindow.Summary latency) {
       return String.join(
           ", ",
-          latency.percentiles().stream().map(percentile -> shortly(percentile.nanos())).toList());
+          latency.percentiles().stream()
+              .map(percentile -> formatLatency(percentile.nanos()))
+              .toList());
     }
 
-    /** As nsqd writes it: {@code 1.5ms}. */
-    private static String shortly(long nanos) {
+    /** Formats a duration as nsqd does: {@code 1.5ms}. */
+    private static String formatLatency(long nanos) {
       String unit = nanos > 1e9 ? "s" : nanos > 1e6 ? "ms" : nanos > 1e3 ? "us" : "ns";
       double nanosEach = nanos > 1e9 ? 1e9 : nanos > 1e6 ? 1e6 : nanos > 1e3 ? 1e3 : 1;
       return String.format(Locale.ROOT, "%.1f%s", nanos / nanosEach, unit);

@@ -66,13 +66,13 @@ class AccessMatrixTest {
   }
 
   /**
-   * Columns: site, method, target; what a publisher, a reader and an administrator of everything
-   * get; and what somebody with all roles gets whose only topic is {@code own}, if he asks for that
-   * one, for another, or names none.
+   * Columns: site, method, target; the result for an unrestricted publisher, reader and
+   * administrator; and the result for a caller with all roles that is limited to the topic {@code
+   * own} and requests that topic, another topic, or none.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
-  void aRouteAsksForItsRole(
+  void aRouteRequiresItsRole(
       String site,
       String method,
       String target,
@@ -86,7 +86,7 @@ class AccessMatrixTest {
 
     String unknown = PROBES.contains(target) ? "ok" : "401";
     assertThat(ask(site, method, ownTopic)).isEqualTo(unknown);
-    assertThat(ask(site, method, ownTopic, callers.header("nobody"))).isEqualTo(unknown);
+    assertThat(ask(site, method, ownTopic, callers.header("unknown"))).isEqualTo(unknown);
     assertThat(askAs("publisher", site, method, ownTopic)).as("publisher").isEqualTo(publisher);
     assertThat(askAs("reader", site, method, ownTopic)).as("reader").isEqualTo(reader);
     assertThat(askAs("admin", site, method, ownTopic)).as("admin").isEqualTo(admin);
@@ -110,12 +110,12 @@ class AccessMatrixTest {
   }
 
   /**
-   * The last column says what a web page of another site gets from a node that asks nobody for a
-   * token. Only routes that change nothing and cost little may answer it, and those that publish.
+   * The last column is the result of a cross-site request to a node without authentication. Only
+   * publishes and cheap routes that change nothing may succeed.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
-  void aForeignPageReadsAndPublishesAtMost(ArgumentsAccessor row) {
+  void aCrossSiteRequestCanOnlyReadAndPublish(ArgumentsAccessor row) {
     String method = row.getString(1);
     String target = row.getString(2).replace("TOPIC", "own");
     String expected = row.getString(PAGE_COLUMN);
@@ -131,7 +131,7 @@ class AccessMatrixTest {
   }
 
   @Test
-  void whoMayConsumeMayDoNothingElse() {
+  void theConsumeRoleGrantsNothingElse() {
     String channel = "?topic=own&channel=c";
     assertThat(askAs("consumer", "nsqd", "POST", "/channel/receive" + channel)).isEqualTo("ok");
     assertThat(askAs("consumer", "nsqd", "GET", "/channel/peek" + channel)).isEqualTo("403");
@@ -145,7 +145,7 @@ class AccessMatrixTest {
     assertThat(inMatrix("nsqlookupd")).isEqualTo(routes(nsqlookupd.routes));
   }
 
-  /** Publishers look for nodes there, and learn no names of topics from that. */
+  /** Publishers discover nodes here, but must not see topic names. */
   @Test
   void nodesAreListedWithTheTopicsThatTheCallerMayRead() {
     nsqlookupd.lookup.announce(new ProducerInfo("b1:1", "h1", "b1", 1, 2, "1.3.0", "", ""));
@@ -199,12 +199,12 @@ class AccessMatrixTest {
       assertRefused(reply, "UNAUTHORIZED", "the request needs a valid token");
       assertThat(reply.headers()).containsEntry("www-authenticate", "Bearer realm=\"herald\"");
     } else if (code == 403) {
-      assertRefused(reply, "FORBIDDEN", "this caller does not have the required role");
+      assertRefused(reply, "FORBIDDEN", "this caller lacks the required role");
     }
     return code == 401 || code == 403 ? Integer.toString(code) : "ok";
   }
 
-  /** In nsqd's form, or in that of Herald's own endpoints. */
+  /** Accepts both nsqd's error format and Herald's. */
   private static void assertRefused(Reply reply, String code, String sentence) {
     String own = "{\"code\":\"" + code + "\",\"message\":\"" + sentence;
     assertThat(reply.text())

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
-/** The audit log where nobody has to say who he is; {@link HttpAuthTest} has the other case. */
+/** The audit log without authentication; {@link HttpAuthTest} covers the authenticated case. */
 @Isolated("reads or changes the log of the whole JVM")
 class AuditLogTest {
   @RegisterExtension static final TestNode nsqd = TestNode.start();
@@ -36,7 +36,7 @@ class AuditLogTest {
   }
 
   @Test
-  void everyChangeOfATopicIsALine() {
+  void logsEveryTopicChange() {
     for (String change : List.of("create", "pause", "unpause", "empty", "delete")) {
       nsqd.probe().post("/topic/" + change + "?topic=t", "");
     }
@@ -51,7 +51,7 @@ class AuditLogTest {
   }
 
   @Test
-  void everyChangeOfAChannelIsALine() {
+  void logsEveryChannelChange() {
     nsqd.probe().post("/topic/create?topic=t2", "");
     audit.list.clear();
     for (String change : List.of("create", "pause", "unpause", "empty", "delete")) {
@@ -68,7 +68,7 @@ class AuditLogTest {
   }
 
   @Test
-  void whatLookupIsToldIsALine() {
+  void logsLookupChanges() {
     nsqlookupd.probe().post("/topic/create?topic=t", "");
     nsqlookupd.probe().post("/topic/tombstone?topic=t&node=b:1", "");
     nsqlookupd.probe().post("/cluster/drain", "");
@@ -82,7 +82,7 @@ class AuditLogTest {
   }
 
   @Test
-  void settingsStandThereWithTheirValues() {
+  void logsSettingsWithTheirValues() {
     put("/config/log_level?logger=a.b&cluster=false", "debug");
     put("/config/log_level", "verbose\nwho=x");
     put("/config/nsqlookupd_tcp_addresses", "[]");
@@ -105,7 +105,7 @@ class AuditLogTest {
   }
 
   @Test
-  void whatFailedIsALineToo() {
+  void logsFailedChanges() {
     nsqd.probe().post("/topic/delete?topic=none", "");
     nsqd.probe().post("/channel/empty?topic=!!&channel=c", "");
     nsqd.probe().post("/topic/create", "");
@@ -129,7 +129,7 @@ class AuditLogTest {
   }
 
   @Test
-  void questionsAndMessagesAreNoLines() {
+  void doesNotLogQueriesOrPublishes() {
     nsqd.probe().get("/stats");
     nsqd.probe().get("/config/log_level");
     nsqd.probe().post("/pub?topic=busy", "x");
@@ -139,9 +139,9 @@ class AuditLogTest {
     assertThat(lines()).isEmpty();
   }
 
-  /** Even at the level that shows nothing else. */
+  /** Even at the log level that suppresses everything else. */
   @Test
-  void nobodyCanSilenceItAndActUnseen() {
+  void cannotBeSilenced() {
     put("/config/log_level", "fatal");
     put("/config/log_level?logger=audit", "fatal");
     nsqd.probe().post("/topic/delete?topic=none", "");

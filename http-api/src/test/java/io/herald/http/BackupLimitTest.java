@@ -8,7 +8,7 @@ import java.net.InetAddress;
 import java.net.Socket;
 import org.junit.jupiter.api.Test;
 
-/** The limit of concurrent backups counts only those that are being sent. */
+/** Only backups that are still being sent count toward the limit. */
 class BackupLimitTest {
   private static final String REST = " HTTP/1.1\r\nHost: localhost\r\n\r\n";
 

@@ -31,7 +31,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
-/** Handshakes that are noise, cut or changed: closed, with nothing left but a line a second. */
+/**
+ * Random, truncated or corrupted handshakes are closed, leaving at most one log line per second.
+ */
 @Isolated("reads the whole log")
 @Tag("long")
 class BrokenHandshakesTest {
@@ -77,7 +79,7 @@ class BrokenHandshakesTest {
     }
   }
 
-  /** How many were closed in time. */
+  /** Returns how many connections were closed in time. */
   private static int breakAll(int port, byte[] hello, Random random) throws IOException {
     int closed = 0;
     byte[] sink = new byte[16 << 10];

@@ -12,7 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** A file of callers that a test writes, and their tokens. */
+/** A callers file that a test writes, and the callers' tokens. */
 final class Callers {
   private final Path file;
   private final List<String> lines = new ArrayList<>();
@@ -22,7 +22,7 @@ final class Callers {
     file = directory.resolve("http-auth");
   }
 
-  /** Adds somebody with a new token. */
+  /** Adds a caller with a new token. */
   Callers token(String name, String roles, String... topics) {
     String token = BearerToken.random();
     tokensByName.put(name, token);
@@ -34,7 +34,7 @@ final class Callers {
     return this;
   }
 
-  /** Writes all lines, at once. */
+  /** Writes all lines atomically. */
   Callers write() {
     try {
       Path half = file.resolveSibling("half-written");
@@ -50,14 +50,14 @@ final class Callers {
     return file;
   }
 
-  /** The flags of a node with this file. */
+  /** The flags for a node that uses this file. */
   String[] flags() {
     return new String[] {"--http-auth=token", "--http-auth-file=" + file};
   }
 
-  /** The header that says who asks; for {@code nobody} one that nobody has. */
+  /** The Authorization header for a caller, or an invalid token if the name is unknown. */
   String header(String name) {
-    return "Authorization: Bearer " + tokensByName.getOrDefault(name, "herald_nobody");
+    return "Authorization: Bearer " + tokensByName.getOrDefault(name, "herald_unknown");
   }
 
   Iterable<String> tokens() {

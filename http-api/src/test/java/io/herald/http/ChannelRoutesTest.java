@@ -8,12 +8,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What is refused before any partition is asked; the rest is in the tests of a whole node. */
+/** Requests rejected before any partition is queried; the whole-node tests cover the rest. */
 class ChannelRoutesTest {
   @RegisterExtension static final TestNode node = TestNode.start();
   private static final HttpProbe http = node.probe();
 
-  /** Without a code, in nsqd's form. */
+  /** Without a code, expects nsqd's error format. */
   private static void expectRefusal(Reply reply, int status, String code, String message) {
     String start = code == null ? "{" : "{\"code\":\"" + code + "\",";
     assertThat(reply.text()).startsWith(start + "\"message\":\"" + message);
@@ -42,12 +42,12 @@ class ChannelRoutesTest {
         "/channel/seek?topic=t&channel=c&to=end | 503 | NOT_AVAILABLE | there are no partitions"
             + " here",
       })
-  void badInputIsNamed(String target, int status, String code, String message) {
+  void errorsNameTheBadParameter(String target, int status, String code, String message) {
     expectRefusal(http.post(target, ""), status, code, message);
   }
 
   @Test
-  void aBodyOfYouzansIsShort() {
+  void theYouzanBodyIsLimitedInSize() {
     expectRefusal(
         http.post("/channel/setoffset?topic=t&channel=c", "x".repeat(257)),
         413,

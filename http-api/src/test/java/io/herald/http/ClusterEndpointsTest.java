@@ -3,21 +3,21 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.http.HttpProbe.Reply;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The endpoints that Herald has beside nsqd's and nsqlookupd's, byte for byte. */
+/** The endpoints that Herald adds to those of nsqd and nsqlookupd, byte for byte. */
 class ClusterEndpointsTest {
   @RegisterExtension static final TestNode nsqd = TestNode.start();
   @RegisterExtension static final TestLookup nsqlookupd = TestLookup.start();
 
   @Test
-  void whoIsNotReadySaysWhyOnBothSites() {
+  void readyReportsProblemsOnBothSites() {
     for (HttpProbe site : new HttpProbe[] {nsqd.probe(), nsqlookupd.probe()}) {
       Reply reply = site.get("/ready");
       assertThat(reply.code()).isEqualTo(503);
@@ -29,7 +29,7 @@ class ClusterEndpointsTest {
   }
 
   @Test
-  void whoIsAliveSaysSoOnBothSites() {
+  void aliveSucceedsOnBothSites() {
     for (HttpProbe site : new HttpProbe[] {nsqd.probe(), nsqlookupd.probe()}) {
       Reply reply = site.get("/alive");
       assertThat(reply.code()).isEqualTo(200);
@@ -38,7 +38,7 @@ class ClusterEndpointsTest {
   }
 
   @Test
-  void theClusterIsToldWithWhatIsKnownOfEachNode() {
+  void clusterListsTheDetailsOfEachNode() {
     Reply reply = nsqlookupd.probe().get("/cluster");
     assertThat(reply.code()).isEqualTo(200);
     assertThat(reply.text())
@@ -58,31 +58,33 @@ class ClusterEndpointsTest {
   }
 
   @Test
-  void aNodeThatWasStoppedIsMissedIfItKeepsCopies() {
-    ClusterAnswer four =
-        new ClusterAnswer(
+  void aStoppedNodeIsListedAsAwayIfItHoldsReplicas() {
+    ClusterResponse four =
+        new ClusterResponse(
             "", "", "", Stream.of("a:1", "b:1", "c:1", "d:1").map(this::keeper).toList());
-    assertThat(four.withAway(List.of("a:1", "b:1", "c:1", "d:1")).copyWarning()).isEmpty();
+    assertThat(four.withAway(List.of("a:1", "b:1", "c:1", "d:1")).underReplicationWarning())
+        .isEmpty();
 
-    ClusterAnswer without = four.withAway(List.of("a:1", "b:1", "c:1", "d:1", "e:1"));
-    assertThat(without.completeCopies()).hasValue(2);
-    assertThat(without.members()).last().extracting(MemberAnswer::status).isEqualTo("away");
+    ClusterResponse without = four.withAway(List.of("a:1", "b:1", "c:1", "d:1", "e:1"));
+    assertThat(without.inSyncReplicas()).hasValue(2);
+    assertThat(without.members()).last().extracting(MemberResponse::status).isEqualTo("away");
   }
 
   @Test
   void aLostNodeIsListedOnlyWhileItHoldsReplicas() {
     var lost =
-        new MemberAnswer("", "d:1", "lost", List.of(), false, "", "", "", "", "", 0, 0, List.of());
+        new MemberResponse(
+            "", "d:1", "lost", List.of(), false, "", "", "", "", "", 0, 0, List.of());
     var cluster =
-        new ClusterAnswer("", "", "", List.of(keeper("a:1"), keeper("b:1"), keeper("c:1"), lost));
+        new ClusterResponse("", "", "", List.of(keeper("a:1"), keeper("b:1"), keeper("c:1"), lost));
 
-    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1", "d:1")).completeCopies()).hasValue(2);
-    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1")).completeCopies()).hasValue(3);
+    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1", "d:1")).inSyncReplicas()).hasValue(2);
+    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1")).inSyncReplicas()).hasValue(3);
     assertThat(cluster.withAway(List.of()).members()).contains(lost);
   }
 
-  private MemberAnswer keeper(String address) {
-    return new MemberAnswer(
+  private MemberResponse keeper(String address) {
+    return new MemberResponse(
         "",
         address,
         "up",
@@ -95,11 +97,11 @@ class ClusterEndpointsTest {
         "",
         0,
         0,
-        List.of(new ReplicaAnswer(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
+        List.of(new ReplicaResponse(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
   }
 
   @Test
-  void aDrainIsAskedForByPostOnly() {
+  void drainRequiresPost() {
     int before = nsqlookupd.status.drains.get();
     assertThat(nsqlookupd.probe().get("/cluster/drain").code()).isEqualTo(405);
     assertThat(nsqlookupd.status.drains).hasValue(before);
@@ -118,15 +120,15 @@ class ClusterEndpointsTest {
   }
 
   @Test
-  void aRemovalTellsHowManyCopiesAreLeftOrWhyItIsImpossible() {
+  void removeReportsRemainingReplicasOrWhyItIsImpossible() {
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h1:1", "").text())
-        .isEqualTo("{\"copies_left\":2}");
+        .isEqualTo("{\"remaining_replicas\":2}");
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h2:1", "").text())
         .contains("CANNOT_LEAVE", "there would be 2");
   }
 
   @Test
-  void nsqdsSiteKnowsNothingOfTheCluster() {
+  void theNsqdSiteHasNoClusterEndpoints() {
     assertThat(nsqd.probe().get("/cluster").code()).isEqualTo(404);
   }
 }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** /config/:opt; {@link LogLevelTest} has the log's level. */
+/** /config/:opt; {@link LogLevelTest} covers the log level. */
 class ConfigTest {
   private static final String JSON = "application/json; charset=utf-8";
 
@@ -47,7 +47,7 @@ class ConfigTest {
         "a_switch|snappy|true",
         "another_switch|deflate|true",
         "a_level|max_deflate_level|4",
-        "nobody_needs_tls|tls_required|0",
+        "tls_not_required|tls_required|0",
         "tls_1.2_as_gos_number|tls_min_version|771",
         "a_timeout|http_client_connect_timeout|2000000000",
         "another_timeout|http_client_request_timeout|5000000000",
@@ -57,7 +57,7 @@ class ConfigTest {
         "what_herald_lacks|queue_scan_worker_pool_max|0",
         "deferral|max_defer_timeout|2592000000000000"
       })
-  void whatIsNoTextIsJson(String name, String option, String value) {
+  void nonStringValuesAreJson(String name, String option, String value) {
     Reply reply = node.probe().get("/config/" + option);
 
     assertThat(reply.text()).as(name).matches(value);
@@ -76,7 +76,7 @@ class ConfigTest {
     "durability, power",
     "retention_age, 72h"
   })
-  void aTextIsBare(String option, String value) {
+  void stringsAreUnquoted(String option, String value) {
     Reply reply = node.probe().get("/config/" + option);
 
     assertThat(reply.text()).isEqualTo(value);
@@ -84,7 +84,7 @@ class ConfigTest {
   }
 
   @Test
-  void optionsOfTlsHaveNsqdsForms() {
+  void tlsOptionsUseNsqdFormats() {
     ConfigRoutes.ConfigOptions options =
         new ConfigRoutes.ConfigOptions(
             SettingsLoader.load(
@@ -105,7 +105,7 @@ class ConfigTest {
   }
 
   @Test
-  void anEmptyTextHasNoContentType() {
+  void anEmptyStringHasNoContentType() {
     Reply reply = node.probe().get("/config/tls_cert");
 
     assertThat(reply.code()).isEqualTo(200);

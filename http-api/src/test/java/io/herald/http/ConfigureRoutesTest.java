@@ -7,7 +7,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What is refused before any topic is asked; the rest is in the tests of a whole node. */
+/** Requests rejected before they reach a topic; the whole-node tests cover the rest. */
 class ConfigureRoutesTest {
   @RegisterExtension static final TestNode node = TestNode.start();
   private static final HttpProbe http = node.probe();
@@ -21,15 +21,14 @@ class ConfigureRoutesTest {
         "/topic/config?topic=t&ttl=later | ttl: must be a duration such as 250ms, 1h30m or 7d",
         "/topic/config?topic=t&limit_bytes=-1 | limit-bytes: must be a size such as",
         "/topic/config?topic=t&when-full=wait | when-full: must be one of reject, drop-oldest",
-        "/topic/config?topic=t&max-attempts=1 | max-attempts: unknown setting; known are",
+        "/topic/config?topic=t&max-attempts=1 | max-attempts: unknown setting; valid settings are",
         "/channel/config?topic=t&max-attempts=1 | channel: missing",
         "/channel/config?topic=t&channel=c&max-attempts=65536 | max-attempts: must be a whole"
             + " number from 0 to 65535",
         "/channel/config?topic=t&channel=c&dead_letter_topic=a%20b | dead-letter-topic: must be a",
-        "/channel/config?topic=t&channel=c&dead-letter-topic=t | dead-letter-topic: dead letters"
-            + " would come back: t/c to t",
+        "/channel/config?topic=t&channel=c&dead-letter-topic=t | dead-letter-topic: dead letters would loop: t/c to t",
       })
-  void badInputIsNamed(String target, String message) {
+  void errorsNameTheBadParameter(String target, String message) {
     expectRefusal(http.post(target, ""), message);
   }
 
@@ -48,20 +47,20 @@ class ConfigureRoutesTest {
         "{\"partitions\":0} | partitions: must be 1 to 1024",
         "{\"partitions\":\"many\"} | partitions: must be 1 to 1024",
         "{\"ordered\":\"yes\"} | ordered: must be true or false",
-        "{\"retention\":\"1h\"} | retention: unknown setting; known are",
+        "{\"retention\":\"1h\"} | retention: unknown setting; valid settings are",
         "{\"ttl\":\"later\"} | ttl: must be a duration",
-        "{\"channels\":{\"a b\":{}}} | channels: a b is no name of a channel",
-        "{\"channels\":[7,\"!\"]} | channels: ! is no name of a channel",
+        "{\"channels\":{\"a b\":{}}} | channels: a b is not a valid channel name",
+        "{\"channels\":[7,\"!\"]} | channels: ! is not a valid channel name",
         "{\"ttl\":{\"1h\":null}} | ttl: must be a single value",
         "{\"ttl\":[\"1h\"]} | ttl: must be a single value",
-        "{\"channels\":{\"c\":3}} | channels.c: must be settings by name",
+        "{\"channels\":{\"c\":3}} | channels.c: must be an object of settings",
         "{\"channels\":{\"c#ephemeral\":{\"skip\":true}}} | channels.c#ephemeral: ephemeral"
             + " channels",
         "{\"channels\":{\"c\":{\"max_attempts\":-1}}} | channels.c: max-attempts: must be a whole",
         "{\"channels\":{\"c\":{\"dead-letter-topic\":\"t\"}}} | dead-letter-topic: dead letters"
             + " would",
       })
-  void aWrongDeclarationChangesNothing(String json, String message) {
+  void anInvalidDeclarationChangesNothing(String json, String message) {
     expectRefusal(http.post("/topic/apply?topic=t", json), message);
     assertThat(http.get("/stats?topic=t&format=json").text()).doesNotContain("\"t\"");
   }

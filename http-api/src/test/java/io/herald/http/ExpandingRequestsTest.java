@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A short request that takes much memory once it is parsed must reserve that memory. */
+/** A small request that uses a lot of memory once parsed must reserve that memory. */
 class ExpandingRequestsTest {
   @RegisterExtension static final TestNode node = TestNode.start();
 
@@ -72,12 +72,12 @@ class ExpandingRequestsTest {
     memory.budget().add(others);
     var reply = CompletableFuture.supplyAsync(request);
     try {
-      Await.until("it waits", () -> memory.answers().waiting() == 1);
+      Await.until("it waits", () -> memory.responses().waiting() == 1);
     } finally {
       memory.budget().add(-others);
     }
     assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
-        .doesNotContain("short of memory");
+        .doesNotContain("low on memory");
     Await.until("its memory is released", () -> memory.bytes() == 0);
   }
 }

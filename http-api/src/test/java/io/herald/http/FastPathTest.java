@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Plain publishes take a short way, and clients cannot tell but by the time it takes. */
+/** Simple publishes take the fast path, which clients can detect only by its latency. */
 @Order(1)
 class FastPathTest {
   private static final String HOST = "Host: x\r\n";
@@ -35,7 +35,7 @@ class FastPathTest {
   private static final String MPUB = "POST /mpub?topic=t HTTP/1.1\r\n" + HOST;
   private static final String BINARY = "POST /mpub?topic=t&binary=true HTTP/1.1\r\n" + HOST;
 
-  /** Without it, it would depend on the moment whether the answer before is the last. */
+  /** Without this request, timing would determine whether the previous response is the last. */
   private static final String LAST = "GET /ping HTTP/1.1\r\n" + HOST + "Connection: close\r\n\r\n";
 
   private static final int RANDOM_REQUESTS = Volume.of(1000, 10_000);
@@ -43,7 +43,7 @@ class FastPathTest {
   @RegisterExtension
   static final TestNode node = TestNode.start("--max-msg-size=1000", "--max-body-size=3000");
 
-  /** The same endpoints without the short way. */
+  /** The same endpoints without the fast path. */
   private static final int LONG_WAY =
       node.server
           .bind(new Endpoint("127.0.0.1", 0), request -> node.routes.handle(request))
@@ -59,7 +59,7 @@ class FastPathTest {
   }
 
   @Test
-  void oddRequestsAreAnsweredAlikeBothWays() throws IOException {
+  void oddRequestsGetTheSameResponseOnBothPaths() throws IOException {
     for (String request :
         List.of(
             publish(PUB, "", "x"),
@@ -79,8 +79,8 @@ class FastPathTest {
             publish(PUB, "Content-Length: 2\r\n", "x"),
             publish(PUB, "Expect: 100-continue\r\n", "x"),
             publish(PUB, "Transfer-Encoding: chunked\r\n", "1\r\nx\r\n0\r\n\r\n"),
-            publish(PUB, "Herald-Publish-Key: k\r\n", "x"),
-            publish(PUB, "Herald-Publish-Key: a b\r\n", "x"),
+            publish(PUB, "Idempotency-Key: k\r\n", "x"),
+            publish(PUB, "Idempotency-Key: a b\r\n", "x"),
             publish(PUB, "X-Other: \u00e9\r\n", "x"),
             publish(PUB, "Accept: \u0001\r\n", "x"),
             publish(PUB, "Accept: a\r\n b\r\n", "x"),
@@ -153,9 +153,9 @@ class FastPathTest {
     }
   }
 
-  /** What a proxy in front of the node may read otherwise, and so a way past the proxy's rules. */
+  /** A proxy might parse these differently, which would allow request smuggling. */
   @Test
-  void aRequestWhoseEndIsInDoubtIsRefusedBothWaysAndNothingBehindItIsRead() throws IOException {
+  void ambiguousFramingIsRejectedOnBothPathsAndLaterInputIsIgnored() throws IOException {
     String chunked = PUB + "Transfer-Encoding: chunked\r\n\r\n";
     List<String> all = new ArrayList<>(RequestFramingTest.AMBIGUOUS_HEADS);
     RequestFramingTest.MALFORMED_CHUNKS.forEach(body -> all.add(chunked + body));
@@ -176,7 +176,7 @@ class FastPathTest {
   }
 
   @Test
-  void requestsThatAreNearlyRightAreAnsweredAlikeBothWays() throws IOException {
+  void nearlyValidRequestsGetTheSameResponseOnBothPaths() throws IOException {
     Random random = new Random(20261220);
     List<String> right =
         List.of(
@@ -193,9 +193,9 @@ class FastPathTest {
     }
   }
 
-  /** As curl, Go, Python's requests, Java and ab have it. */
+  /** Requests as sent by curl, Go, Python requests, Java and ab. */
   @Test
-  void whatUsualClientsSendTakesTheShortWay() throws IOException {
+  void commonClientsUseTheFastPath() throws IOException {
     for (String headers :
         List.of(
             "User-Agent: curl/8.5.0\r\nAccept: */*\r\n"
@@ -220,7 +220,7 @@ class FastPathTest {
   }
 
   @Test
-  void aRefusalIsTheSameBothWays() throws IOException {
+  void errorsAreTheSameOnBothPaths() throws IOException {
     for (BrokerException refusal :
         List.of(
             new BrokerException(Reason.NOT_STORED, "topic t is \"full\""),
@@ -233,7 +233,7 @@ class FastPathTest {
   }
 
   @Test
-  void aRequestMayBeCutAnywhere() throws IOException {
+  void aRequestMayBeSplitAnywhere() throws IOException {
     String request = publish(BINARY, "", "\0\0\0\2\0\0\0\1a\0\0\0\2bc");
     try (Socket socket = connect(node.port())) {
       for (int cut = 1; cut < request.length(); cut++) {
@@ -249,7 +249,7 @@ class FastPathTest {
   }
 
   @Test
-  void clientsNeedNotWaitForTheirAnswers() throws IOException {
+  void clientsMayPipelineRequests() throws IOException {
     StringBuilder requests = new StringBuilder();
     List<String> sent = new ArrayList<>();
     for (int i = 0; i < 3000; i++) {
@@ -272,7 +272,7 @@ class FastPathTest {
   }
 
   @Test
-  void aSlowBodyIsLeftToThoseWhoKnowHowSlowItMayBe() throws IOException {
+  void aSlowBodyFallsBackToAkkaHttp() throws IOException {
     try (TestNode impatient =
             TestNode.start("--first-command-timeout=" + Await.shortTimeout().toMillis() + "ms");
         Socket socket = connect(impatient.port())) {
@@ -291,7 +291,7 @@ class FastPathTest {
   }
 
   @Test
-  void aPublisherThatIsIdleForLongIsClosed() throws IOException {
+  void closesAnIdlePublisher() throws IOException {
     try (TestNode hasty =
             TestNode.configured(
                 "herald.http.server.idle-timeout = " + Await.shortTimeout().toMillis() + "ms");
@@ -303,17 +303,17 @@ class FastPathTest {
   }
 
   @Test
-  void aLongPublishWaitsForMemory() throws Exception {
+  void aLargePublishWaitsForMemory() throws Exception {
     try (TestNode narrow = TestNode.narrow("");
         Socket socket = connect(narrow.port())) {
       ClientMemory memory = narrow.runtime.memory();
       assertThat(memory.publishes().tryTake(900_000)).isTrue();
       send(socket, publish(PUB, "", "x".repeat(600_000)));
-      Await.until("it waits", memory::isCrowded);
+      Await.until("it waits", memory::hasWaiters);
       assertThat(narrow.probe().get("/ping").text()).isEqualTo("OK");
       assertThat(narrow.broker.publishes).isEmpty();
 
-      memory.publishes().giveBack(900_000);
+      memory.publishes().release(900_000);
       assertThat(answer(socket).text()).isEqualTo("OK");
       Await.until("all is given back", memory::bytes, bytes -> bytes == 0);
     }
@@ -339,7 +339,7 @@ class FastPathTest {
     return all;
   }
 
-  /** An answer without what changes from one to the next. */
+  /** A response without the parts that vary between requests. */
   private static String told(String answer) {
     return answer
         .replaceAll("Date: [^\r]*", "Date")
@@ -356,7 +356,7 @@ class FastPathTest {
         .collect(Collectors.toList());
   }
 
-  /** The same for a client that does not say that it has asked everything. */
+  /** The responses for a client that does not signal the end of its requests. */
   private static String answers(int port, String request) throws IOException {
     try (Socket socket = connect(port)) {
       send(socket, request);
@@ -364,7 +364,7 @@ class FastPathTest {
     }
   }
 
-  /** All that comes back until the server closes. */
+  /** Everything received until the server closes the connection. */
   private static String exchange(int port, String request) throws IOException {
     ByteArrayOutputStream answer = new ByteArrayOutputStream();
     try (Socket socket = connect(port)) {
@@ -372,7 +372,7 @@ class FastPathTest {
       socket.shutdownOutput();
       socket.getInputStream().transferTo(answer);
     } catch (SocketException reset) {
-      // closed before everything had been read, which both may do
+      // closed before all input was read, which both paths may do
     }
     return answer.toString(ISO_8859_1);
   }

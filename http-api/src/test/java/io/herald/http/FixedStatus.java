@@ -2,9 +2,9 @@ package io.herald.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.util.List;
@@ -14,30 +14,30 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A node of a cluster of two that is alive and not ready, and counts who asks it to end. */
+/** A node in a two-node cluster that is alive but not ready, and counts drain requests. */
 final class FixedStatus implements NodeStatus {
   final AtomicInteger drains = new AtomicInteger();
   final AtomicInteger drainsUntilEmpty = new AtomicInteger();
 
   @Override
-  public CompletionStage<HealthAnswer> ready() {
+  public CompletionStage<HealthResult> ready() {
     return CompletableFuture.completedFuture(
-        new HealthAnswer(false, Map.of("store", "disk \"a\" is full", "joined", "joining")));
+        new HealthResult(false, Map.of("store", "disk \"a\" is full", "joined", "joining")));
   }
 
   @Override
-  public CompletionStage<HealthAnswer> alive() {
-    return CompletableFuture.completedFuture(new HealthAnswer(true, Map.of()));
+  public CompletionStage<HealthResult> alive() {
+    return CompletableFuture.completedFuture(new HealthResult(true, Map.of()));
   }
 
   @Override
-  public ClusterAnswer cluster() {
-    return new ClusterAnswer(
+  public ClusterResponse cluster() {
+    return new ClusterResponse(
         "blue",
         "h1:1",
         "h2:1",
         List.of(
-            new MemberAnswer(
+            new MemberResponse(
                 "one",
                 "h1:1",
                 "up",
@@ -50,23 +50,23 @@ final class FixedStatus implements NodeStatus {
                 "b1:5",
                 7,
                 1200,
-                List.of(new ReplicaAnswer(0, "follower", 4, "h2:1", 90, 3, 2, true, 0))),
-            new MemberAnswer(
+                List.of(new ReplicaResponse(0, "follower", 4, "h2:1", 90, 3, 2, true, 0))),
+            new MemberResponse(
                 "", "h2:1", "down", List.of(), false, "", "", "", "", "", -1, -1, List.of())));
   }
 
   @Override
-  public CompletionStage<Forgotten> forget(String node) {
+  public CompletionStage<RemovalResult> forget(String node) {
     return CompletableFuture.completedFuture(
         switch (node) {
-          case "one", "h1:1" -> Forgotten.REACHABLE;
-          case "h2:1" -> Forgotten.DONE;
-          default -> Forgotten.UNKNOWN;
+          case "one", "h1:1" -> RemovalResult.REACHABLE;
+          case "h2:1" -> RemovalResult.DONE;
+          default -> RemovalResult.UNKNOWN;
         });
   }
 
   @Override
-  public CompletionStage<Forgotten> free(String node) {
+  public CompletionStage<RemovalResult> removeMember(String node) {
     return forget(node);
   }
 

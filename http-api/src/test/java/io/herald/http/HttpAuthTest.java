@@ -10,7 +10,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.MetricsHistory;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.RouteTable;
@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** Tokens: what is refused and how, what the audit log has, and that the file may change. */
+/** Token authentication: rejections, audit log entries, and reloading the callers file. */
 @Isolated("reads the whole log")
 class HttpAuthTest {
   @TempDir private Path directory;
@@ -74,7 +74,7 @@ class HttpAuthTest {
     "GET, /PING",
     "POST, //pub"
   })
-  void whoIsNotKnownDoesNotLearnWhatExists(String method, String target) {
+  void anUnknownCallerCannotDiscoverPaths(String method, String target) {
     Reply reply = http.send(method, target, new byte[0]);
 
     assertThat(reply.code()).isEqualTo(401);
@@ -82,7 +82,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void whoIsKnownLearnsIt() {
+  void aKnownCallerCanDiscoverPaths() {
     assertThat(asOps("GET", "/nothing").code()).isEqualTo(404);
     assertThat(asOps("DELETE", "/stats").headers()).containsEntry("allow", "GET, OPTIONS");
     assertThat(asOps("OPTIONS", "/stats").code()).isEqualTo(200);
@@ -100,7 +100,7 @@ class HttpAuthTest {
         "Authorization: Bearer TOKENx",
         "X-Authorization: Bearer TOKEN"
       })
-  void onlyABearerTokenCounts(String header) {
+  void acceptsOnlyBearerTokens(String header) {
     String token = callers.header("ops").substring("Authorization: Bearer ".length());
 
     assertThat(http.send("GET", "/info", new byte[0], header.replace("TOKEN", token)).code())
@@ -141,7 +141,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void aLimitedCallerReachesHisOwnTopics() {
+  void aLimitedCallerReachesItsOwnTopics() {
     assertThat(asOrders("POST", "/pub?topic=orders&topic=orders.eu", "x").text()).isEqualTo("OK");
     assertThat(asOrders("POST", "/pub?topic=%6frders", "x").text()).isEqualTo("OK");
     assertThat(asOrders("POST", "/mpub?topic=orders.eu", "x\ny").text()).isEqualTo("OK");
@@ -151,7 +151,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void statisticsOfATopicTellALimitedCallerNothingOfOthers() {
+  void statsHideOtherTopicsFromALimitedCaller() {
     client(1, "orders");
     client(2, "secret");
 
@@ -161,8 +161,8 @@ class HttpAuthTest {
   }
 
   @Test
-  void aLimitedCallerGetsTheHistoryOfHisTopicsOnly(@TempDir Path files) {
-    node.broker.stats().storedHistory(StoredHistory.open(files));
+  void aLimitedCallerGetsOnlyTheMetricsHistoryOfItsTopics(@TempDir Path files) {
+    node.broker.stats().metricsHistory(MetricsHistory.open(files));
     String history = "/stats/history?topic=orders&topic=orders.eu";
 
     assertThat(asOrders("GET", history, "").code()).isEqualTo(200);
@@ -173,7 +173,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void aClientThatIsStillSendingSeesTheRefusal() {
+  void aClientThatIsStillSendingSeesTheError() {
     byte[] large = new byte[4 << 20];
 
     assertThat(http.send("POST", "/pub?topic=t", large).code()).isEqualTo(401);
@@ -183,7 +183,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void aClientThatAsksBeforeItSendsIsRefusedBeforeItSends() {
+  void expectContinueIsRejectedBeforeTheBodyIsSent() {
     byte[] head =
         ("POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\n"
                 + "Content-Length: 1000000\r\n\r\n")
@@ -193,7 +193,7 @@ class HttpAuthTest {
   }
 
   @Test
-  void refusalsAndActionsAreAudited() {
+  void rejectionsAndActionsAreAudited() {
     http.post("/pub?topic=t", "x");
     asOrders("POST", "/topic/delete?topic=orders", "");
     asOrders("POST", "/pub?topic=orders", "x");
@@ -212,9 +212,9 @@ class HttpAuthTest {
                 + " result=404");
   }
 
-  /** Strangers can ask as often as they like. */
+  /** Unauthenticated clients can send any number of requests. */
   @Test
-  void refusalsNeitherFillTheLogNorHideChanges() {
+  void rejectionsNeitherFillTheLogNorHideChanges() {
     asOps("POST", "/topic/create?topic=hidden");
     for (int i = 0; i < 300; i++) {
       http.get("/stats");
@@ -248,14 +248,14 @@ class HttpAuthTest {
       asOps("GET", "/stats");
       asOps("GET", "/nothing");
       asOrders("POST", "/pub?topic=secret", "x");
-      http.send("GET", "/stats", new byte[0], "Authorization: Bearer herald_nobody");
+      http.send("GET", "/stats", new byte[0], "Authorization: Bearer herald_unknown");
     } finally {
       routes.setLevel(before);
     }
 
     assertThat(all.list).hasSizeGreaterThan(3);
     for (ILoggingEvent event : all.list) {
-      assertThat(event.getFormattedMessage()).doesNotContain("herald_nobody");
+      assertThat(event.getFormattedMessage()).doesNotContain("herald_unknown");
       assertThat(callers.tokens())
           .allSatisfy(token -> assertThat(event.getFormattedMessage()).doesNotContain(token));
     }

@@ -19,7 +19,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** An address: bound, full, slow, closed. */
+/** A listener: binding, the connection limit, timeouts and shutdown. */
 class HttpListenerTest {
   private static final byte[] PING = "GET /ping HTTP/1.1\r\nHost: x\r\n\r\n".getBytes(UTF_8);
 
@@ -41,7 +41,7 @@ class HttpListenerTest {
     }
   }
 
-  /** The health checks of HAProxy are such requests. */
+  /** HAProxy health checks omit the Host header. */
   @Test
   void onlyHttp11NeedsAHostHeader() {
     try (TestNode node = TestNode.start()) {
@@ -58,7 +58,7 @@ class HttpListenerTest {
   }
 
   @Test
-  void aStoppedListenerTakesNoMoreConnections() {
+  void aStoppedListenerAcceptsNoMoreConnections() {
     try (TestNode node = TestNode.start()) {
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
       node.listener
@@ -67,7 +67,7 @@ class HttpListenerTest {
           .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)
           .join();
 
-      // The kernel may take another connection until the event loop has closed the socket.
+      // The kernel may accept another connection until the event loop has closed the socket.
       Await.until("connections are refused", () -> isRefused(node.probe()));
     }
   }
@@ -82,9 +82,9 @@ class HttpListenerTest {
   }
 
   @Test
-  void aRunningRequestHasItsAnswerBeforeTheListenerStops() throws IOException {
-    // A connection hears of the stop a moment after the idle one has been closed, and an answer of
-    // that moment cannot say yet that it is the last.
+  void anInFlightRequestCompletesBeforeTheListenerStops() throws IOException {
+    // A connection is notified of the shutdown shortly after the idle one is closed, so a response
+    // sent in between does not yet announce the close.
     Await.until(
         "the answer says that the connection closes",
         this::answerWhileStopping,
@@ -118,7 +118,7 @@ class HttpListenerTest {
   }
 
   @Test
-  void aRequestThatTakesTooLongIsCutWhenTheListenerStops() throws IOException {
+  void aSlowRequestIsAbortedWhenTheListenerStops() throws IOException {
     try (TestNode node = TestNode.start();
         Socket busy = connect(node)) {
       node.broker.silent = true;
@@ -138,7 +138,7 @@ class HttpListenerTest {
   }
 
   @Test
-  void aConnectionBeyondTheLimitTakesThePlaceOfAnIdleOne() throws IOException {
+  void aConnectionBeyondTheLimitReplacesAnIdleOne() throws IOException {
     try (TestNode node = TestNode.start("--http-max-connections=1");
         Socket first = connect(node)) {
       assertThat(ping(first)).isEqualTo("OK");
@@ -148,7 +148,7 @@ class HttpListenerTest {
   }
 
   @Test
-  void withoutAnAnswerInTimeTheOutcomeIsUnknown() {
+  void aTimeoutMeansTheOutcomeIsUnknown() {
     try (TestNode node = TestNode.configured("herald.http.server.request-timeout = 200ms")) {
       node.broker.silent = true;
 
@@ -156,7 +156,8 @@ class HttpListenerTest {
         HttpProbe.Reply late = node.probe().post(path, "x");
         assertThat(late.status()).isEqualTo("HTTP/1.1 504 Gateway Timeout");
         assertThat(late.text())
-            .isEqualTo("{\"message\":\"it is unknown whether this is stored: no answer in time\"}");
+            .isEqualTo(
+                "{\"message\":\"it is unknown whether this is stored: the request timed out\"}");
       }
     }
   }

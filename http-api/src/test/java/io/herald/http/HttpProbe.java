@@ -12,7 +12,7 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.TreeMap;
 
-/** Sends bytes to a server and reads one answer off the socket, as it is on the wire. */
+/** Sends bytes to a server and reads one raw response from the socket. */
 record HttpProbe(int port, Sockets sockets) {
   private static final String LAST_CHUNK = "\r\n0\r\n\r\n";
 
@@ -25,7 +25,7 @@ record HttpProbe(int port, Sockets sockets) {
     Socket open(String host, int port) throws IOException;
   }
 
-  /** An answer: status line, headers by lower-case name without Date, body. */
+  /** A response: the status line, the headers by lowercase name except Date, and the body. */
   record Reply(String status, TreeMap<String, String> headers, byte[] body) {
     int code() {
       return Integer.parseInt(status.split(" ", 3)[1]);
@@ -58,13 +58,16 @@ record HttpProbe(int port, Sockets sockets) {
     return parse(raw(all, method.equals("HEAD")));
   }
 
-  /** What comes back until the answer is whole or the server closes; nothing if it just closes. */
+  /**
+   * Reads until the response is complete or the server closes; empty if it closes without
+   * responding.
+   */
   byte[] raw(byte[] request, boolean headOnly) {
     try (Socket socket = connect()) {
       try {
         socket.getOutputStream().write(request);
       } catch (IOException serverHasClosed) {
-        // what it said before is still there to read
+        // anything that it sent earlier can still be read
       }
       return read(socket.getInputStream(), headOnly);
     } catch (IOException failure) {
@@ -72,7 +75,7 @@ record HttpProbe(int port, Sockets sockets) {
     }
   }
 
-  /** False if the node has closed the connection, for example after a handshake that was slow. */
+  /** False if the node has closed the connection, for example after a slow handshake. */
   boolean answersPing() {
     try {
       return get("/ping").text().equals("OK");

@@ -25,7 +25,7 @@ class HttpThreadsTest {
 
   @Test
   @Timeout(30)
-  void everythingIsAnsweredWhileTheDefaultDispatcherStandsStill() throws InterruptedException {
+  void respondsWhileTheDefaultDispatcherIsBlocked() throws InterruptedException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.configured(ONE_DEFAULT_THREAD, tls.flags())) {
       CountDownLatch blocked = new CountDownLatch(1);

@@ -8,7 +8,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.herald.broker.connection.ClientTrouble;
+import io.herald.broker.connection.ClientErrorLog;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.testkit.Await;
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** HTTPS with real certificates, and what becomes of plain HTTP. */
+/** HTTPS with real certificates, and how plain HTTP is handled. */
 @Isolated("reads or changes the log of the whole JVM")
 class HttpsTest {
   private static final long SEED = 20261122;
@@ -83,10 +83,10 @@ class HttpsTest {
     }
   }
 
-  /** Both a publish, which has a way of its own, and other requests. */
+  /** Covers a publish, which uses the fast path, and other requests. */
   @ParameterizedTest
   @ValueSource(strings = {"POST /pub?topic=t", "POST /topic/create?topic=t"})
-  void aClientMayEndItsSideBeforeTheAnswer(String request) throws IOException {
+  void aClientMayHalfCloseBeforeTheResponse(String request) throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags());
         Socket socket = tls.probe(node, "TLSv1.3").connect()) {
@@ -130,7 +130,7 @@ class HttpsTest {
   }
 
   @Test
-  void aRequestInTheClearToHttpsIsCountedAndClosed() {
+  void plainHttpOnTheHttpsPortIsCountedAndClosed() {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags())) {
       byte[] answer =
@@ -146,7 +146,7 @@ class HttpsTest {
   }
 
   @Test
-  void aClientMustHaveACertificateOfTheAuthority() {
+  void aClientNeedsACertificateFromTheCa() {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     TestCertificates others = TestCertificates.create("Test CA");
     try (TestNode node = TestNode.start(tls.mutualFlags())) {
@@ -155,24 +155,24 @@ class HttpsTest {
       // Whether these see the alert depends on what they are sending meanwhile.
       HttpProbe without = tls.probe(node, "TLSv1.2");
       assertThatThrownBy(() -> without.get("/ping")).isInstanceOf(UncheckedIOException.class);
-      HttpProbe stranger = tls.probe(node, others.issue("app", KeyKind.EC_P256));
-      assertThatThrownBy(() -> stranger.get("/ping"))
+      HttpProbe untrusted = tls.probe(node, others.issue("app", KeyKind.EC_P256));
+      assertThatThrownBy(() -> untrusted.get("/ping"))
           .isInstanceOfAny(UncheckedIOException.class, AssertionError.class);
       Await.until("the refusal is counted", () -> refused(node), count -> count == 2);
     }
   }
 
-  /** In the same words as port 4150. */
+  /** Uses the same wording as port 4150. */
   @Test
-  void theLogSaysWhyAHandshakeFailed() {
+  void logsWhyAHandshakeFailed() {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     TestCertificates weak = TestCertificates.create("Weak CA", KeyKind.RSA_MD5);
     weak.writeCa(directory.resolve("ca.pem"));
-    Logger logger = (Logger) LoggerFactory.getLogger(ClientTrouble.class);
+    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     log.start();
     logger.addAppender(log);
-    logger.setLevel(Level.DEBUG); // or it would be one line a second
+    logger.setLevel(Level.DEBUG); // otherwise it is limited to one line per second
     try (TestNode node = TestNode.start(tls.mutualFlags())) {
       for (TestIdentity client : List.of(weak.issue("app", KeyKind.EC_P256), tls.client("app"))) {
         HttpProbe probe = tls.probe(node, client);
@@ -189,7 +189,7 @@ class HttpsTest {
           .satisfiesExactly(
               line ->
                   assertThat(line)
-                      .startsWith("Java considers the client's certificate or its authority too")
+                      .startsWith("the JVM considers the client's certificate or its CA too")
                       .contains("MD5withRSA"),
               line -> assertThat(line).contains("CA that is not in --tls-root-ca-file"),
               line -> assertThat(line).startsWith("the client does not speak TLS"));
@@ -200,7 +200,7 @@ class HttpsTest {
   }
 
   @Test
-  void aClientIsToldWhyItsHandshakeIsRefused() throws IOException {
+  void aClientGetsAnAlertWhenItsHandshakeIsRejected() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags());
         SSLSocket socket =
@@ -219,7 +219,7 @@ class HttpsTest {
   }
 
   @Test
-  void callersAreKnownByTheSubjectsOfTheirCertificates() {
+  void callersAreIdentifiedByCertificateSubject() {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     Callers callers =
         new Callers(directory)

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What trace, peek and verify refuse; what they answer is shown with a whole node. */
+/** Requests that trace, peek and verify reject; the whole-node tests cover their results. */
 class InspectRoutesTest {
   @RegisterExtension static final TestNode node = TestNode.start();
 
@@ -17,11 +17,11 @@ class InspectRoutesTest {
       value = {
         "/message/trace|MISSING_ARG_TOPIC|topic: missing",
         "/message/trace?topic=a%20b|INVALID_ARG_TOPIC|topic: must be 1 to 64",
-        "/message/trace?topic=t|INVALID_ARG|id: must be 16",
-        "/message/trace?topic=t&id=1|INVALID_ARG|id: must be 16 of the digits 0-9 and a-f",
-        "/message/trace?topic=t&id=000000000000000G|INVALID_ARG|id: must be 16",
-        "/message/trace?topic=t&id=000000000000000A|INVALID_ARG|id: must be 16",
-        "/message/trace?topic=t&id=ffffffffffffffff|INVALID_ARG|id: must be 16",
+        "/message/trace?topic=t|INVALID_ARG|id: must be a message ID",
+        "/message/trace?topic=t&id=1|INVALID_ARG|id: must be a message ID of 16 lowercase hex digits",
+        "/message/trace?topic=t&id=000000000000000G|INVALID_ARG|id: must be a message ID",
+        "/message/trace?topic=t&id=000000000000000A|INVALID_ARG|id: must be a message ID",
+        "/message/trace?topic=t&id=ffffffffffffffff|INVALID_ARG|id: must be a message ID",
         "/message/trace?topic=t&id=0000000000000001&body=all|INVALID_ARG|body: must be one of",
         "/channel/peek?channel=c|MISSING_ARG_TOPIC|topic: missing",
         "/channel/peek?topic=t|MISSING_ARG_CHANNEL|channel: missing",
@@ -31,7 +31,7 @@ class InspectRoutesTest {
         "/channel/peek?topic=t&channel=c&limit=1001|INVALID_ARG|limit: must be a number from 1 to",
         "/channel/peek?topic=t&channel=c&limit=-1|INVALID_ARG|limit: must be a number from 1 to",
         "/channel/peek?topic=t&channel=c&limit=x|INVALID_ARG|limit: must be a number from 1 to",
-        "/channel/peek?topic=t&channel=c&skip=x|INVALID_ARG|skip: must be the field next of",
+        "/channel/peek?topic=t&channel=c&skip=x|INVALID_ARG|skip: must be the 'next' field of",
         "/message/search|MISSING_ARG_TOPIC|topic: missing",
         "/message/search?topic=t&partition=1024|INVALID_ARG|partition: must be a number",
         "/message/search?topic=t&limit=0|INVALID_ARG|limit: must be a number from 1 to 1000",
@@ -53,7 +53,7 @@ class InspectRoutesTest {
         "/verify?topic=a%20b|INVALID_ARG_TOPIC|topic: must be 1 to 64",
         "/verify?topic=|INVALID_ARG_TOPIC|topic: must be 1 to 64",
       })
-  void badInputIsNamed(String target, String code, String message) {
+  void errorsNameTheBadParameter(String target, String code, String message) {
     Reply reply = node.probe().get(target);
     assertThat(reply.code()).isEqualTo(400);
     assertThat(reply.text()).startsWith("{\"code\":\"" + code + "\",\"message\":\"" + message);

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** The log's levels at run time: of everything and of one logger. */
+/** Changing the root log level and individual logger levels at runtime. */
 @Isolated("changes the log level of the JVM")
 class LogLevelTest {
   private static final String ONE = "/config/log_level?logger=some.logger";
@@ -38,7 +38,7 @@ class LogLevelTest {
 
   @ParameterizedTest
   @CsvSource({"debug, 1", "info, 2", "WARN, 3", "error, 4", "fatal, 5"})
-  void itChangesAtRunTimeAsInNsqd(String word, String number) {
+  void changesAtRuntimeAsInNsqd(String word, String number) {
     assertThat(put("/config/log_level", word).text()).isEqualTo(number);
     assertThat(get("/config/log_level")).isEqualTo(number);
     assertThat(LoggerFactory.getLogger("io.herald.any").isDebugEnabled())
@@ -48,7 +48,7 @@ class LogLevelTest {
   }
 
   @Test
-  void itIsResetToWhatTheNodeWasStartedWith() {
+  void resetRestoresTheStartupLevel() {
     LogLevels.start(LogLevel.WARN);
     assertThat(put("/config/log_level", "debug").text()).isEqualTo("1");
 
@@ -57,7 +57,7 @@ class LogLevelTest {
   }
 
   @Test
-  void oneLoggersLevelLeavesTheOthersAlone() {
+  void changingOneLoggerLeavesTheOthersAlone() {
     assertThat(put(ONE, "debug").text()).isEqualTo("1");
 
     assertThat(get(ONE)).isEqualTo("1");
@@ -68,7 +68,7 @@ class LogLevelTest {
   }
 
   @Test
-  void aLoggerGoesBackToItsParent() {
+  void aResetLoggerInheritsFromItsParent() {
     put(ONE, "error");
     put(ONE + ".child", "debug");
 
@@ -93,7 +93,7 @@ class LogLevelTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a%20b", "ROOT", "root", "a/b", "audit", "audit.child"})
-  void whatIsNoLoggerToChangeIsRefused(String logger) {
+  void rejectsAnInvalidLogger(String logger) {
     Reply reply = put("/config/log_level?logger=" + logger, "debug");
 
     assertThat(reply.code()).isEqualTo(400);
@@ -103,14 +103,14 @@ class LogLevelTest {
   }
 
   @Test
-  void aNameOfTooManyCharactersIsRefused() {
+  void rejectsAnOverlongLoggerName() {
     String logger = "l".repeat(200);
     assertThat(get("/config/log_level?logger=" + logger)).isEqualTo("2");
     assertThat(get("/config/log_level?logger=" + logger + "l")).contains("logger: must be");
   }
 
   @Test
-  void aWordThatIsNoLevelIsRefusedAsByNsqd() {
+  void rejectsAnUnknownLevelAsNsqdDoes() {
     Reply reply = put(ONE, "verbose");
 
     assertThat(reply.code()).isEqualTo(400);
@@ -129,7 +129,7 @@ class LogLevelTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"x", "-1", "5", "02", "2.0", "99999999999"})
-  void otherNumbersAreRefused(String number) {
+  void rejectsOtherNumbers(String number) {
     Reply reply = nsqd.probe().post("/loglevel/set?loglevel=" + number, "");
 
     assertThat(reply.code()).isEqualTo(400);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 
-/** Status, headers and bodies, byte for byte as nsqlookupd 1.3.0 was seen to answer. */
+/** Status, headers and bodies, byte for byte as observed from nsqlookupd 1.3.0. */
 class LookupEndpointsTest {
   private static final String SELF =
       "\"hostname\":\"h1\",\"broadcast_address\":\"b1\",\"tcp_port\":1,\"http_port\":2,"
@@ -40,10 +40,10 @@ class LookupEndpointsTest {
     node.close();
   }
 
-  /** Columns: method, target, status, body of the answer. */
+  /** Columns: method, target, status, response body. */
   @ParameterizedTest(name = "{0} {1}")
   @CsvFileSource(resources = "/nsqlookupd-answers.csv", delimiter = '|', emptyValue = "")
-  void answersAsNsqlookupdDoes(String method, String target, int status, String answer) {
+  void respondsAsNsqlookupdDoes(String method, String target, int status, String answer) {
     Reply reply = http.send(method, target, new byte[0]);
 
     assertThat(reply.code()).isEqualTo(status);
@@ -51,7 +51,7 @@ class LookupEndpointsTest {
     assertThat(reply.headers()).containsEntry("x-nsq-content-type", "nsq; version=1.0");
   }
 
-  /** Youzan's clients for Java and PHP ask nobody else. */
+  /** Youzan's Java and PHP clients query only the listed nsqlookupds. */
   @Test
   void aNodeIsTheOnlyLookupdAtTheAddressThatTheClientHasUsed() {
     Reply reply = http.get("/listlookup");
@@ -66,14 +66,14 @@ class LookupEndpointsTest {
   }
 
   @Test
-  void lookupTellsChannelsAndProducers() {
+  void lookupReturnsChannelsAndProducers() {
     assertThat(http.get("/lookup?topic=own").text())
         .isEqualTo(
             "{\"channels\":[\"ch9\"],\"producers\":[{\"remote_address\":\"b1:1\"," + SELF + "}]}");
   }
 
   @Test
-  void nodesTellTopicsAndTombstones() {
+  void nodesReturnsTopicsAndTombstones() {
     lookup.registerOwn(Registration.of(new TopicName("zz")));
     await("/nodes", "\"zz\"");
     assertThat(http.post("/topic/tombstone?topic=zz&node=b1:2", "").code()).isEqualTo(200);

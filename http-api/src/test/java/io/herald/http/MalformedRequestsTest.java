@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Whatever comes in is answered with a status or closed, and nobody reads of it in the log. */
+/** Any input gets a status code or a closed connection, and nothing is logged. */
 @Isolated("reads the whole log")
 class MalformedRequestsTest {
   private static final long SEED = 20261121;
@@ -32,7 +32,7 @@ class MalformedRequestsTest {
   private static final int SILENCE_MILLIS = 20_000;
 
   @Test
-  void strangeRequestsAreAnsweredOrClosed() throws Exception {
+  void malformedRequestsGetAResponseOrAreClosed() throws Exception {
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     Logger root = (Logger) org.slf4j.LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
     log.start();
@@ -60,7 +60,7 @@ class MalformedRequestsTest {
     }
   }
 
-  /** How many of the requests were answered, and not just closed. */
+  /** Returns how many requests got a response rather than just a closed connection. */
   private static int sendAll(int port, long seed) throws IOException {
     RandomRequest requests = new RandomRequest(seed);
     int answered = 0;

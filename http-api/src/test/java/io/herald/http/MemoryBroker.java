@@ -6,7 +6,7 @@ import static io.herald.broker.stats.Count.MESSAGE_BYTES;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.CopyReport;
+import io.herald.broker.ReplicaReport;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -18,7 +18,7 @@ import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
@@ -42,7 +42,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
-/** Topics and channels by name, and every publish remembered: enough of a broker to test HTTP. */
+/**
+ * A minimal broker for HTTP tests, which tracks topics and channels by name and records every
+ * publish.
+ */
 final class MemoryBroker implements Broker {
   record Publish(
       TopicName topic,
@@ -61,10 +64,10 @@ final class MemoryBroker implements Broker {
   volatile int publishesBeforeRefusal;
   volatile boolean silent;
 
-  /** Whether all that is published has been published before. */
+  /** Whether every publish is treated as a duplicate. */
   volatile boolean repeats;
 
-  /** What the next publish answers, once. */
+  /** The result of the next publish only. */
   final AtomicReference<CompletableFuture<Published>> gate = new AtomicReference<>();
 
   volatile boolean remembers = true;
@@ -75,7 +78,7 @@ final class MemoryBroker implements Broker {
 
   private final BrokerStats stats = new BrokerStats(startedAt, 2);
 
-  /** Nobody has published anything. */
+  /** Always returns no messages. */
   @Override
   public CompletionStage<List<Received>> receive(ReceiveRequest request) {
     return CompletableFuture.completedFuture(List.of());
@@ -170,7 +173,7 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<PartitionAnswers> ask(TopicName topic, TopicRequest request) {
+  public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
     return CompletableFuture.failedStage(
         new BrokerException(Reason.NOT_AVAILABLE, "there are no partitions here"));
   }
@@ -196,12 +199,12 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public Optional<CopyReport> compareCopies(boolean isNew) {
-    return Optional.of(new CopyReport(true, List.of(), List.of()));
+  public Optional<ReplicaReport> compareReplicas(boolean isNew) {
+    return Optional.of(new ReplicaReport(true, List.of(), List.of()));
   }
 
   @Override
-  public Optional<String> unhealthyBecause() {
+  public Optional<String> unhealthyReason() {
     return Optional.ofNullable(unhealthy);
   }
 

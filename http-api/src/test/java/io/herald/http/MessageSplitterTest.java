@@ -3,7 +3,7 @@ package io.herald.http;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.http.route.BodyBuffer;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -13,7 +13,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Bodies cut at random places give the same messages or refusal as the naive reading of them. */
+/** Bodies split at random positions yield the same messages or error as a naive parser. */
 @Tag("fast")
 class MessageSplitterTest {
   private static final long SEED = 20261121;

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** GET /metrics: what it writes of given counters. */
+/** The output of GET /metrics for given counters. */
 class MetricsTest {
   private static final long NANOS_PER_MILLI = 1_000_000;
   private static final Pattern SAMPLE =
@@ -61,9 +61,9 @@ class MetricsTest {
         .contains("\nherald_healthy 1.0\n", "\njvm_memory_used_bytes{", "\nprocess_open_fds ");
   }
 
-  /** Prometheus refuses the whole answer otherwise. */
+  /** Otherwise Prometheus rejects the whole response. */
   @Test
-  void everyLineIsASampleAndThoseOfAMetricAreTogether() {
+  void everyLineIsASampleAndEachMetricIsContiguous() {
     Set<String> described = new HashSet<>();
     String current = "";
     for (String line : get("").split("\n", -1)) {
@@ -85,7 +85,7 @@ class MetricsTest {
   }
 
   @Test
-  void openMetricsIsWrittenForThoseWhoPreferIt() {
+  void writesOpenMetricsIfRequested() {
     String accept =
         "Accept: application/openmetrics-text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.3";
     Reply reply = NODE.probe().send("GET", "/metrics", new byte[0], accept);
@@ -101,7 +101,7 @@ class MetricsTest {
   }
 
   @Test
-  void topicsMayBeChosen() {
+  void filtersTopics() {
     assertThat(get("?topic=orders")).contains("\"orders\"").doesNotContain("\"orders.late\"");
     assertThat(get("?topics=orders.*"))
         .contains("\"orders\"", "\"orders.late\"")
@@ -120,7 +120,7 @@ class MetricsTest {
   }
 
   @Test
-  void dashboardsOfNsqExporterFindTheirMetrics() {
+  void supportsNsqExporterNames() {
     NODE.broker.stats().topic(new TopicName("orders")).paused(true);
     channel()
         .measureLatency(Settings.ofFlags("--e2e-processing-latency-percentile=0.99,0.95").broker())
@@ -135,7 +135,7 @@ class MetricsTest {
         .containsPattern("nsq_channel_e2e_latency_99p\\{topic=\"orders\",[^}]*} (199|200)\\d{4}\n")
         .doesNotContain("herald_", "jvm_");
     assertThat(get("?format=xml"))
-        .isEqualTo("{\"message\":\"format: the only value is 'nsq_exporter'\"}");
+        .isEqualTo("{\"message\":\"format: the only valid value is 'nsq_exporter'\"}");
   }
 
   private static ChannelStats channel() {

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Status, headers and bodies, byte for byte as nsqd 1.3.0 was seen to answer. */
+/** Status, headers and bodies, byte for byte as observed from nsqd 1.3.0. */
 class NsqdEndpointsTest {
   private static TestNode node;
   private static HttpProbe http;
@@ -31,10 +31,10 @@ class NsqdEndpointsTest {
     LogLevels.set(LogLevel.INFO);
   }
 
-  /** Columns: method, target, body (Java escapes), status, body of the answer. */
+  /** Columns: method, target, body (Java escapes), status, response body. */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = "/nsqd-answers.csv", delimiter = '|', emptyValue = "")
-  void answersAsNsqdDoes(String method, String target, String body, int status, String answer) {
+  void respondsAsNsqdDoes(String method, String target, String body, int status, String answer) {
     byte[] bytes = body.translateEscapes().getBytes(StandardCharsets.ISO_8859_1);
     Reply reply = http.send(method, target, bytes);
 
@@ -64,7 +64,7 @@ class NsqdEndpointsTest {
   }
 
   @Test
-  void pingSaysWhyTheNodeIsNotHealthy() {
+  void pingReportsWhyTheNodeIsUnhealthy() {
     node.broker.unhealthy = "disk full";
     try {
       Reply reply = http.get("/ping");
@@ -100,7 +100,7 @@ class NsqdEndpointsTest {
     "GET, /debug/pprof, 301, /debug/pprof/",
     "GET, /Config/log_level, 301, /config/log_level"
   })
-  void aPathWrongInSlashesOrCapitalsIsRedirected(
+  void redirectsAPathWithWrongSlashesOrCase(
       String method, String target, int status, String location) {
     Reply reply = http.send(method, target, new byte[0]);
 
@@ -117,7 +117,7 @@ class NsqdEndpointsTest {
         "GET|/pub|OPTIONS, POST",
         "DELETE|/config/x|GET, OPTIONS, PUT"
       })
-  void anotherMethodIsRefusedWithTheAllowedOnes(String method, String target, String allowed) {
+  void rejectsOtherMethodsAndListsTheAllowedOnes(String method, String target, String allowed) {
     Reply reply = http.send(method, target, new byte[0]);
 
     assertThat(reply.status()).isEqualTo("HTTP/1.1 405 Method Not Allowed");
@@ -125,7 +125,7 @@ class NsqdEndpointsTest {
   }
 
   @Test
-  void optionsTellsTheMethods() {
+  void optionsListsTheMethods() {
     Reply reply = http.send("OPTIONS", "/config/any", new byte[0]);
 
     assertThat(reply.code()).isEqualTo(200);
@@ -133,7 +133,7 @@ class NsqdEndpointsTest {
   }
 
   @Test
-  void aStrangeMethodIsNotAllowed() {
+  void anUnknownMethodIsNotAllowed() {
     assertThat(http.send("FOO", "/ping", new byte[0]).code()).isEqualTo(405);
   }
 

@@ -12,7 +12,7 @@ class OrderedTopicsTest {
   private static final HttpProbe http = node.probe();
 
   @Test
-  void aTopicIsOrderedIfItIsCreatedSo() {
+  void createsAnOrderedTopic() {
     assertThat(http.post("/topic/create?topic=a&ordered=true", "").code()).isEqualTo(200);
     assertThat(http.post("/topic/create?topic=b&orderedmulti=true", "").code()).isEqualTo(200);
     assertThat(http.post("/topic/create?topic=c&ordered=false", "").code()).isEqualTo(200);
@@ -22,7 +22,7 @@ class OrderedTopicsTest {
   }
 
   @Test
-  void aTopicThatExistsWithoutOrderCannotBeCreatedWithIt() {
+  void anExistingUnorderedTopicCannotBecomeOrdered() {
     http.post("/topic/create?topic=plain", "");
     Reply refused = http.post("/topic/create?topic=plain&ordered=true", "");
     assertThat(refused.code()).isEqualTo(409);

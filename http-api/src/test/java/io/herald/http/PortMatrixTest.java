@@ -15,7 +15,7 @@ import io.herald.http.access.CallerFile;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpPort;
-import io.herald.http.server.HttpPort.Demands;
+import io.herald.http.server.HttpPort.Requirements;
 import io.herald.http.server.HttpPort.Scheme;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
@@ -44,20 +44,20 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 
-/** What each HTTP port demands, for every combination of settings that a node accepts. */
+/** The requirements of each HTTP port, for every valid combination of settings. */
 class PortMatrixTest {
   private static final String MATRIX = "/port-matrix.csv";
   private static final int OK = 200;
 
-  /** Ports that demand the same are served alike, so one of them is tried. */
-  private static final Set<Demands> TRIED = new HashSet<>();
+  /** Ports with the same requirements are served the same way, so only one of them is tested. */
+  private static final Set<Requirements> TRIED = new HashSet<>();
 
   @TempDir private static Path directory;
   private static Tls tls;
   private static Callers callers;
   private static TestLookup nsqlookupd;
   private static HttpProbe.Sockets anonymous;
-  private static HttpProbe.Sockets stranger;
+  private static HttpProbe.Sockets untrusted;
   private static HttpProbe.Sockets caller;
 
   @BeforeAll
@@ -66,7 +66,7 @@ class PortMatrixTest {
     callers = new Callers(directory).token("ops", "admin").line("app cn:app admin").write();
     nsqlookupd = TestLookup.start();
     anonymous = client(tls.authority.clientContext());
-    stranger =
+    untrusted =
         client(
             tls.authority.clientContext(
                 TestCertificates.create("another CA").issue("app", KeyKind.EC_P256)));
@@ -74,7 +74,7 @@ class PortMatrixTest {
   }
 
   private static HttpProbe.Sockets client(SSLContext context) {
-    return new TlsSockets(context, List.of("TLSv1.2")); // 1.3 refuses certificates later
+    return new TlsSockets(context, List.of("TLSv1.2")); // TLS 1.3 rejects certificates later
   }
 
   @AfterAll
@@ -84,11 +84,12 @@ class PortMatrixTest {
 
   /**
    * Columns: whether there is a certificate and who must use TLS; which certificates clients must
-   * show; how HTTP callers authenticate; whether NSQ clients must AUTH; what the ports demand.
+   * present; how HTTP callers authenticate; whether NSQ clients must AUTH; the expected
+   * requirements.
    */
   @ParameterizedTest(name = "TLS {0} {1}, --http-auth={2}, AUTH {3}")
   @CsvFileSource(resources = MATRIX, delimiter = '|', numLinesToSkip = 1, emptyValue = "")
-  void aPortDemandsWhatItShould(
+  void aPortHasTheExpectedRequirements(
       String required,
       String certificates,
       String httpAuth,
@@ -100,10 +101,10 @@ class PortMatrixTest {
       throws Exception {
     Settings settings =
         settings(required, certificates == null ? "" : certificates, httpAuth, !auth.equals("no"));
-    assertThat(Stream.of(HttpPort.values()).map(port -> words(port.demands(settings))))
+    assertThat(Stream.of(HttpPort.values()).map(port -> words(port.requirements(settings))))
         .containsExactly(nsqd, nsqdTls, lookup, console);
     for (HttpPort port : HttpPort.values()) {
-      Demands demands = port.demands(settings);
+      Requirements demands = port.requirements(settings);
       if (demands.isOpen() && TRIED.add(demands)) {
         tryOut(demands, settings);
       }
@@ -171,7 +172,7 @@ class PortMatrixTest {
     return Settings.ofFlags(flags.toArray(String[]::new));
   }
 
-  private static String words(Demands demands) {
+  private static String words(Requirements demands) {
     boolean isHttp = demands.scheme() == Scheme.HTTP;
     if (isHttp && demands.callers() == Auth.CERTIFICATE) {
       return "probes only"; // there is no certificate without TLS
@@ -196,8 +197,8 @@ class PortMatrixTest {
     };
   }
 
-  /** Opens such a port and comes with too little, and with enough. */
-  private static void tryOut(Demands demands, Settings settings) throws Exception {
+  /** Opens such a port and connects with insufficient and sufficient credentials. */
+  private static void tryOut(Requirements demands, Settings settings) throws Exception {
     HttpRuntime runtime = HttpRuntime.of(nsqlookupd.system);
     ServerTls certificates = settings.tls().isEnabled() ? ServerTls.start(settings.tls()) : null;
     HttpGate gate =
@@ -233,7 +234,7 @@ class PortMatrixTest {
     }
   }
 
-  private static void tryOut(Demands demands, int port, String method, String target) {
+  private static void tryOut(Requirements demands, int port, String method, String target) {
     boolean speaksTls =
         demands.scheme() == Scheme.HTTPS || demands.scheme() == Scheme.HTTPS_TO_CHANGE;
     boolean isPlainEnough =
@@ -248,7 +249,7 @@ class PortMatrixTest {
     assertThat(ask(port, anonymous, method, target, token) == OK)
         .as("%s without a certificate", request)
         .isEqualTo(speaksTls && demands.certificate() == ClientAuthPolicy.NONE);
-    assertThat(ask(port, stranger, method, target, token) == OK)
+    assertThat(ask(port, untrusted, method, target, token) == OK)
         .as("%s with a certificate of another authority", request)
         .isEqualTo(speaksTls && demands.certificate() != ClientAuthPolicy.REQUIRE_VERIFY);
     assertThat(ask(port, caller, method, target, token) == OK)
@@ -261,7 +262,7 @@ class PortMatrixTest {
     }
   }
 
-  /** The status of the answer; 0 if there is none. */
+  /** The response status; 0 if there is no response. */
   private static int ask(
       int port, HttpProbe.Sockets client, String method, String target, String header) {
     try {

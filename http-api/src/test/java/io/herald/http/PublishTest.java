@@ -8,7 +8,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Published;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.MemoryBroker.Publish;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import io.herald.testkit.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -26,11 +26,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Bodies of /pub and /mpub: limits, forms, how they become publishes. */
+/** Bodies of /pub and /mpub: limits, formats, and how they become publishes. */
 class PublishTest {
   private static final int MIB = 1 << 20;
 
-  /** Akka gives a body up that nobody reads for this long; ours may wait in line for minutes. */
+  /** Akka cancels a body that is not read for this long, but ours may be queued for minutes. */
   private static final String IMPATIENT =
       "akka.stream.materializer.subscription-timeout.timeout = 100ms";
 
@@ -55,7 +55,7 @@ class PublishTest {
   }
 
   @Test
-  void aKeyGoesWithAllMessagesOfARequest() {
+  void aKeyAppliesToAllMessagesOfARequest() {
     http.post("/pub?topic=t&key=customer+7", "hello");
     assertThat(onlyPublish().key()).isEqualTo("customer 7");
     node.broker.publishes.clear();
@@ -67,7 +67,7 @@ class PublishTest {
   }
 
   @Test
-  void theTraceOfARequestGoesWithItsMessageUnlessTheMessageHasOne() {
+  void theRequestTraceIsAddedUnlessTheMessageHasOne() {
     byte[] body = "hello".getBytes(UTF_8);
     http.send("POST", "/pub?topic=t", body, "Traceparent: 00-1-2-01");
     assertThat(onlyPublish().metadata().headers().of(0))
@@ -80,14 +80,14 @@ class PublishTest {
   }
 
   @Test
-  void aPublishKeyGoesWithAllMessagesAndTheAnswerSaysWhatBecameOfThem() {
+  void aDedupKeyAppliesToAllMessagesAndTheResponseReportsDuplicates() {
     byte[] lines = "a\nb".getBytes(UTF_8);
-    String key = "Herald-Publish-Key: order-17";
+    String key = "Idempotency-Key: order-17";
     Reply first = http.send("POST", "/mpub?topic=t", lines, key);
     assertThat(first.text()).isEqualTo("OK");
     assertThat(first.headers()).containsEntry("herald-message-id", "0000000000000001");
     assertThat(first.headers()).doesNotContainKey("herald-duplicate");
-    assertThat(onlyPublish().metadata().key()).contains(PublishKey.of("order-17"));
+    assertThat(onlyPublish().metadata().key()).contains(DedupKey.of("order-17"));
     assertThat(onlyPublish().metadata().publisher()).startsWith("127.0.0.1:");
     for (String target : List.of("/pub?topic=t", "/pub?topic=t&defer=5", "/mpub?topic=t")) {
       node.broker.repeats = true;
@@ -100,14 +100,14 @@ class PublishTest {
   }
 
   @Test
-  void aPublishKeyThatIsNoneIsRefused() {
+  void rejectsAnInvalidDedupKey() {
     for (String key : List.of("a b", "x".repeat(256), "")) {
       for (String target : List.of("/pub?topic=t", "/mpub?topic=t")) {
-        Reply reply = http.send("POST", target, "x".getBytes(UTF_8), "Herald-Publish-Key: " + key);
+        Reply reply = http.send("POST", target, "x".getBytes(UTF_8), "Idempotency-Key: " + key);
         assertThat(reply.code()).isEqualTo(400);
         assertThat(reply.text())
             .isEqualTo(
-                "{\"message\":\"INVALID_PUBLISH_KEY - Herald-Publish-Key is"
+                "{\"message\":\"INVALID_IDEMPOTENCY_KEY - Idempotency-Key is"
                     + " 1 to 255 printable ASCII characters, no space\"}");
       }
     }
@@ -115,11 +115,12 @@ class PublishTest {
   }
 
   @Test
-  void aBatchThatWouldBeCutIsRefusedWithAPublishKey() {
+  void rejectsADedupKeyForABatchThatWouldBeSplit() {
     byte[] lines = lines(6 * MIB);
-    Reply reply = http.send("POST", "/mpub?topic=t", lines, "Herald-Publish-Key: k");
+    Reply reply = http.send("POST", "/mpub?topic=t", lines, "Idempotency-Key: k");
     assertThat(reply.code()).isEqualTo(413);
-    assertThat(reply.text()).contains("with a publish key up to 5242880 bytes of messages");
+    assertThat(reply.text())
+        .contains("with a deduplication key, the limit is 5242880 bytes of messages");
     assertThat(node.broker.publishes).isEmpty();
   }
 
@@ -131,7 +132,7 @@ class PublishTest {
   }
 
   @Test
-  void aTextWithoutMessagesCreatesTheTopicAndPublishesNothing() {
+  void anEmptyTextBodyCreatesTheTopicAndPublishesNothing() {
     assertThat(http.post("/mpub?topic=empty", "\n\n").text()).isEqualTo("OK");
 
     assertThat(node.broker.publishes).isEmpty();
@@ -148,7 +149,7 @@ class PublishTest {
   }
 
   @Test
-  void aMessageOfTheLargestSizeIsTakenAndOneByteMoreIsNot() {
+  void acceptsTheMaximumMessageSizeButNotOneByteMore() {
     byte[] largest = new byte[MIB];
     Arrays.fill(largest, (byte) 'x');
 
@@ -165,7 +166,7 @@ class PublishTest {
   }
 
   @Test
-  void aTooLongBodyIsRefusedBeforeItsTopicIsLookedAt() {
+  void anOversizedBodyIsRejectedBeforeTheTopicIsChecked() {
     Reply pub = http.send("POST", "/pub", new byte[MIB + 1]);
     assertThat(pub.status()).isEqualTo("HTTP/1.1 413 Request Entity Too Large");
     assertThat(pub.text()).isEqualTo("{\"message\":\"MSG_TOO_BIG\"}");
@@ -176,7 +177,7 @@ class PublishTest {
   }
 
   @Test
-  void whatFitsNsqdsDefaultBodyIsOnePublish() {
+  void aBodyWithinTheNsqdDefaultLimitIsOnePublish() {
     byte[] lines = lines(5 * MIB);
 
     assertThat(http.send("POST", "/mpub?topic=t", lines).text()).isEqualTo("OK");
@@ -185,7 +186,7 @@ class PublishTest {
   }
 
   @Test
-  void aLongerTextIsPublishedInPiecesInOrder() {
+  void aLargerTextBodyIsPublishedInOrderedPieces() {
     byte[] lines = lines(12 * MIB);
 
     assertThat(http.send("POST", "/mpub?topic=t", lines).text()).isEqualTo("OK");
@@ -197,7 +198,7 @@ class PublishTest {
   }
 
   @Test
-  void aLongerBinaryBodyIsCheckedWholeAndPublishedInPieces() {
+  void aLargerBinaryBodyIsFullyValidatedAndPublishedInPieces() {
     byte[][] messages = new byte[12][MIB - 1];
     byte[] body = binary(messages);
 
@@ -213,7 +214,7 @@ class PublishTest {
   }
 
   @Test
-  void aRefusalHalfWaySaysHowManyMessagesAreIn() {
+  void aPartialFailureReportsHowManyMessagesWerePublished() {
     node.broker.publishesBeforeRefusal = 2;
     node.broker.refusePublish = new BrokerException(Reason.NOT_STORED, "topic t is full");
 
@@ -226,23 +227,23 @@ class PublishTest {
   }
 
   @Test
-  void aStoppingNodeSaysSo() {
+  void aStoppingNodeReportsThatItIsExiting() {
     node.broker.refusePublish = new BrokerException(Reason.EXITING, "exiting");
 
     assertThat(http.post("/pub?topic=t", "x").code()).isEqualTo(503);
     assertThat(http.post("/mpub?topic=t", "x").text()).isEqualTo("{\"message\":\"EXITING\"}");
   }
 
-  /** 503 means that nothing is stored, and only the broker knows that. */
+  /** 503 means that nothing was stored, which only the broker can guarantee. */
   @Test
-  void whatTheNodeCouldNotFinishWhileItStoppedMayBeStored() {
+  void aPublishInterruptedByShutdownHasAnUnknownOutcome() {
     node.broker.gate.set(CompletableFuture.failedFuture(new RejectedExecutionException()));
 
     assertThat(http.post("/pub?topic=t&defer=1", "x").code()).isEqualTo(504);
   }
 
   @Test
-  void aBodyInChunksIsTakenAndItsLimitHolds() {
+  void acceptsAChunkedBodyAndEnforcesItsLimit() {
     String head = "POST /mpub?topic=t HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
     byte[] answer = http.raw((head + "3\r\na\nb\r\n2\r\nc\n\r\n0\r\n\r\n").getBytes(UTF_8), false);
 
@@ -253,7 +254,7 @@ class PublishTest {
   }
 
   @Test
-  void aClientThatExpectsToContinueIsToldSoBeforeItSendsTheBody() throws IOException {
+  void sends100ContinueBeforeTheBody() throws IOException {
     try (Socket socket = connect()) {
       OutputStream out = socket.getOutputStream();
       out.write(
@@ -268,7 +269,7 @@ class PublishTest {
   }
 
   @Test
-  void aClientThatExpectsToContinueIsRefusedBeforeItSendsTooMuch() throws IOException {
+  void rejectsAnOversizedBodyInsteadOfSending100Continue() throws IOException {
     try (Socket socket = connect()) {
       String head = "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\n";
       socket
@@ -281,7 +282,7 @@ class PublishTest {
   }
 
   @Test
-  void aBodyThatWaitsForRoomIsPublishedWhenThereIsSome() throws Exception {
+  void aBodyWaitingForMemoryIsPublishedOnceItIsAvailable() throws Exception {
     try (TestNode narrow = TestNode.narrow(IMPATIENT)) {
       CompletableFuture<Published> first = new CompletableFuture<>();
       narrow.broker.gate.set(first);

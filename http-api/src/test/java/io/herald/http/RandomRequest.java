@@ -8,7 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 
-/** Requests that are right, nearly right, or nothing at all; the same for the same seed. */
+/** Generates valid, nearly valid and garbage requests; deterministic for a given seed. */
 final class RandomRequest {
   private static final String[] METHODS = {
     "GET", "POST", "PUT", "HEAD", "OPTIONS", "DELETE", "PATCH", "TRACE", "CONNECT", "get", "FOO", ""

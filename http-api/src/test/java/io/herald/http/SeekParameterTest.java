@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.seek.SeekTarget;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import java.time.Instant;
 import org.junit.jupiter.api.Tag;
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("fast")
 class SeekParameterTest {
   @Test
-  void aTargetIsAPlaceAnOffsetATimeOrAMessage() {
+  void aTargetIsAPositionAnOffsetATimeOrAMessage() {
     assertThat(SeekParameter.parse("to", "beginning")).isEqualTo(SeekTarget.BEGINNING);
     assertThat(SeekParameter.parse("to", "end")).isEqualTo(SeekTarget.END);
     assertThat(SeekParameter.parse("to", "offset:0")).isEqualTo(SeekTarget.offset(0));
@@ -26,7 +26,7 @@ class SeekParameterTest {
   }
 
   @Test
-  void aTimeNeedsNoName() {
+  void aTimeNeedsNoPrefix() {
     SeekTarget time = SeekTarget.time(Instant.parse("2026-11-26T09:30:00.250Z"));
     assertThat(SeekParameter.parse("to", "2026-11-26T09:30:00.250Z")).isEqualTo(time);
     assertThat(SeekParameter.parse("to", "1795685400250")).isEqualTo(time);
@@ -54,18 +54,18 @@ class SeekParameterTest {
         "timestamp:999999999999999999 | to=timestamp:T: must be a time from 1970 to 2261",
         "timestamp:2026-11-32 | to=timestamp:T: must be a time from 1970 to 2261",
         "timestamp:1969-12-31T23:59:59Z | to=timestamp:T: must be a time from 1970 to 2261",
-        "id:42           | to=id:ID: must be the 16 hex digits of a message id",
+        "id:42           | to=id:ID: must be the 16 hex digits of a message ID",
         "id:00020000000000zz | to=id:ID: must be the 16 hex digits",
         "id:f00200000000002a | to=id:ID: must be the 16 hex digits",
       })
-  void anythingElseIsRefusedWithTheParameterAndItsRange(String text, String message) {
+  void anythingElseIsRejectedWithTheParameterAndItsRange(String text, String message) {
     assertThatThrownBy(() -> SeekParameter.parse("to", text))
         .isInstanceOfSatisfying(HttpError.class, error -> assertThat(error.status()).isEqualTo(400))
         .hasMessageStartingWith(message);
   }
 
   @Test
-  void youzansBodiesAreUnderstood() {
+  void parsesYouzanBodies() {
     assertThat(SeekParameter.ofYouzan("timestamp:1795685400"))
         .isEqualTo(SeekTarget.time(Instant.ofEpochSecond(1_795_685_400)));
     assertThat(SeekParameter.ofYouzan("msgcount:17\n")).isEqualTo(SeekTarget.count(17));
@@ -85,7 +85,7 @@ class SeekParameterTest {
         "msgcount:-1    | msgcount:N: must be 0 to 281474976710655",
         "timestamp:1795685400250 | timestamp:SECONDS: must be 0 to 9214646400",
       })
-  void whatYouzanHasAndHeraldHasNotIsRefused(String body, String message) {
+  void rejectsUnsupportedYouzanTargets(String body, String message) {
     assertThatThrownBy(() -> SeekParameter.ofYouzan(body))
         .isInstanceOfSatisfying(HttpError.class, error -> assertThat(error.status()).isEqualTo(400))
         .hasMessage(message);

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients that keep the node waiting, or come too many at once. */
+/** Clients that are slow, or too numerous. */
 @Order(1)
 class SlowClientsTest {
   private static final String PING = "GET /ping HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -39,7 +39,7 @@ class SlowClientsTest {
   @TempDir private Path directory;
 
   @Test
-  void aHeadThatTricklesIsGivenUp() throws IOException {
+  void aTricklingHeadTimesOut() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(trickle(socket, "GET /ping HTTP/1.1\r\nX-Endless: " + "x".repeat(10_000)))
@@ -76,7 +76,7 @@ class SlowClientsTest {
 
   @Test
   @Tag("long")
-  void aClientThatHasAskedOnceMayPause() throws IOException {
+  void aClientMayPauseAfterItsFirstRequest() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(ping(socket)).isEqualTo("OK");
@@ -99,7 +99,7 @@ class SlowClientsTest {
   }
 
   @Test
-  void aHandshakeThatStopsIsGivenUp() throws IOException {
+  void aStalledHandshakeTimesOut() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags(impatient));
         Socket silent = new HttpProbe(node.securePort()).connect();
@@ -117,7 +117,7 @@ class SlowClientsTest {
   }
 
   @Test
-  void aClientThatIsSilentBehindItsHandshakeIsGivenUp() throws IOException {
+  void aClientThatIsSilentAfterItsHandshakeTimesOut() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags(impatient))) {
       // The first handshake of a JVM may take longer than this node allows.
@@ -137,7 +137,7 @@ class SlowClientsTest {
   }
 
   @Test
-  void aBodyThatTricklesIsGivenUp() throws IOException {
+  void aTricklingBodyTimesOut() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
       assertThat(ping(socket)).isEqualTo("OK");
@@ -168,7 +168,7 @@ class SlowClientsTest {
   }
 
   @Test
-  void oneAddressHasOnlySoManyConnections() throws IOException {
+  void limitsConnectionsPerAddress() throws IOException {
     try (TestNode node = TestNode.start("--max-connections-per-address=2");
         Socket first = node.probe().connect()) {
       assertThat(ping(first)).isEqualTo("OK");
@@ -185,7 +185,7 @@ class SlowClientsTest {
   }
 
   @Test
-  void halfSentRequestsMakeRoomForWholeOnes() throws IOException {
+  void partialRequestsAreEvictedForCompleteOnes() throws IOException {
     String post = "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\n";
     List<String> halves =
         List.of(
@@ -211,7 +211,7 @@ class SlowClientsTest {
     }
   }
 
-  /** They used to keep the room for their bodies for 30 s. */
+  /** They used to hold the memory for their bodies for 30 s. */
   @Test
   void halfSentPublishesDoNotHoldUpOthers() throws IOException {
     String half =
@@ -223,7 +223,7 @@ class SlowClientsTest {
       send(first, half);
       send(second, half);
       send(third, half);
-      Await.until("one waits for the memory of the others", node.runtime.memory()::isCrowded);
+      Await.until("one waits for the memory of the others", node.runtime.memory()::hasWaiters);
       assertThat(node.probe().post("/pub?topic=t", "x").text()).isEqualTo("OK");
       assertThat(node.probe().post("/pub?topic=t", "x".repeat(900_000)).text()).isEqualTo("OK");
       assertThat(refused(node, Reason.FIRST_COMMAND)).isPositive();
@@ -232,7 +232,7 @@ class SlowClientsTest {
 
   @Test
   @Tag("long")
-  void aClientThatIsServedKeepsItsPlace() throws IOException {
+  void aClientBeingServedIsNotEvicted() throws IOException {
     try (TestNode node = TestNode.start("--http-max-connections=3")) {
       HttpProbe port = new HttpProbe(boundWithStream(node));
       CompletableFuture<Published> stored = new CompletableFuture<>();
@@ -244,7 +244,7 @@ class SlowClientsTest {
         Await.until("the broker has the publish", () -> node.broker.gate.get() == null);
         send(reading, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
         assertThat(reading.getInputStream().read()).isEqualTo('H');
-        assertThat(ping(sending)).isEqualTo("OK"); // or it could be taken for silent
+        assertThat(ping(sending)).isEqualTo("OK"); // otherwise it could be considered idle
         String piece = "x".repeat(1000);
         send(
             sending,
@@ -267,7 +267,7 @@ class SlowClientsTest {
     }
   }
 
-  /** The node's endpoints at another port, and an answer that does not end. */
+  /** Binds the node's endpoints and an endless response to another port. */
   private static int boundWithStream(TestNode node) {
     HttpResponse stream =
         HttpResponse.create()
@@ -315,7 +315,7 @@ class SlowClientsTest {
           return true;
         }
       } catch (SocketTimeoutException stillOpen) {
-        // as it should be
+        // expected
       } catch (IOException closed) {
         return true;
       }

@@ -11,7 +11,7 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.LatencyWindow;
-import io.herald.broker.stats.StoredHistory;
+import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
 import io.herald.config.HeraldVersion;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** /stats against what nsqd 1.3.0 answered in the same state. */
+/** Compares /stats with the output of nsqd 1.3.0 in the same state. */
 class StatsTest {
   private static final Instant CONNECTED = Instant.ofEpochSecond(1_795_298_018L);
   private static final String NO_LATENCY =
@@ -96,7 +96,7 @@ class StatsTest {
   }
 
   @Test
-  void whatAConnectionIsWrappedInAndWhoItIsAreShown() {
+  void showsAConnectionsTransportAndIdentity() {
     addConsumerAndProducer();
     ClientStats consumer = channel().clients().iterator().next();
     consumer.transport(Transport.PLAIN.secured("TLSv1.3", "TLS_AES_128_GCM_SHA256", "h2"));
@@ -132,7 +132,7 @@ class StatsTest {
   }
 
   @Test
-  void aTopicFilterReachesIntoTheProducers() {
+  void aTopicFilterAlsoAppliesToProducers() {
     addConsumerAndProducer();
 
     assertThat(get("format=json&include_mem=0&topic=t2&channel=c2"))
@@ -145,7 +145,7 @@ class StatsTest {
   }
 
   @Test
-  void clientsAreOnlyCountedIfAskedSo() {
+  void clientsCanBeCountedWithoutBeingListed() {
     addConsumerAndProducer();
 
     assertThat(get("format=json&include_mem=0&include_clients=false"))
@@ -199,7 +199,7 @@ Producers:
   }
 
   @Test
-  void anEmptyNodeSaysNone() {
+  void anEmptyNodePrintsNone() {
     assertThat(get("include_mem=0")).endsWith("\nHealth: OK\n\nTopics: None\n\nProducers: None\n");
     assertThat(get("format=json&include_mem=0")).contains("\"topics\":[],\"producers\":null,");
   }
@@ -217,9 +217,9 @@ Producers:
   }
 
   @Test
-  void thePastIsShownForGraphs(@TempDir Path directory) {
-    StoredHistory stored = StoredHistory.open(directory);
-    node.broker.stats().storedHistory(stored);
+  void returnsTheMetricsHistory(@TempDir Path directory) {
+    MetricsHistory stored = MetricsHistory.open(directory);
+    node.broker.stats().metricsHistory(stored);
     addConsumerAndProducer();
     stored.add(node.broker.stats().sampler().sample(1, Instant.now()).orElseThrow());
 
@@ -284,7 +284,7 @@ Producers:
         remoteAddress, new ClientIdentity("cid", "hn<&", "ua/1", 0, "", ""), CONNECTED);
   }
 
-  /** Each request has a connection of its own, and the one before must not be counted. */
+  /** Each request uses a new connection, and the previous one must not be counted. */
   private String get(String query) {
     Await.until(
         "no connection is open",

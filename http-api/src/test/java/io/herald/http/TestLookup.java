@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** nsqlookupd's HTTP on a free port, over a registry of one node. */
+/** The nsqlookupd HTTP API on a free port, backed by a single-node registry. */
 final class TestLookup implements AutoCloseable, AfterAllCallback {
   final LookupRegistry lookup;
   final LookupRoutes routes;
@@ -64,7 +64,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
     return new HttpProbe(listener.port());
   }
 
-  /** Registered as an extension it runs for all tests of a class. */
+  /** When registered as an extension, it is shared by all tests of a class. */
   @Override
   public void afterAll(ExtensionContext context) {
     close();

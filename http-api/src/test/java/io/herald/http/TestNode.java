@@ -33,7 +33,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** nsqd's HTTP, and HTTPS if flags ask for it, on free ports, over a {@link MemoryBroker}. */
+/** The nsqd HTTP API, and HTTPS if configured, on free ports, backed by a {@link MemoryBroker}. */
 final class TestNode implements AutoCloseable, AfterAllCallback {
   final MemoryBroker broker = new MemoryBroker();
   final FixedStatus status = new FixedStatus();
@@ -65,7 +65,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
       gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), this::securePort);
-      LookupRegistry lookup = LookupRegistry.startApart(system, RegistryRules.DEFAULT);
+      LookupRegistry lookup = LookupRegistry.startStandalone(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);
       if (settings.tls().isEnabled()) {
         tls = ServerTls.start(settings.tls());
@@ -94,12 +94,12 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
         Integer.MAX_VALUE);
   }
 
-  /** A node with other settings of Akka. */
+  /** A node with custom Akka settings. */
   static TestNode configured(String config, String... flags) {
     return new TestNode(List.of(flags), 0, config, Integer.MAX_VALUE);
   }
 
-  /** A node with little more memory for its clients than a message may have. */
+  /** A node whose client memory budget is barely larger than the maximum message size. */
   static TestNode narrow(String config) {
     return new TestNode(List.of(), 0, config, 1_100_000);
   }
@@ -123,7 +123,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     return new HttpProbe(port());
   }
 
-  /** Registered as an extension it runs for all tests of a class. */
+  /** When registered as an extension, it is shared by all tests of a class. */
   @Override
   public void afterAll(ExtensionContext context) {
     close();
@@ -143,7 +143,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
         .join();
   }
 
-  /** Serves until killed, for comparing with nsqd by hand: port and flags. */
+  /** Serves until killed, for manual comparison with nsqd. The arguments are a port and flags. */
   public static void main(String[] arguments) {
     TestNode node =
         new TestNode(

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A node's certificate and its authority, as files of a test. */
+/** A node certificate and its CA, as test files. */
 final class Tls {
   final TestCertificates authority = TestCertificates.create("Test CA");
   private final Path directory;
@@ -18,7 +18,7 @@ final class Tls {
     authority.issue("localhost", kind).writeTo(directory);
   }
 
-  /** Flags of a node that has it. */
+  /** Flags for a node that uses the certificate. */
   String[] flags(String... others) {
     return Stream.concat(
             Stream.of(
@@ -28,7 +28,7 @@ final class Tls {
         .toArray(String[]::new);
   }
 
-  /** Flags of a node that asks its clients for certificates of the same authority. */
+  /** Flags for a node that requires client certificates from the same CA. */
   String[] mutualFlags(String... others) {
     return flags(
         Stream.concat(
@@ -45,7 +45,7 @@ final class Tls {
         node.securePort(), new TlsSockets(authority.clientContext(), List.of(protocols)));
   }
 
-  /** A client with one. */
+  /** A client with a certificate. */
   HttpProbe probe(TestNode node, TestIdentity client) {
     return new HttpProbe(
         node.securePort(), new TlsSockets(authority.clientContext(client), List.of()));

@@ -7,7 +7,9 @@ import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 
-/** Connections that have shaken hands, with these protocols only if any are named. */
+/**
+ * Connections that have completed the TLS handshake, optionally restricted to the given protocols.
+ */
 final class TlsSockets implements HttpProbe.Sockets {
 
   private final SSLContext context;

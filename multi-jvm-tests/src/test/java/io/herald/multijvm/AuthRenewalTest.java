@@ -10,9 +10,9 @@ import com.sproutsocial.nsq.Publisher;
 import com.sproutsocial.nsq.Subscriber;
 import io.herald.multijvm.AuthServer.Answer;
 import io.herald.testkit.Await;
+import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
-import io.herald.testkit.RefusedException;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
@@ -33,8 +33,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * What a client may do is asked again when the auth server's answer has run out; whatever is not a
- * clear yes is a no (nsq-facts 1.2 and 7).
+ * Permissions are fetched again when the auth server's response expires, and anything but an
+ * explicit grant is a denial (nsq-facts 1.2 and 7).
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
@@ -79,21 +79,21 @@ class AuthRenewalTest {
   }
 
   @Test
-  void theServerIsAskedOnceForEachTtlAndNotForEachCommand() throws Exception {
+  void theServerIsQueriedOncePerTtlNotPerCommand() throws Exception {
     long start = System.nanoTime();
     IntSupplier ttls = () -> (int) Duration.ofNanos(System.nanoTime() - start).dividedBy(TTL);
     try (NsqConnection client = authenticated()) {
-      int before = server.questions().size();
+      int before = server.requests().size();
       for (int i = 0; i < 10; i++) {
         client.pub(TOPIC, "x");
       }
-      assertThat(server.questions().size() - before).isBetween(0, 2 * ttls.getAsInt() + 1);
+      assertThat(server.requests().size() - before).isBetween(0, 2 * ttls.getAsInt() + 1);
       Await.pass(TTL);
       for (int i = 0; i < 10; i++) {
         client.pub(TOPIC, "x");
       }
-      assertThat(server.questions().size() - before).isBetween(1, 2 * ttls.getAsInt() + 1);
-      assertThat(server.questions()).last().asString().contains("\"secret\":[\"" + SECRET + "\"]");
+      assertThat(server.requests().size() - before).isBetween(1, 2 * ttls.getAsInt() + 1);
+      assertThat(server.requests()).last().asString().contains("\"secret\":[\"" + SECRET + "\"]");
     }
   }
 
@@ -104,7 +104,7 @@ class AuthRenewalTest {
     "NONSENSE, E_AUTH_FAILED",
     "SILENCE, E_AUTH_FAILED"
   })
-  void whatIsNotRenewedHasEnded(Answer answer, String error) throws Exception {
+  void aGrantExpiresIfItIsNotRenewed(Answer answer, String error) throws Exception {
     try (NsqConnection client = authenticated()) {
       client.pub(TOPIC, "x");
       server.answer(answer);
@@ -118,7 +118,7 @@ class AuthRenewalTest {
   @EnumSource(
       value = Answer.class,
       names = {"NOTHING", "FAILURE", "NONSENSE", "SILENCE"})
-  void whoIsNotLetInIsNotLetInLater(Answer answer) throws Exception {
+  void aDeniedClientStaysDenied(Answer answer) throws Exception {
     server.answer(answer);
     try (NsqConnection client = NsqConnection.open(node.tcp())) {
       client.send(CommandBytes.auth(SECRET));
@@ -128,14 +128,14 @@ class AuthRenewalTest {
   }
 
   @Test
-  void aServerThatIsSilentHoldsUpNobodyElse() throws Exception {
+  void anUnresponsiveServerDoesNotBlockOtherClients() throws Exception {
     try (NsqConnection waiting = NsqConnection.open(node.tcp());
         NsqConnection other = authenticated()) {
-      int asked = server.questions().size();
+      int asked = server.requests().size();
       server.answer(Answer.SILENCE);
       waiting.send(CommandBytes.auth(SECRET));
-      Await.until("the server is asked", () -> server.questions().size() > asked);
-      server.answer(Answer.EVERYTHING); // in case that the other one's grant has expired
+      Await.until("the server is asked", () -> server.requests().size() > asked);
+      server.answer(Answer.EVERYTHING); // in case the other client's grant has expired
       other.pub(TOPIC, "x");
       assertThat(waiting.poll(Duration.ofMillis(1))).as("still waits").isEmpty();
       Expect.fatal(waiting, "E_AUTH_FAILED");
@@ -155,11 +155,11 @@ class AuthRenewalTest {
   }
 
   @Test
-  void authIsSaidOnceAndBeforeSub() throws Exception {
+  void authIsAllowedOnceAndOnlyBeforeSub() throws Exception {
     try (NsqConnection client = authenticated()) {
       assertThatThrownBy(() -> client.auth(SECRET))
           .isInstanceOfSatisfying(
-              RefusedException.class, e -> assertThat(e.code()).isEqualTo("E_INVALID"));
+              BrokerRejectedException.class, e -> assertThat(e.code()).isEqualTo("E_INVALID"));
       Expect.closed(client);
     }
     try (NsqConnection client = authenticated()) {

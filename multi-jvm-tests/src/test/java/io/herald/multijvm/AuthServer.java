@@ -13,29 +13,29 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** An auth server that answers everybody the same, until it is told to answer something else. */
+/** An auth server that sends the same configurable response to every request. */
 final class AuthServer implements AutoCloseable {
-  private final List<String> questions = new CopyOnWriteArrayList<>();
+  private final List<String> requests = new CopyOnWriteArrayList<>();
   private final CountDownLatch end = new CountDownLatch(1);
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final HttpServer server;
   private volatile Answer answer = Answer.EVERYTHING;
 
-  /** What it answers. */
+  /** The response to send. */
   enum Answer {
     /** All topics, for a second. */
     EVERYTHING(
         "[{\"topic\":\".*\",\"channels\":[\".*\"],"
             + "\"permissions\":[\"publish\",\"subscribe\"]}]"),
-    /** All topics, but only to publish. */
+    /** All topics, publish only. */
     ONLY_PUBLISH("[{\"topic\":\".*\",\"channels\":[\".*\"],\"permissions\":[\"publish\"]}]"),
     /** No authorizations. */
     NOTHING("[]"),
     /** 500. */
     FAILURE(""),
-    /** Something that is not JSON. */
+    /** Invalid JSON. */
     NONSENSE("["),
-    /** No answer, ever. */
+    /** Never responds. */
     SILENCE("");
 
     private final String authorizations;
@@ -61,14 +61,14 @@ final class AuthServer implements AutoCloseable {
   }
 
   /** The bodies of all requests so far. */
-  List<String> questions() {
-    return questions;
+  List<String> requests() {
+    return requests;
   }
 
   private void handle(HttpExchange exchange) throws IOException {
     try (exchange) {
       Answer now = answer;
-      questions.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
+      requests.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
       if (now == Answer.SILENCE) {
         awaitEnd();
       }

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** AUTH with a real auth server: who may publish and subscribe (nsq-facts 1.2 and 7). */
+/** Tests publish and subscribe permissions against a real auth server (nsq-facts 1.2 and 7). */
 class AuthTest {
   private static final String PRODUCER = "producer's+secret&%";
   private static final String CONSUMER = "consumer's secret";
@@ -59,7 +59,7 @@ class AuthTest {
   private static LaunchOptions options() {
     return LaunchOptions.defaults()
         .with("--auth-http-address", "127.0.0.1:" + authServer.getAddress().getPort())
-        .withHerald("--cassandra-password", HIDDEN); // of no use here, but it must not be shown
+        .withHerald("--cassandra-password", HIDDEN); // unused here, but must not be shown
   }
 
   private static void answer(HttpExchange exchange) throws IOException {
@@ -93,17 +93,17 @@ class AuthTest {
     Expect.closed(connection);
   }
 
-  /** Everybody who can reach the HTTP port may ask for them, unless {@code --http-auth} is on. */
+  /** Any client that can reach the HTTP port can fetch them, unless {@code --http-auth} is on. */
   @Test
   @HeraldOnly("has no passwords among its flags")
   void diagnosticsContainNoPassword() throws Exception {
-    HttpProbe.Answer answer = new HttpProbe(broker.http()).get("/debug/pprof/profile?seconds=1");
+    HttpProbe.Response answer = new HttpProbe(broker.http()).get("/debug/pprof/profile?seconds=1");
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.text()).hasSizeGreaterThan(100).doesNotContain(HIDDEN);
   }
 
   @Test
-  void whoeverIsAllowedToPublishesAndConsumes() throws Exception {
+  void anAuthorizedClientPublishesAndConsumes() throws Exception {
     try (NsqConnection producer = NsqConnection.open(broker.tcp());
         NsqConnection consumer = NsqConnection.open(broker.tcp())) {
       assertThat(producer.identify("{\"feature_negotiation\":true}"))
@@ -126,7 +126,7 @@ class AuthTest {
   }
 
   @Test
-  void whoeverHasNotSaidWhoItIsMayNothing() throws Exception {
+  void anUnauthenticatedClientHasNoPermissions() throws Exception {
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.pub("orders", "x".getBytes(UTF_8)));
       isRefused(connection, "E_AUTH_FIRST AUTH required before PUB");
@@ -138,7 +138,7 @@ class AuthTest {
   }
 
   @Test
-  void whatIsNotAllowedIsRefusedBehindTheOksInFrontOfIt() throws Exception {
+  void aForbiddenCommandIsRejectedAfterEarlierCommandsAreConfirmed() throws Exception {
     try (NsqConnection producer = NsqConnection.open(broker.tcp())) {
       producer.auth(PRODUCER);
       byte[] body = "x".getBytes(UTF_8);
@@ -156,7 +156,7 @@ class AuthTest {
   }
 
   @Test
-  void aSecretThatIsNotKnownGetsNowhere() throws Exception {
+  void anUnknownSecretIsRejected() throws Exception {
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.auth("a wrong secret"));
       isRefused(connection, "E_UNAUTHORIZED AUTH no authorizations found");
@@ -168,7 +168,7 @@ class AuthTest {
   }
 
   @Test
-  void theAuthServerIsToldOfTheClientsCertificate(@TempDir Path directory) throws Exception {
+  void theAuthServerReceivesTheClientCertificate(@TempDir Path directory) throws Exception {
     TestCertificates ca = TestCertificates.create("our CA");
     ca.writeCa(directory.resolve("ca.pem"));
     ca.issue("node", KeyKind.EC_P256).writeTo(directory);
@@ -178,10 +178,11 @@ class AuthTest {
             .with("--tls-key", directory.resolve("key.pem").toString())
             .with("--tls-root-ca-file", directory.resolve("ca.pem").toString())
             .with("--tls-client-auth-policy", "require-verify");
+    var ann = ca.clientContext(ca.issue("ann & bob", KeyKind.EC_P256)); // before the handshake timeout starts
     try (BrokerProcess tlsBroker = BrokerProcess.start(options);
         NsqConnection producer = NsqConnection.open(tlsBroker.tcp())) {
       producer.identify("{\"feature_negotiation\":true,\"tls_v1\":true}");
-      producer.upgradeTls(ca.clientContext(ca.issue("ann & bob", KeyKind.EC_P256)));
+      producer.upgradeTls(ann);
       producer.auth(PRODUCER);
       producer.pub("orders", "one");
       assertThat(QUERIES)
@@ -200,7 +201,7 @@ class AuthTest {
     refuses(tlsBroker, ca.clientContext(), "the client sent no certificate");
     refuses(
         tlsBroker,
-        ca.clientContext(another.issue("stranger", KeyKind.EC_P256)),
+        ca.clientContext(another.issue("untrusted", KeyKind.EC_P256)),
         "the client's certificate is signed by a CA that is not in --tls-root-ca-file");
     refuses(
         tlsBroker,
@@ -210,7 +211,7 @@ class AuthTest {
         tlsBroker, another.clientContext(), "the client does not trust this node's certificate");
   }
 
-  /** Comes back until the log, which has one such line a second, says what is wrong with it. */
+  /** Reconnects until the log, which is limited to one such line per second, reports the reason. */
   private static void refuses(BrokerProcess tlsBroker, SSLContext context, String reason)
       throws IOException {
     Await.until(

@@ -8,23 +8,23 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.Deflater;
 
-/** Compressed input that is small on the wire and very large once it is expanded. */
+/** Decompression bombs: input that is small on the wire and very large when expanded. */
 final class Bombs {
   private static final int MEBIBYTE = 1 << 20;
 
   private Bombs() {}
 
-  /** Zeros: each MiB of them is 1 KiB of deflate. */
+  /** Zeros, which deflate to 1 KiB per MiB. */
   static byte[] deflatedZeros(byte[] prefix, int mebibytes) {
     return deflated(prefix, new byte[MEBIBYTE], mebibytes);
   }
 
-  /** As many publishes of 1 MiB of zeros as are asked for, which no limit forbids. */
+  /** The given number of publishes of 1 MiB of zeros, all within the limits. */
   static byte[] deflatedPublishes(String topic, int count) {
     return deflated(new byte[0], CommandBytes.pub(topic, new byte[MEBIBYTE]), count);
   }
 
-  /** Zeros: each MiB of them is 50 KiB of snappy. */
+  /** Zeros, which snappy compresses to 50 KiB per MiB. */
   static byte[] snappyZeros(byte[] prefix, int mebibytes) throws IOException {
     byte[] first = BrokenHandshakes.snappy(prefix);
     byte[] zeros = BrokenHandshakes.snappy(new byte[MEBIBYTE]);
@@ -37,7 +37,7 @@ final class Bombs {
   }
 
   /**
-   * A chunk that says it holds 2 GiB.
+   * A chunk that claims to hold 2 GiB.
    *
    * <pre>
    *   | 0x00 | uint24 LE size | uint32 checksum | varint size when expanded | a literal |
@@ -70,7 +70,7 @@ final class Bombs {
     }
   }
 
-  /** With a full flush, so that what is made may be repeated. */
+  /** Uses a full flush, so that the output can be repeated. */
   private static void deflate(Deflater deflater, byte[] bytes, ByteArrayOutputStream target) {
     byte[] buffer = new byte[64 * 1024];
     deflater.setInput(bytes);

@@ -24,11 +24,11 @@ import javax.net.ssl.SSLSocket;
 import org.xerial.snappy.SnappyFramedOutputStream;
 
 /**
- * Upgrades that go wrong, each on a connection of its own, the same from the same seed. Wherever a
- * command must never be executed, it publishes to a topic whose name begins with {@link #NEVER}.
+ * Generates failing upgrades from a seed, each on a separate connection. Commands that must never
+ * be executed publish to a topic whose name starts with {@link #NEVER}.
  */
 final class BrokenHandshakes {
-  /** How the names of topics begin that must never be. */
+  /** The name prefix of topics that must never be created. */
   static final String NEVER = "never-";
 
   private static final String[][] FEATURES = {
@@ -39,39 +39,42 @@ final class BrokenHandshakes {
   private final Random random;
   private final InetSocketAddress address;
   private final InetSocketAddress strictAddress;
-  private final Strangers strangers;
+  private final UntrustedClients untrusted;
   private final byte[] never;
 
   /**
-   * An attacker.
+   * Creates an attacker.
    *
-   * @param seed of all it does
-   * @param address of a node that offers TLS and compression
-   * @param strictAddress of a node that demands a client certificate of a certain CA
-   * @param strangers what to show there
+   * @param seed determines all of its actions
+   * @param address a node that offers TLS and compression
+   * @param strictAddress a node that requires a client certificate from a specific CA
+   * @param untrusted the certificates to present to that node
    */
   BrokenHandshakes(
-      long seed, InetSocketAddress address, InetSocketAddress strictAddress, Strangers strangers) {
+      long seed,
+      InetSocketAddress address,
+      InetSocketAddress strictAddress,
+      UntrustedClients untrusted) {
     this.random = new Random(seed);
     this.address = address;
     this.strictAddress = strictAddress;
-    this.strangers = strangers;
+    this.untrusted = untrusted;
     this.never = CommandBytes.pub(NEVER + Math.abs(seed), new byte[10]);
   }
 
-  /** Clients whose certificate a node of {@code authority} should not take. */
-  record Strangers(List<SSLContext> contexts, List<byte[]> hellos) {
+  /** Clients whose certificates a node that trusts {@code authority} must reject. */
+  record UntrustedClients(List<SSLContext> contexts, List<byte[]> hellos) {
     private static final int HELLOS = 20;
 
-    static Strangers of(TestCertificates authority) {
-      TestCertificates other = TestCertificates.create("somebody else's CA");
-      TestIdentity foreign = other.issue("stranger", KeyKind.EC_P256);
+    static UntrustedClients of(TestCertificates authority) {
+      TestCertificates other = TestCertificates.create("untrusted CA");
+      TestIdentity foreign = other.issue("untrusted", KeyKind.EC_P256);
       TestIdentity late = authority.issueExpired("late", KeyKind.EC_P256);
       List<byte[]> hellos = new ArrayList<>();
       for (int i = 0; i < HELLOS; i++) {
         hellos.add(hello(authority.clientContext(), i % 2 == 0 ? "TLSv1.2" : "TLSv1.3"));
       }
-      return new Strangers(
+      return new UntrustedClients(
           List.of(
               authority.clientContext(),
               authority.clientContext(foreign),
@@ -93,11 +96,11 @@ final class BrokenHandshakes {
     }
   }
 
-  /** One broken upgrade. Fails if the node does not end the connection. */
+  /** Runs one broken upgrade. Fails if the node does not close the connection. */
   void next() throws IOException {
     try {
       if (random.nextInt(20) == 0) {
-        showAStrangersCertificate();
+        presentUntrustedCertificate();
         return;
       }
       try (RawClient client = new RawClient(address)) {
@@ -111,7 +114,7 @@ final class BrokenHandshakes {
   private void breakUpgrade(RawClient client, int kind) throws IOException {
     switch (kind) {
       case 0 -> {
-        int cut = random.nextInt(never.length); // nothing may have come yet when it is upgraded
+        int cut = random.nextInt(never.length); // possibly nothing has arrived before the upgrade
         client.send(
             RawClient.identify(FEATURES[random.nextInt(FEATURES.length)]),
             Arrays.copyOf(never, cut));
@@ -161,7 +164,7 @@ final class BrokenHandshakes {
     client.reset();
   }
 
-  /** Answers the broker's half of the handshake with something else. */
+  /** Replies to the broker's half of the handshake with garbage. */
   private void stopHalfWay(RawClient client) throws IOException {
     client.send(RawClient.identify("tls_v1"));
     client.awaitSomething();
@@ -180,9 +183,9 @@ final class BrokenHandshakes {
     }
   }
 
-  /** Publishes behind its half of the handshake, before it can know that it was refused. */
-  private void showAStrangersCertificate() throws IOException {
-    SSLContext context = strangers.contexts().get(random.nextInt(strangers.contexts().size()));
+  /** Publishes right after its half of the handshake, before it can see the rejection. */
+  private void presentUntrustedCertificate() throws IOException {
+    SSLContext context = untrusted.contexts().get(random.nextInt(untrusted.contexts().size()));
     String protocol = random.nextBoolean() ? "TLSv1.2" : "TLSv1.3";
     try (RawClient client = new RawClient(strictAddress)) {
       client.send(RawClient.identify("tls_v1"));
@@ -193,12 +196,12 @@ final class BrokenHandshakes {
         out.write(never);
         out.flush();
         while (socket.getInputStream().read() >= 0) {
-          // whatever it is, it is not an OK: the topic would exist
+          // The response is not an OK; otherwise the topic would exist.
         }
       } catch (SocketTimeoutException e) {
         throw new AssertionError("not refused", e);
       } catch (IOException e) {
-        // refused, as it should be
+        // Rejected, as expected.
       }
     }
   }
@@ -214,7 +217,7 @@ final class BrokenHandshakes {
   }
 
   private byte[] hello() {
-    return strangers.hellos().get(random.nextInt(strangers.hellos().size()));
+    return untrusted.hellos().get(random.nextInt(untrusted.hellos().size()));
   }
 
   private byte[] noise(int longest) {

@@ -27,9 +27,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * Handshakes and compressed streams that go wrong: the node ends each connection, executes nothing
- * that came in the clear behind an upgrade, and is afterwards as it was before, while others are
- * served. The seed is printed; {@code -Dseed=N} repeats it.
+ * Tests broken handshakes and compressed streams. The node must close each connection, never
+ * execute plaintext sent after an upgrade, keep serving other clients, and leak nothing. The seed
+ * is printed; {@code -Dseed=N} reproduces a run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
@@ -44,12 +44,13 @@ class BrokenTransportTest {
   private static final int HEAP_MEBIBYTES = 256;
   private static final long MEBIBYTE = 1024 * 1024;
 
-  /** What a JVM takes beside its heap: code, metaspace, threads, direct buffers. */
+  /** Non-heap JVM memory: code, metaspace, threads and direct buffers. */
   private static final int OUTSIDE_HEAP_MEBIBYTES = 350;
 
   private final long seed = Long.getLong("seed", System.nanoTime());
   private final TestCertificates authority = TestCertificates.create("broken transport test CA");
-  private final BrokenHandshakes.Strangers strangers = BrokenHandshakes.Strangers.of(authority);
+  private final BrokenHandshakes.UntrustedClients untrusted =
+      BrokenHandshakes.UntrustedClients.of(authority);
   private Path directory;
   private BrokerProcess node;
   private BrokerProcess strictNode;
@@ -87,7 +88,7 @@ class BrokenTransportTest {
   }
 
   @Test
-  void brokenHandshakesLeaveNothingBehindAndDisturbNobody() throws Exception {
+  void brokenHandshakesLeakNothingAndDoNotAffectOtherClients() throws Exception {
     RoundTrips.Times before = new RoundTrips(node.tcp()).measure(500);
     attack(node, strictNode, HANDSHAKES / ROUNDS, 0);
     awaitNoClients(node);
@@ -107,7 +108,7 @@ class BrokenTransportTest {
     measuring.shutdown();
     System.out.println("BrokenTransportTest: before " + before + "; during " + times);
 
-    assertThat(times.longest()).isLessThan(Await.patience(Duration.ofSeconds(5)));
+    assertThat(times.longest()).isLessThan(Await.scaled(Duration.ofSeconds(5)));
     assertThat(times.median()).isLessThan(before.median().multipliedBy(20).plusMillis(50));
     awaitNoClients(node);
     awaitNoClients(strictNode);
@@ -141,7 +142,7 @@ class BrokenTransportTest {
       }
       awaitNoClients(open);
       for (BrokerProcess broker : List.of(open, strict)) {
-        heapInUse(broker); // collects garbage; Netty reports what it finds at the next allocations
+        heapInUse(broker); // runs a GC; Netty reports leaks on later allocations
         try (NsqConnection client = TransportMode.TLS_1_3.open(broker.tcp(), welcome)) {
           for (int i = 0; i < 200; i++) {
             client.pub("leaks#ephemeral", "x");
@@ -159,7 +160,7 @@ class BrokenTransportTest {
     long start = System.nanoTime();
     for (int i = 0; i < 200; i++) {
       RawClient client = new RawClient(node.tcp());
-      byte[] hello = strangers.hellos().get(i % strangers.hellos().size());
+      byte[] hello = untrusted.hellos().get(i % untrusted.hellos().size());
       client.send(RawClient.identify("tls_v1"), Arrays.copyOf(hello, i));
       stopped.add(client);
     }
@@ -173,7 +174,7 @@ class BrokenTransportTest {
 
     assertThat(Duration.ofNanos(System.nanoTime() - start))
         .isGreaterThan(HANDSHAKE_TIMEOUT.minusMillis(100));
-    assertThat(all).isLessThan(HANDSHAKE_TIMEOUT.plus(Await.patience(SOON)));
+    assertThat(all).isLessThan(HANDSHAKE_TIMEOUT.plus(Await.scaled(SOON)));
     awaitNoClients(node);
     assertWell(node);
   }
@@ -193,7 +194,10 @@ class BrokenTransportTest {
     explode("snappy", Bombs.snappyBoast());
   }
 
-  /** Several at once; costs a fraction of the time and memory that expanding them would. */
+  /**
+   * Sends several concurrently, which must cost a fraction of the time and memory needed to expand
+   * them.
+   */
   private void explode(String feature, byte[] bomb) throws Exception {
     ProcessUsage usage = new ProcessUsage(node.pid());
     Duration cpuBefore = usage.cpu();
@@ -212,9 +216,9 @@ class BrokenTransportTest {
     assertWell(node);
   }
 
-  /** 64 KiB of deflate that no limit forbids are 64 MiB of publishes, on each connection. */
+  /** On each connection, 64 KiB of valid deflate data expands to 64 MiB of publishes. */
   @Test
-  void publishesThatExpandAThousandfoldAreTakenNoFasterThanTheyCanBeKept() throws Exception {
+  void highlyCompressedPublishesAreReadNoFasterThanTheyCanBeStored() throws Exception {
     int count = 64;
     byte[] publishes = Bombs.deflatedPublishes("expanded#ephemeral", count);
     inParallel(
@@ -240,7 +244,7 @@ class BrokenTransportTest {
       throws Exception {
     List<BrokenHandshakes> attackers = new ArrayList<>();
     for (int i = 0; i < CLIENTS; i++) {
-      attackers.add(new BrokenHandshakes(seed + part + i, open.tcp(), strict.tcp(), strangers));
+      attackers.add(new BrokenHandshakes(seed + part + i, open.tcp(), strict.tcp(), untrusted));
     }
     var next = attackers.iterator();
     inParallel(
@@ -307,7 +311,7 @@ class BrokenTransportTest {
     return http.get("/stats?format=json").json().at("/memory/heap_in_use_bytes").asLong();
   }
 
-  /** Nothing was executed that must not be, nothing went wrong, and a normal client is served. */
+  /** Asserts that no forbidden command ran, nothing failed, and a normal client is still served. */
   private void assertWell(BrokerProcess broker) throws Exception {
     for (JsonNode topic : topics(broker)) {
       assertThat(topic.get("topic_name").asText()).doesNotStartWith(BrokenHandshakes.NEVER);

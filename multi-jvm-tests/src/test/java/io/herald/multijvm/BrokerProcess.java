@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** A broker in a process of its own, ready to be talked to. */
+/** A running broker in a separate process. */
 public final class BrokerProcess implements AutoCloseable {
   private final ChildProcess broker;
   private final List<ChildProcess> companions;
@@ -35,7 +35,7 @@ public final class BrokerProcess implements AutoCloseable {
     this.ownsData = ownsData;
   }
 
-  /** Starts what is under test: Herald, or the nsqd that {@code -Dherald.nsqd} names. */
+  /** Starts the broker under test: Herald, or the nsqd specified by {@code -Dherald.nsqd}. */
   public static BrokerProcess start(LaunchOptions options) throws Exception {
     Path dataPath = options.dataPath() == null ? WorkDirectory.create() : options.dataPath();
     return isNsqd()
@@ -88,12 +88,12 @@ public final class BrokerProcess implements AutoCloseable {
     companions.forEach(ChildProcess::kill9);
   }
 
-  /** SIGTERM, without waiting for the end. */
+  /** Sends SIGTERM without waiting for the process to exit. */
   public void signalTerminate() {
     broker.signalTerminate();
   }
 
-  /** SIGSTOP: it does nothing until {@link #resume}, and does not know that time passes. */
+  /** Sends SIGSTOP, which freezes the process until {@link #resume}. */
   public void pause() throws Exception {
     broker.pause();
   }
@@ -107,17 +107,17 @@ public final class BrokerProcess implements AutoCloseable {
     return broker.isAlive();
   }
 
-  /** Waits for the end and returns the exit code. */
+  /** Waits for the process to exit and returns its exit code. */
   public int awaitEnd(Duration limit) {
     return broker.awaitEnd(limit);
   }
 
-  /** Exceptions, stack traces and running out of memory, as far as the broker logged them. */
+  /** The exceptions, stack traces and out-of-memory errors that the broker logged. */
   public List<String> loggedFailures() {
     return broker.linesWith("Exception", "\tat ", "OutOfMemoryError", "panic: ");
   }
 
-  /** The first lines of the output that hold any of these texts. */
+  /** The first output lines that contain any of these strings. */
   public List<String> logged(String... texts) {
     return broker.linesWith(texts);
   }

@@ -15,9 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Assumptions;
 
-/**
- * The machine's Chromium, without a window. Tests that need one are skipped where there is none.
- */
+/** The local Chromium in headless mode. Tests that need it are skipped if it is not installed. */
 final class Browser implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
@@ -48,13 +46,13 @@ final class Browser implements AutoCloseable {
     return ChildProcess.find("chromium", "chromium-browser", "google-chrome");
   }
 
-  /** Opens a page of a console as a new person would, without cookies, and closes the last one. */
+  /** Opens a console page in a fresh session without cookies, and closes the previous page. */
   Page open(InetSocketAddress console, String path) {
-    browser.contexts().forEach(BrowserContext::close); // it would go on asking its node
+    browser.contexts().forEach(BrowserContext::close); // it would keep polling its node
     BrowserContext person = browser.newContext();
-    double patience = Await.patience(LIMIT).toMillis();
-    person.setDefaultTimeout(patience);
-    PlaywrightAssertions.setDefaultAssertionTimeout(patience);
+    double timeout = Await.scaled(LIMIT).toMillis();
+    person.setDefaultTimeout(timeout);
+    PlaywrightAssertions.setDefaultAssertionTimeout(timeout);
     Page page = person.newPage();
     page.onPageError(complaints::add);
     page.onConsoleMessage(
@@ -68,7 +66,7 @@ final class Browser implements AutoCloseable {
     return page;
   }
 
-  /** Errors of scripts, and what the page's security policy has blocked. */
+  /** Script errors and Content Security Policy violations. */
   List<String> complaints() {
     return List.copyOf(complaints);
   }

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Cassandra is held still and killed under load, and then the node, too: what was acknowledged is
- * there, and the node goes on by itself when Cassandra is back. The seed is printed; {@code
- * -Dseed=N} repeats its choices.
+ * Pauses and kills Cassandra under load, and then the node as well. Acknowledged messages must
+ * survive, and the node must recover automatically when Cassandra returns. The seed is printed;
+ * {@code -Dseed=N} reproduces a run.
  */
 @Tag("long")
 @HeraldOnly("has no such store")
@@ -30,7 +30,7 @@ class CassandraFaultsTest {
   private static final Duration BACK_LIMIT = Duration.ofSeconds(60);
 
   @Test
-  void noAcknowledgedMessageIsLostAndTheNodeGoesOn() throws Exception {
+  void noAcknowledgedMessageIsLostAndTheNodeRecovers() throws Exception {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("CassandraFaultsTest: -Dseed=" + seed);
     Random random = new Random(seed);
@@ -42,12 +42,12 @@ class CassandraFaultsTest {
         load.start(node, random);
         awaitPublish(node);
         Await.pass(LOADED);
-        cassandra.hold();
-        HttpProbe.Answer late = new HttpProbe(node.http()).post("/pub?topic=probe", "held");
+        cassandra.pause();
+        HttpProbe.Response late = new HttpProbe(node.http()).post("/pub?topic=probe", "held");
         assertThat(late.status()).as(late.text()).isEqualTo(504); // it may be stored
-        assertThat(answers(cassandra)).as("held still").isFalse(); // it is asked for seconds
-        cassandra.goOn();
-        assertThat(answers(cassandra)).as("goes on").isTrue();
+        assertThat(answers(cassandra)).as("paused").isFalse(); // the query waits for seconds
+        cassandra.resume();
+        assertThat(answers(cassandra)).as("resumed").isTrue();
         awaitPublish(node);
         Await.pass(LOADED);
         cassandra.kill9();
@@ -60,7 +60,7 @@ class CassandraFaultsTest {
         load.ended(killedAt);
       }
       try (BrokerProcess last = BrokerProcess.start(options)) {
-        awaitPublish(last); // the lease of the node that was killed must run out first
+        awaitPublish(last); // the killed node's lease must expire first
         new HttpProbe(last.http()).post("/topic/delete?topic=probe");
         load.drain(last);
       }
@@ -69,12 +69,12 @@ class CassandraFaultsTest {
     WorkDirectory.delete(dataPath);
   }
 
-  /** What is done to a Cassandra has to happen to it. */
+  /** Verifies that a fault injected into Cassandra has taken effect. */
   private static boolean answers(CassandraProcess cassandra) {
-    return CqlProbe.answers(CassandraOptions.HOST, cassandra.port());
+    return CqlProbe.responds(CassandraOptions.HOST, cassandra.port());
   }
 
-  /** While Cassandra is away there is an answer all the same, and it is no OK. */
+  /** While Cassandra is down, a publish still gets a response, which is an error. */
   private static void awaitRefusal(BrokerProcess node) throws Exception {
     assertThat(publish(node)).as("without Cassandra").isNotEqualTo("OK");
   }

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The lightweight transactions of leases, on a real Cassandra; the rules have their own test. */
+/**
+ * Tests the lightweight transactions for leases on a real Cassandra. The lease rules are tested
+ * separately.
+ */
 @Tag("long")
 @HeraldOnly("has no such store")
 class CassandraLeasesTest {
@@ -29,7 +32,7 @@ class CassandraLeasesTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Test
-  void ownershipGoesFromNodeToNode() throws Exception {
+  void ownershipMovesBetweenNodes() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
     try (Node first = new Node(keyspace);
@@ -59,14 +62,14 @@ class CassandraLeasesTest {
       assertThat(four.isValid()).as("the third has stopped in good order").isTrue();
 
       first.leases.forget("t|0").toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      Ownership anew = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(anew.epoch()).as("in its next life").isGreaterThan(four.epoch());
+      Ownership reacquired = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      assertThat(reacquired.epoch()).as("in its next life").isGreaterThan(four.epoch());
     }
   }
 
   /** Half of the commit log segment that {@code herald cassandra} configures. */
   @Test
-  void theLimitForWritesIsReadFromCassandra() throws Exception {
+  void theWriteSizeLimitIsReadFromCassandra() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
     try (Node node = new Node(keyspace)) {
@@ -100,7 +103,7 @@ class CassandraLeasesTest {
       return leases.acquire(key).toCompletableFuture();
     }
 
-    /** Does nothing more, and tells nobody. */
+    /** Simulates a crash: stops without notifying the other nodes. */
     void falls() {
       thread.close();
     }

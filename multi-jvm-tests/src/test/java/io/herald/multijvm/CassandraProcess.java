@@ -20,11 +20,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A real Cassandra of one node in a process of its own, on free ports, that answers CQL. It may be
- * killed, held still and started again on the same data and ports.
+ * A real single-node Cassandra in a separate process, serving CQL on free ports. It can be killed,
+ * paused, and restarted with the same data and ports.
  */
 public final class CassandraProcess implements AutoCloseable {
-  /** A start takes 5 to 8 s, on a busy machine 30. */
+  /** Startup takes 5 to 8 s, or 30 s on a busy machine. */
   private static final Duration START_LIMIT = Duration.ofMinutes(2);
 
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(10);
@@ -32,14 +32,17 @@ public final class CassandraProcess implements AutoCloseable {
   private static final int HEAP_MEBIBYTES = 384;
   private static final int STARTS = 3;
 
-  /** A file survives a kill without its fsync: only the machine itself could lose it. */
+  /** Unsynced files survive a process kill; only a machine crash would lose them. */
   private static final String WITHOUT_FSYNC = "-Dcassandra.skip_sync=true";
 
-  /** It writes each new table to its own files at once; only who starts again needs them. */
+  /** By default, each new table is flushed immediately, which only matters after a restart. */
   private static final List<String> ONE_LIFE =
       List.of("-Dcassandra.test.flush_local_schema_changes=false");
 
-  /** Lines of cassandra.yaml, and its first user (cassandra, cassandra) without the usual wait. */
+  /**
+   * Overrides for cassandra.yaml that also create the default user (cassandra, cassandra) without
+   * the usual delay.
+   */
   private static final List<String> WITH_USERS =
       List.of(
           "-Dcassandra.config.allow_system_properties=true",
@@ -54,12 +57,12 @@ public final class CassandraProcess implements AutoCloseable {
     launch();
   }
 
-  /** Starts one that acknowledges before the fsync, and asks everybody for a password. */
+  /** Starts an instance that acknowledges before the fsync and requires a password. */
   static CassandraProcess startPeriodicWithUsers() throws Exception {
     return start(CassandraOptions.CommitLogSync.PERIODIC, WITH_USERS);
   }
 
-  /** Starts one that makes tables sooner, and forgets them if it is started again. */
+  /** Starts an instance that creates tables faster but loses them on restart. */
   static CassandraProcess startForOneLife() throws Exception {
     return start(CassandraOptions.CommitLogSync.BATCH, ONE_LIFE);
   }
@@ -82,39 +85,42 @@ public final class CassandraProcess implements AutoCloseable {
         return new CassandraProcess(options);
       } catch (AssertionError ended) {
         if (left == 0 || !ended.getMessage().contains("in use")) {
-          throw ended; // a port was taken between our asking and its binding: another try
+          throw ended; // a port was taken before it could be bound: retry
         }
       }
     }
   }
 
-  /** Starts one that acknowledges behind an fsync. */
+  /** Starts an instance that acknowledges after the fsync. */
   public static CassandraProcess start() throws Exception {
     return start(CassandraOptions.CommitLogSync.BATCH, List.of());
   }
 
-  /** What goes behind {@code --cassandra}. */
+  /** The value for {@code --cassandra}. */
   public String address() {
     return CassandraOptions.HOST + ":" + options.port();
   }
 
-  /** The port of CQL. */
+  /** The CQL port. */
   public int port() {
     return options.port();
   }
 
-  /** A driver's session, for what Herald itself never does; soon back when the server is. */
+  /**
+   * A driver session for operations that Herald never performs. It reconnects quickly after a
+   * restart.
+   */
   public CqlSession session() {
     return builder().build();
   }
 
-  /** The same as a user. */
+  /** A session authenticated as the given user. */
   CqlSession session(String user, String password) {
     return builder().withAuthCredentials(user, password).build();
   }
 
   private CqlSessionBuilder builder() {
-    Duration limit = Await.patience(ANSWER_LIMIT);
+    Duration limit = Await.scaled(ANSWER_LIMIT);
     return CqlSession.builder()
         .addContactPoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), port()))
         .withLocalDatacenter("datacenter1")
@@ -135,22 +141,22 @@ public final class CassandraProcess implements AutoCloseable {
     return server.pid();
   }
 
-  /** SIGKILL, and waits for the end. The data stay. */
+  /** Sends SIGKILL and waits for the process to exit. The data is preserved. */
   public void kill9() {
     server.kill9();
   }
 
-  /** SIGSTOP: connections stay open and nothing is answered. */
-  public void hold() throws Exception {
+  /** Sends SIGSTOP: connections stay open, but requests hang. */
+  public void pause() throws Exception {
     server.pause();
   }
 
   /** SIGCONT. */
-  public void goOn() throws Exception {
+  public void resume() throws Exception {
     server.resume();
   }
 
-  /** Starts it again on its data and its ports, after {@link #kill9}; returns when it answers. */
+  /** Restarts with the same data and ports after {@link #kill9}, and waits until it responds. */
   public void restart() throws Exception {
     launch();
   }
@@ -177,7 +183,7 @@ public final class CassandraProcess implements AutoCloseable {
           if (!server.isAlive()) {
             throw new AssertionError("Cassandra ended: " + logTail());
           }
-          return CqlProbe.answers(CassandraOptions.HOST, options.port());
+          return CqlProbe.responds(CassandraOptions.HOST, options.port());
         });
   }
 }

@@ -14,14 +14,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A Cassandra that a node cannot or should not use: one clear line, and the node ends. */
+/** If a node cannot or should not use its Cassandra, it prints one clear line and exits. */
 @Tag("long")
 @HeraldOnly("has no such store")
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class CassandraStartTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
-  /** With a schema whose versions each test sets: making the tables takes longest. */
+  /** A shared keyspace whose schema versions each test sets, because creating tables is slow. */
   private static String keyspace;
 
   private static CqlSession session;
@@ -39,8 +39,8 @@ class CassandraStartTest {
   }
 
   @Test
-  void withoutSchemaTheNodeSaysHowToMakeIt() {
-    RefusedStart.expect(
+  void withoutASchemaTheNodeExplainsHowToCreateIt() {
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), "nobodys"),
         "Cassandra has no keyspace nobodys; run: herald schema apply --cassandra "
             + CASSANDRA.process().address());
@@ -49,7 +49,7 @@ class CassandraStartTest {
   @Test
   void aNewerSchemaIsNotTouched() throws Exception {
     setVersion("herald", 2);
-    RefusedStart.expect(
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
         "the schema in keyspace "
             + keyspace
@@ -65,32 +65,31 @@ class CassandraStartTest {
     String instead =
         ", but this release reads format 1: start with another --cassandra-keyspace, or with the"
             + " release that wrote it";
-    String development =
-        "keyspace " + keyspace + " has data of a development version in it" + instead;
-    RefusedStart.expect(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace), development);
+    String development = "keyspace " + keyspace + " has data from a development version" + instead;
+    FailedStart.expect(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace), development);
     assertThatThrownBy(() -> SharedCassandra.applySchema(CASSANDRA.process(), keyspace))
         .hasMessage(development);
 
     setVersion("events", 2);
-    RefusedStart.expect(
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
-        "keyspace " + keyspace + " has data of format 2" + instead);
+        "keyspace " + keyspace + " has data in format 2" + instead);
   }
 
   @Test
-  void anUnreachableCassandraIsWaitedForAndThenNamed() {
+  void anUnreachableCassandraIsRetriedAndThenReported() {
     LaunchOptions options =
         LaunchOptions.defaults()
             .withHerald("--store", "cassandra")
             .withHerald("--cassandra", "127.0.0.1:1")
             .withHerald("--cluster-join-timeout", "6s");
-    RefusedStart.expect(options, "Cassandra at 127.0.0.1:1 does not answer: Connection refused")
+    FailedStart.expect(options, "Cassandra at 127.0.0.1:1 is not responding: Connection refused")
         .contains("waiting for Cassandra at 127.0.0.1:1: Connection refused");
   }
 
-  /** Else a cluster could not begin again after a power cut that the first seed did not survive. */
+  /** Otherwise, a cluster could not restart after a power outage that destroyed the first seed. */
   @Test
-  void theNextSeedBeginsTheClusterIfTheFirstDoesNotCome() throws Exception {
+  void theNextSeedFormsTheClusterIfTheFirstIsMissing() throws Exception {
     String own = FreePort.address();
     LaunchOptions options =
         CASSANDRA
@@ -107,51 +106,52 @@ class CassandraStartTest {
   }
 
   @Test
-  void aHostThatNobodyKnowsIsNamed() {
+  void anUnknownHostIsReported() {
     LaunchOptions options =
         LaunchOptions.defaults()
             .withHerald("--store", "cassandra")
-            .withHerald("--cassandra", "nobody.invalid:9042")
+            .withHerald("--cassandra", "missing.invalid:9042")
             .withHerald("--cluster-join-timeout", "1s");
-    RefusedStart.expect(
-        options, "Cassandra at nobody.invalid:9042 does not answer: unknown host nobody.invalid");
+    FailedStart.expect(
+        options,
+        "Cassandra at missing.invalid:9042 is not responding: unknown host missing.invalid");
   }
 
   @Test
-  void aDataCentreThatIsNotThereIsNamed() throws Exception {
-    RefusedStart.expect(
+  void anUnknownDatacenterIsReported() throws Exception {
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace)
             .withHerald("--cassandra-datacenter", "nowhere"),
         "Cassandra at "
             + CASSANDRA.process().address()
-            + " has no data centre nowhere (--cassandra-datacenter), it has datacenter1");
+            + " has no data center nowhere (--cassandra-datacenter); it has datacenter1");
   }
 
   @Test
-  void aKeyspaceWithoutSchemaOrWithAnOldOneIsNamedWithWhatToDo() throws Exception {
+  void aMissingOrOutdatedSchemaIsReportedWithTheFix() throws Exception {
     String apply = "; run: herald schema apply --cassandra " + CASSANDRA.process().address();
     String empty = SharedCassandra.newKeyspace();
     createKeyspace(empty, 1);
-    RefusedStart.expect(
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), empty),
         "keyspace " + empty + " has no schema" + apply + " --cassandra-keyspace " + empty);
 
     setVersion("herald", 0);
-    RefusedStart.expect(
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
         "the schema in keyspace " + keyspace + " has version 0, but this release needs 1" + apply);
   }
 
-  /** QUORUM of three is two, so nothing could ever be written there. */
+  /** QUORUM needs two of three replicas, so no write could ever succeed. */
   @Test
-  void moreReplicasThanNodesAreRefused() throws Exception {
+  void moreReplicasThanNodesAreRejected() throws Exception {
     String triple = SharedCassandra.newKeyspace();
     HeraldTool.Result applied = applySchema(triple, "--replication-factor=3");
     assertThat(applied)
         .isEqualTo(
             new HeraldTool.Result(
                 1,
-                "herald: replication factor 3 needs 3 Cassandra nodes in datacenter1, there is"
+                "herald: replication factor 3 needs 3 Cassandra nodes in datacenter1, but there is"
                     + " 1\n"));
 
     createKeyspace(triple, 3);
@@ -160,11 +160,11 @@ class CassandraStartTest {
         .matches(result -> result.exitCode() == 1)
         .extracting(HeraldTool.Result::output)
         .asString()
-        .startsWith("herald: the schema cannot be applied: " + tooFew)
+        .startsWith("herald: cannot apply the schema: " + tooFew)
         .hasLineCount(1);
-    RefusedStart.expect(
+    FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), triple),
-        "Cassandra cannot be checked: " + tooFew);
+        "cannot check Cassandra: " + tooFew);
   }
 
   private static HeraldTool.Result applySchema(String keyspace, String... flags) throws Exception {

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Settings that slow a channel down, or keep it from delivering. */
+/** Tests settings that throttle a channel or stop its deliveries. */
 abstract class ChannelLimitsScenario extends ClientScenario {
   private static final int MESSAGES = 40;
 

@@ -25,7 +25,7 @@ class ChannelMemoryTest {
   private static final String BODY = "x\n".repeat(MESSAGES);
 
   @Test
-  void deferredMessagesNeedNoHeapAndHoldUpNothing() throws Exception {
+  void deferredMessagesUseNoHeapAndBlockNothing() throws Exception {
     Path data = WorkDirectory.create();
     LaunchOptions options = LaunchOptions.defaults().withDataPath(data).withMaxHeapMebibytes(384);
     try {

@@ -19,7 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** A program with its output in one file. It never outlives the test JVM. */
+/** A child process whose output goes to one file. It never outlives the test JVM. */
 public final class ChildProcess {
   private static final Duration END_LIMIT = Duration.ofSeconds(20);
   private static final int TAIL_LINES = 60;
@@ -42,7 +42,7 @@ public final class ChildProcess {
     return new ChildProcess(process, log);
   }
 
-  /** The first of these programs that the PATH has. */
+  /** The first of these programs that is on the PATH. */
   static Optional<Path> find(String... names) {
     return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
         .flatMap(folder -> Stream.of(names).map(name -> Path.of(folder, name)))
@@ -54,7 +54,7 @@ public final class ChildProcess {
     return process.pid();
   }
 
-  /** The file that has its output. */
+  /** The output file. */
   public Path log() {
     return log;
   }
@@ -63,14 +63,14 @@ public final class ChildProcess {
     return process.isAlive();
   }
 
-  /** Waits for a line that the whole pattern is found in. */
+  /** Waits for a line that contains the pattern. */
   public Matcher awaitLine(Pattern pattern, Duration limit) throws Exception {
     Matcher[] found = new Matcher[1];
     Await.until(
         () -> pattern + " in the output of " + process.info() + ":\n" + logTail(),
         limit,
         () -> {
-          boolean hasEnded = !process.isAlive(); // first, because its last words count
+          boolean hasEnded = !process.isAlive(); // check first, so that its final output is read
           found[0] = pattern.matcher(output());
           boolean matches = found[0].find();
           if (!matches && hasEnded) {
@@ -81,7 +81,7 @@ public final class ChildProcess {
     return found[0];
   }
 
-  /** SIGKILL, and waits for the end. */
+  /** Sends SIGKILL and waits for the process to exit. */
   public void kill9() {
     process.destroyForcibly();
     awaitEnd(END_LIMIT);
@@ -93,12 +93,12 @@ public final class ChildProcess {
   }
 
   /**
-   * SIGSTOP, and waits until it has taken effect: the other threads go on until the one that gets
-   * the signal has a processor.
+   * Sends SIGSTOP and waits for it to take effect. The other threads keep running until the
+   * signaled thread is scheduled.
    */
   void pause() throws Exception {
     run("kill", "-STOP", Long.toString(process.pid()));
-    Await.until("process " + process.pid() + " stands still", () -> !hasActiveThread());
+    Await.until("process " + process.pid() + " is paused", () -> !hasActiveThread());
   }
 
   /** SIGCONT. */
@@ -106,7 +106,7 @@ public final class ChildProcess {
     run("kill", "-CONT", Long.toString(process.pid()));
   }
 
-  /** A thread that waits for a disk does not count: it stops when the disk has answered. */
+  /** Ignores threads blocked on disk I/O, which stop as soon as the I/O completes. */
   private boolean hasActiveThread() {
     File[] threads = new File("/proc/" + process.pid() + "/task").listFiles();
     return threads != null && Stream.of(threads).anyMatch(ChildProcess::isActive);
@@ -133,7 +133,7 @@ public final class ChildProcess {
     }
   }
 
-  /** Waits for the end and returns the exit code. */
+  /** Waits for the process to exit and returns its exit code. */
   public int awaitEnd(Duration limit) {
     if (!endsWithin(limit)) {
       throw new AssertionError("process " + process.pid() + " still runs:\n" + logTail());
@@ -144,7 +144,7 @@ public final class ChildProcess {
 
   private boolean endsWithin(Duration limit) {
     try {
-      return process.waitFor(Await.patience(limit).toMillis(), MILLISECONDS);
+      return process.waitFor(Await.scaled(limit).toMillis(), MILLISECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IllegalStateException(e);
@@ -159,7 +159,7 @@ public final class ChildProcess {
     }
   }
 
-  /** The first lines of the output that hold any of these texts; the output may be large. */
+  /** The first output lines that contain any of these strings. The output may be large. */
   List<String> linesWith(String... texts) {
     try (Stream<String> lines = Files.lines(log, ISO_8859_1)) {
       return lines
@@ -171,7 +171,7 @@ public final class ChildProcess {
     }
   }
 
-  /** What each stack trace in the output begins with. */
+  /** The first line of each stack trace in the output. */
   List<String> traced() {
     List<String> heads = new ArrayList<>();
     try (Stream<String> lines = Files.lines(log, ISO_8859_1)) {

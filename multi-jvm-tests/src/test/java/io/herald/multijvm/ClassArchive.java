@@ -19,23 +19,23 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
 /**
- * The classes of a node ready to map, as {@code ./herald build} makes them: without it a node
- * spends most of its start on loading them. Made once for the classes under test, and found again
- * by later runs. Nodes start without it, only more slowly, if it cannot be made. Nodes that store
- * in Cassandra need thousands of classes more and have an archive of their own.
+ * A class data sharing archive like the one from {@code ./herald build}. Without it, a node spends
+ * most of its startup time loading classes. It is created once for the classes under test and
+ * reused by later runs; if that fails, nodes just start more slowly. Nodes with the Cassandra store
+ * load thousands more classes and use a separate archive.
  */
 final class ClassArchive {
   private static final Duration LIMIT = Duration.ofMinutes(15);
 
-  /** Libraries that change what a program does by being there. */
+  /** Libraries that change a program's behavior merely by being on the class path. */
   private static final Pattern FOREIGN = Pattern.compile("spring-|opentelemetry-|micrometer-");
 
-  private static List<String> options; // null until it is asked for
+  private static List<String> options; // null until first requested
   private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra
 
   private ClassArchive() {}
 
-  /** Options for a node's JVM: its class path, and the archive of it. */
+  /** JVM options for a node: its class path and the archive. */
   static synchronized List<String> options() throws Exception {
     if (options == null) {
       options = options("classes", List.of());
@@ -43,13 +43,15 @@ final class ClassArchive {
     return options;
   }
 
-  /** The same for a node that stores in Cassandra, or keeps copies: both need Akka's cluster. */
+  /**
+   * JVM options for a node with the Cassandra or replicated store, which both need Akka Cluster.
+   */
   static List<String> optionsOnCassandra() throws Exception {
     List<String> own = optionsOnCassandra;
     return own == null ? options() : own;
   }
 
-  /** Makes the archive for nodes that store in Cassandra, with the settings of such a node. */
+  /** Creates the archive for nodes with the Cassandra store, using these launch options. */
   static void learn(LaunchOptions onCassandra) throws Exception {
     List<String> flags = onCassandra.heraldFlags();
     List<String> settings = new ArrayList<>();
@@ -70,13 +72,13 @@ final class ClassArchive {
     }
     return List.of(
         "-XX:SharedArchiveFile=" + archive,
-        "-Xlog:cds=off", // what else is printed belongs to the node
+        "-Xlog:cds=off", // so that all output comes from the node
         "-Xlog:cds+dynamic=off",
         "-cp",
         classPath);
   }
 
-  /** The tests' class path without the tests themselves, and without what no node has. */
+  /** The test class path without the tests and test-only libraries. */
   private static List<Path> jars() throws IOException, URISyntaxException {
     Path tests =
         Path.of(ClassArchive.class.getProtectionDomain().getCodeSource().getLocation().toURI());
@@ -94,7 +96,8 @@ final class ClassArchive {
   }
 
   /**
-   * A module that Maven has not packaged yet, because the JVM archives nothing from directories.
+   * Packs a module that Maven has not packaged yet, because the JVM does not archive classes from
+   * directories.
    */
   private static Path packed(Path module) throws IOException {
     List<Path> files;
@@ -120,16 +123,16 @@ final class ClassArchive {
     command.addAll(List.of("-XX:+UseG1GC", "-XX:ArchiveClassesAtExit=" + made));
     command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
     command.addAll(settings);
-    ChildProcess rehearsal = ChildProcess.start(command, WorkDirectory.newLog("rehearsal"));
-    if (rehearsal.awaitEnd(LIMIT) == 0) {
-      Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never half of one
+    ChildProcess training = ChildProcess.start(command, WorkDirectory.newLog("training"));
+    if (training.awaitEnd(LIMIT) == 0) {
+      Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
     } else {
-      System.err.println("no class archive, so nodes start slowly: " + rehearsal.logTail());
+      System.err.println("no class archive, so nodes start slowly: " + training.logTail());
     }
     WorkDirectory.delete(data);
   }
 
-  /** Another one whenever a file is built anew. */
+  /** Changes whenever a file is rebuilt. */
   private static String fingerprint(List<Path> files) throws IOException {
     CRC32 sum = new CRC32();
     for (Path file : files) {

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * The broker is killed and started again under a producer and a consumer of Herald's client, which
- * notice nothing but a pause: every message is confirmed and arrives, and Herald stores each once.
+ * Kills and restarts the broker while a Java producer and consumer are running. They must notice
+ * only a pause: every message is confirmed, delivered and stored once.
  */
 @Timeout(900)
 class ClientCrashTest {
@@ -89,7 +89,7 @@ class ClientCrashTest {
     counter.incrementAndGet();
   }
 
-  /** A new channel that begins with the oldest message counts what is really there. */
+  /** Counts the stored messages with a new channel that starts at the oldest one. */
   private static long storedOnce(BrokerProcess broker) throws Exception {
     HttpProbe http = new HttpProbe(broker.http());
     return http.get("/verify?topic=" + TOPIC)

@@ -3,7 +3,7 @@ package io.herald.multijvm;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 
-/** Tests of what clients see, which {@link ClientSuite} runs against every store. */
+/** Tests of client-visible behavior, which {@link ClientSuite} runs against every store. */
 abstract class ClientScenario {
   SuiteBroker broker;
 
@@ -16,8 +16,8 @@ abstract class ClientScenario {
   }
 
   /**
-   * Waits for a number in a channel's statistics, and returns them. FIN, REQ and RDY have no
-   * answer, and may still be on their way to the topic's owner.
+   * Waits for a value in a channel's statistics, and returns the statistics. FIN, REQ and RDY have
+   * no response and may not have reached the topic's owner yet.
    */
   final JsonNode awaitChannel(String channel, String pointer, int value) throws Exception {
     return Await.until(

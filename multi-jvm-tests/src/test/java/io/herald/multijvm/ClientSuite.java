@@ -3,9 +3,9 @@ package io.herald.multijvm;
 import org.junit.jupiter.api.Nested;
 
 /**
- * What clients may expect of every store. Each subclass registers a {@link SuiteBroker} for one
- * store, and runs all scenarios against it. A test that needs an exception for a store marks a
- * difference, which belongs in docs/differences-from-nsqd.md.
+ * The behavior that clients can expect from every store. Each subclass registers a {@link
+ * SuiteBroker} for one store, and runs all scenarios against it. A test that needs an exception for
+ * a store marks a difference, which belongs in docs/differences-from-nsqd.md.
  */
 abstract class ClientSuite {
   @Nested

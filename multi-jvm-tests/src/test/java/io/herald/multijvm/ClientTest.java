@@ -8,15 +8,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.ActorSystem;
 import akka.stream.javadsl.Source;
+import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientListener;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.Message;
 import io.herald.client.NotRetryableException;
 import io.herald.client.Producer;
-import io.herald.client.Producer.Stored;
+import io.herald.client.Producer.PublishResult;
 import io.herald.client.Publication;
-import io.herald.client.RefusedException;
 import io.herald.client.UnconfirmedException;
 import io.herald.client.akka.NsqStreams;
 import io.herald.multijvm.faults.harness.FaultProxy;
@@ -51,7 +51,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Herald's client for services, with Herald or, with {@code -Dherald.nsqd}, a real nsqd. */
+/** Tests the Java client against Herald or, with {@code -Dherald.nsqd}, a real nsqd. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(900)
 @Tag("long")
@@ -97,8 +97,9 @@ class ClientTest {
     return ("message " + number).getBytes(UTF_8);
   }
 
-  private static List<CompletableFuture<Stored>> send(Producer producer, String topic, int count) {
-    List<CompletableFuture<Stored>> sent = new ArrayList<>();
+  private static List<CompletableFuture<PublishResult>> send(
+      Producer producer, String topic, int count) {
+    List<CompletableFuture<PublishResult>> sent = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       sent.add(producer.send(topic, body(i)));
     }
@@ -110,7 +111,7 @@ class ClientTest {
   }
 
   @Test
-  void snappyNeedsNoDirectoryToWriteTo() throws Exception {
+  void snappyNeedsNoWritableDirectory() throws Exception {
     String topic = topic();
     try (Producer producer = Producer.to(address)) {
       producer.publish(topic, body(1));
@@ -157,10 +158,10 @@ class ClientTest {
   }
 
   @Test
-  void aMessageWhoseHandlerFailsComesAgainAndBecomesADeadLetterInTheEnd() throws Exception {
+  void aFailingMessageIsRedeliveredAndEventuallyDeadLettered() throws Exception {
     String topic = topic();
     Queue<Integer> attempts = new ConcurrentLinkedQueue<>();
-    CompletableFuture<String> givenUp = new CompletableFuture<>();
+    CompletableFuture<String> deadLettered = new CompletableFuture<>();
     ClientSettings settings =
         DEFAULTS
             .with(MAX_ATTEMPTS, 3)
@@ -174,8 +175,8 @@ class ClientTest {
                 .listener(
                     new ClientListener() {
                       @Override
-                      public void givenUp(Message message) {
-                        givenUp.complete(message.text());
+                      public void deadLettered(Message message) {
+                        deadLettered.complete(message.text());
                       }
                     })
                 .start(
@@ -184,9 +185,10 @@ class ClientTest {
                       throw new IllegalStateException("as it is meant to");
                     })) {
       producer.publish(topic, body(7));
-      assertThat(givenUp.get(Await.limitMillis(), TimeUnit.MILLISECONDS)).isEqualTo("message 7");
+      assertThat(deadLettered.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .isEqualTo("message 7");
       assertThat(attempts).containsExactly(1, 2, 3);
-      Await.until("it is given up", consumer::stats, stats -> stats.requeued() == 3);
+      Await.until("it is dead-lettered", consumer::stats, stats -> stats.requeued() == 3);
       assertThat(consumer.stats().finished()).isZero();
     }
     CompletableFuture<String> letter = new CompletableFuture<>();
@@ -202,7 +204,7 @@ class ClientTest {
     }
   }
 
-  /** Else nobody would read the answers that it waits for. */
+  /** Otherwise, no thread would read the responses that the callback waits for. */
   @Test
   void aCallbackMayPublishAndWait() throws Exception {
     String topic = topic();
@@ -218,11 +220,11 @@ class ClientTest {
   }
 
   /**
-   * The first two messages go together, because the producer is still connecting. The proxy holds
-   * answers back until their callbacks are there, which would otherwise run in the test's thread.
+   * The first two messages are batched, because the producer is still connecting. The proxy delays
+   * responses until the callbacks are registered; otherwise they would run on the test thread.
    */
   @Test
-  void callbacksTakeTurnsAgainWhenASlowOneHasEnded() throws Exception {
+  void callbacksRunSequentiallyAgainAfterASlowOneCompletes() throws Exception {
     String topic = topic();
     CountDownLatch isOvertaken = new CountDownLatch(1);
     Set<String> threads = ConcurrentHashMap.newKeySet();
@@ -240,7 +242,7 @@ class ClientTest {
       slow.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       producer
           .send(topic, body(3))
-          .get(Await.limitMillis(), TimeUnit.MILLISECONDS); // one of the threads may end now
+          .get(Await.limitMillis(), TimeUnit.MILLISECONDS); // one of the threads may exit now
       for (int n = 0; n < 10; n++) {
         producer
             .send(topic, body(n))
@@ -248,7 +250,7 @@ class ClientTest {
             .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       }
     }
-    threads.remove(Thread.currentThread().toString()); // where a message was stored already
+    threads.remove(Thread.currentThread().toString()); // used if a message was already stored
     assertThat(threads).hasSize(1);
   }
 
@@ -286,7 +288,7 @@ class ClientTest {
   }
 
   @Test
-  void aMessageThatWillNeverSucceedIsNotTriedAgain() throws Exception {
+  void aNonRetryableMessageIsNotRetried() throws Exception {
     String topic = topic();
     CompletableFuture<String> letter = new CompletableFuture<>();
     try (Producer producer = Producer.to(address);
@@ -310,9 +312,9 @@ class ClientTest {
     }
   }
 
-  /** As many as may be in flight, as with virtual threads. */
+  /** Handles as many messages as may be in flight, as with virtual threads. */
   @Test
-  void anExecutorHandlesMessagesAtTheSameTime() throws Exception {
+  void anExecutorHandlesMessagesConcurrently() throws Exception {
     String topic = topic();
     CountDownLatch all = new CountDownLatch(20);
     ExecutorService threads = Executors.newCachedThreadPool();
@@ -334,9 +336,9 @@ class ClientTest {
     }
   }
 
-  /** The bad one comes alone after it has failed with them. */
+  /** After the batch has failed, the bad message is redelivered on its own. */
   @Test
-  void oneBadMessageDoesNotSpoilItsBatch() throws Exception {
+  void oneBadMessageDoesNotFailItsWholeBatch() throws Exception {
     String topic = topic();
     ClientSettings settings =
         DEFAULTS
@@ -360,11 +362,11 @@ class ClientTest {
     }
   }
 
-  /** Its listener is the user's code, as the handler is. */
+  /** Like the handler, the listener is user code. */
   @Test
-  void whatAListenerThrowsStopsNothing() throws Exception {
+  void listenerExceptionsAreHarmless() throws Exception {
     String topic = topic();
-    AtomicInteger givenUp = new AtomicInteger();
+    AtomicInteger deadLettered = new AtomicInteger();
     ClientListener clumsy =
         new ClientListener() {
           @Override
@@ -373,8 +375,8 @@ class ClientTest {
           }
 
           @Override
-          public void givenUp(Message message) {
-            if (givenUp.incrementAndGet() == 1) {
+          public void deadLettered(Message message) {
+            if (deadLettered.incrementAndGet() == 1) {
               throw new IllegalStateException("the place for such messages is full");
             }
           }
@@ -398,14 +400,14 @@ class ClientTest {
                     })) {
       await(send(producer, topic, 2));
       Await.until("one is finished", consumer::stats, stats -> stats.finished() == 1);
-      Await.until("the other is given up", consumer::stats, stats -> stats.requeued() == 2);
+      Await.until("the other is dead-lettered", consumer::stats, stats -> stats.requeued() == 2);
     }
-    assertThat(givenUp).as("asked until it has worked").hasValue(2);
+    assertThat(deadLettered).as("called until it succeeds").hasValue(2);
   }
 
-  /** Otherwise it would be touched forever, and nobody would ever answer it. */
+  /** Otherwise, it would be touched forever and never acknowledged. */
   @Test
-  void aMessageComesAgainIfTheHandlerFailsBeforeSomebodyElseHasIt() throws Exception {
+  void aMessageIsRedeliveredIfTheHandlerFailsBeforeHandingItOff() throws Exception {
     String topic = topic();
     ClientSettings settings =
         DEFAULTS
@@ -419,7 +421,7 @@ class ClientTest {
                 .start(
                     message -> {
                       if (message.attempts() == 1) {
-                        message.answerLater();
+                        message.finishLater();
                         throw new RejectedExecutionException("no thread takes it");
                       }
                     })) {
@@ -430,7 +432,7 @@ class ClientTest {
 
   /** Otherwise it would be touched forever, as above. */
   @Test
-  void aMessageComesAgainIfTheFailureOfItsWorkCannotBeLogged() throws Exception {
+  void aMessageIsRedeliveredEvenIfItsFailureCannotBeLogged() throws Exception {
     String topic = topic();
     RuntimeException unspeakable =
         new RuntimeException() {
@@ -457,9 +459,11 @@ class ClientTest {
     }
   }
 
-  /** As in "requeue until this time", when that has just passed. The connection must survive it. */
+  /**
+   * This happens with "requeue until" a time that has just passed. The connection must survive it.
+   */
   @Test
-  void aNegativeDelayMeansAtOnce() throws Exception {
+  void aNegativeDelayMeansImmediately() throws Exception {
     String topic = topic();
     AtomicInteger connections = new AtomicInteger();
     ClientListener counts =
@@ -487,8 +491,8 @@ class ClientTest {
   }
 
   /**
-   * The second message waits behind the first one, and must not time out, either. The client
-   * touches them after half of the timeout: a busy machine may delay that by the other half.
+   * The second message is queued behind the first and must not time out either. The client touches
+   * both after half the timeout, which leaves the other half as slack on a busy machine.
    */
   @Test
   void aHandlerMayTakeLongerThanTheTimeout() throws Exception {
@@ -513,7 +517,7 @@ class ClientTest {
   }
 
   @Test
-  void aMessageMayBeAnsweredLater() throws Exception {
+  void aMessageMayBeAcknowledgedLater() throws Exception {
     String topic = topic();
     CompletableFuture<Void> work = new CompletableFuture<>();
     Queue<Message> held = new ConcurrentLinkedQueue<>();
@@ -537,7 +541,7 @@ class ClientTest {
   }
 
   @Test
-  void messagesThatHavePiledUpComeTogether() throws Exception {
+  void bufferedMessagesAreDeliveredAsABatch() throws Exception {
     String topic = topic();
     try (Producer producer = Producer.to(address)) {
       await(send(producer, topic, 1_000));
@@ -559,13 +563,13 @@ class ClientTest {
     assertThat(batches.get()).isLessThan(500);
   }
 
-  /** A connection that ends must take nothing that the next one should send. */
+  /** A closing connection must not consume commands that the next one should send. */
   @Test
   @HeraldOnly("stores repeated messages again")
-  void whatIsConfirmedIsThereOnceWhateverBreaks() throws Exception {
+  void confirmedMessagesAreStoredOnceDespiteFailures() throws Exception {
     String topic = topic();
     Queue<String> received = new ConcurrentLinkedQueue<>();
-    List<CompletableFuture<Stored>> sent = new ArrayList<>();
+    List<CompletableFuture<PublishResult>> sent = new ArrayList<>();
     List<Producer> producers = new ArrayList<>();
     try (FaultProxy proxy = new FaultProxy(broker.tcp());
         Consumer consumer =
@@ -593,7 +597,7 @@ class ClientTest {
       assertThat(consumer.stats().received()).isEqualTo(sent.size());
       List<String> expected = new ArrayList<>();
       for (int i = 0; i < sent.size(); i++) {
-        Stored stored = sent.get(i).get();
+        PublishResult stored = sent.get(i).get();
         assertThat(stored.isDuplicate()).as("the producer's own repeats are none").isFalse();
         expected.add(stored.id() + " message " + i);
       }
@@ -604,15 +608,15 @@ class ClientTest {
   }
 
   @Test
-  void whoPublishesHearsTheIdAndWhetherItWasADuplicate() throws Exception {
-    Publication order = Publication.of(topic(), body(1)).withPublishKey("order-17");
+  void aPublishReturnsTheIdAndTheDuplicateFlag() throws Exception {
+    Publication order = Publication.of(topic(), body(1)).withDedupKey("order-17");
     try (Producer producer = Producer.to(address)) {
-      Stored first = producer.publish(order);
-      Stored again = producer.send(order).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      PublishResult first = producer.publish(order);
+      PublishResult again = producer.send(order).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       assertThat(first.isDuplicate()).isFalse();
       if (!BrokerProcess.isNsqd()) {
         assertThat(first.id()).matches("[0-9a-f]{16}");
-        assertThat(again).isEqualTo(new Stored(first.number(), true));
+        assertThat(again).isEqualTo(new PublishResult(first.number(), true));
       } else {
         assertThat(first.id()).isEmpty();
         assertThat(again).isEqualTo(first);
@@ -621,17 +625,17 @@ class ClientTest {
   }
 
   @Test
-  void oneMessageThatIsRefusedSpoilsNoOther() throws Exception {
+  void aRejectedMessageDoesNotFailOthers() throws Exception {
     String topic = topic();
     try (Producer producer = Producer.to(address)) {
-      List<CompletableFuture<Stored>> before = send(producer, topic, 200);
+      List<CompletableFuture<PublishResult>> before = send(producer, topic, 200);
       CompletableFuture<?> tooLarge = producer.send(topic, new byte[(1 << 20) + 1]);
-      List<CompletableFuture<Stored>> behind = send(producer, topic, 200);
+      List<CompletableFuture<PublishResult>> behind = send(producer, topic, 200);
       await(before);
       await(behind);
       assertThatThrownBy(() -> tooLarge.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .isInstanceOf(ExecutionException.class)
-          .hasCauseInstanceOf(RefusedException.class)
+          .hasCauseInstanceOf(BrokerRejectedException.class)
           .hasMessageContaining("E_BAD_MESSAGE");
     }
     assertThat(new HttpProbe(broker.http()).topicStats(topic).path("message_count").asInt())
@@ -656,7 +660,7 @@ class ClientTest {
   }
 
   @Test
-  void closingFinishesWhatIsHeld() throws Exception {
+  void closingFinishesInFlightMessages() throws Exception {
     String topic = topic();
     CountDownLatch begun = new CountDownLatch(1);
     Consumer consumer =
@@ -680,7 +684,7 @@ class ClientTest {
   }
 
   @Test
-  void fewMessagesInFlightAreSharedByManyBrokersInTurn() throws Exception {
+  void aLowMaxInFlightRotatesAmongBrokers() throws Exception {
     String topic = topic();
     AtomicInteger received = new AtomicInteger();
     // The same broker under three names counts as three.

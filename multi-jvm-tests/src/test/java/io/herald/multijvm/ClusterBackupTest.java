@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A backup of a cluster with {@code --store=replicated}, of which no node has everything: any node
- * makes a whole one while messages come.
+ * Tests backups of a cluster with {@code --store=replicated} in which no node has all the data. Any
+ * node can create a complete backup while messages are being published.
  */
 @HeraldOnly("saves a running cluster")
 @Tag("long")
@@ -59,7 +59,7 @@ class ClusterBackupTest {
     nodes.clear();
   }
 
-  /** Starts so many nodes on directories of this name; the first one may have data. */
+  /** Starts {@code count} nodes in directories with this name; the first may contain data. */
   private void startCluster(int count, String name) {
     List<String> seeds =
         IntStream.range(0, count)
@@ -76,7 +76,7 @@ class ClusterBackupTest {
         options = options.withHerald("--cluster-seed", seed);
       }
       LaunchOptions each = options;
-      starts.add( // all at the same time, however many processors there are
+      starts.add( // concurrently, regardless of the number of processors
           CompletableFuture.supplyAsync(() -> start(each), task -> new Thread(task).start()));
       Await.until(
           () -> "the first node does not start",
@@ -102,7 +102,7 @@ class ClusterBackupTest {
   }
 
   @Test
-  void anyNodeSavesTheWholeClusterWhileMessagesCome() throws Exception {
+  void anyNodeBacksUpTheWholeClusterUnderLoad() throws Exception {
     HttpProbe http = new HttpProbe(nodes.get(0).http());
     http.change("/topic/create?topic=t&partition_num=8");
     http.change("/channel/create?topic=t&channel=c");
@@ -141,9 +141,9 @@ class ClusterBackupTest {
     }
     WorkDirectory.delete(files.resolve("restored1"));
     WorkDirectory.delete(files.resolve("restored2"));
-    startCluster(3, "restored"); // of another size, with what the first one has
+    startCluster(3, "restored"); // a different size, seeded from the first node's data
     assertDelivers(nodes.get(2), unfinished);
-    // Also the nodes that only copied the backup know that it is one.
+    // Nodes that only replicated the backup must also treat it as restored.
     nextOffsets(nodes.get(2))
         .forEach((partition, next) -> assertThat(next).isGreaterThan(issued.get(partition)));
   }
@@ -169,7 +169,9 @@ class ClusterBackupTest {
     }
   }
 
-  /** The number of nodes that have no replica of some Raft group, each of which has a directory. */
+  /**
+   * The number of nodes that lack a replica of at least one Raft group. Each group has a directory.
+   */
   private long nodesWithoutAll() throws IOException {
     List<Set<Path>> groups = new ArrayList<>();
     for (int node = 0; node < NODES; node++) {

@@ -1,9 +1,9 @@
 package io.herald.multijvm;
 
 import io.herald.testkit.Await;
+import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
-import io.herald.testkit.RefusedException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Consumes from nodes that share a store. They may move a partition at any time; then the FIN of a
- * message in flight fails, and the message comes again.
+ * Consumes from nodes that share a store. A partition may move at any time, in which case the FIN
+ * of an in-flight message fails and the message is redelivered.
  */
 final class ClusterConsumer implements Closeable {
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -34,7 +34,7 @@ final class ClusterConsumer implements Closeable {
         ReceivedMessage message = connection.delivery();
         connection.fin(message.id());
         return message;
-      } catch (RefusedException refused) {
+      } catch (BrokerRejectedException refused) {
         if (!refused.code().equals("E_FIN_FAILED")) {
           throw refused;
         }
@@ -42,13 +42,13 @@ final class ClusterConsumer implements Closeable {
     }
   }
 
-  /** Finishes messages until the expected ones have come; returns all that have. */
+  /** Finishes messages until the expected ones have arrived; returns all that were received. */
   <T> Set<T> finishUntil(Set<T> expected, Function<ReceivedMessage, T> content) throws IOException {
     Set<T> received = new HashSet<>();
     Set<T> missing = new HashSet<>(expected);
-    long end = System.nanoTime() + Await.patience(LIMIT.multipliedBy(2)).toNanos();
+    long end = System.nanoTime() + Await.scaled(LIMIT.multipliedBy(2)).toNanos();
     while (!missing.isEmpty()) {
-      if (System.nanoTime() - end > 0) { // others come again and again
+      if (System.nanoTime() - end > 0) { // other messages keep being redelivered
         throw new AssertionError("never delivered: " + missing);
       }
       T next = content.apply(finishNext());

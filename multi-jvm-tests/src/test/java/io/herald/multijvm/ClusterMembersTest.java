@@ -23,8 +23,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * Three nodes that come and go: what each of them says of the others, and of itself, and how one
- * request sets the logs of all.
+ * Tests three nodes that join and leave: how each reports the membership, and how one request sets
+ * the log level on all of them.
  */
 @HeraldOnly("knows no other nsqd")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -66,7 +66,7 @@ class ClusterMembersTest {
   @Test
   void oneRequestSetsTheLogLevelOfAllNodes() throws Exception {
     expectMembers(0, 1, 2);
-    HttpProbe.Answer set = nsqd(0).put("/config/log_level?cluster=true&" + TOPICS, "debug");
+    HttpProbe.Response set = nsqd(0).put("/config/log_level?cluster=true&" + TOPICS, "debug");
 
     assertThat(set.status()).isEqualTo(200);
     assertThat(set.json().path("answers")).hasSize(3).allMatch(level -> level.asInt() == 1);
@@ -78,17 +78,17 @@ class ClusterMembersTest {
           .asString()
           .contains(" query=\"logger=io.herald.broker.topic\" value=\"debug\" from=127.0.0.1");
     }
-    HttpProbe.Answer reset = nsqd(1).put("/config/log_level?cluster=true&" + TOPICS, "reset");
+    HttpProbe.Response reset = nsqd(1).put("/config/log_level?cluster=true&" + TOPICS, "reset");
     assertThat(reset.json().path("answers")).hasSize(3).allMatch(level -> level.asInt() == 2);
   }
 
   @Test
-  void aNodeThatHangsIsNamedAndTheLogsOfTheOthersAreSet() throws Exception {
+  void aHungNodeIsReportedAndTheOthersChangeTheirLogLevel() throws Exception {
     expectMembers(0, 1, 2);
-    // The node may still obey when it goes on, so no other test depends on this logger.
+    // The node may still apply this when it resumes, so no other test depends on this logger.
     String target = "/config/log_level?cluster=true&logger=io.herald.broker.statsd";
     nodes.get(2).pause();
-    HttpProbe.Answer set = nsqd(0).put(target, "warn");
+    HttpProbe.Response set = nsqd(0).put(target, "warn");
     nodes.get(2).resume();
 
     assertThat(set.status()).isEqualTo(207);
@@ -144,13 +144,13 @@ class ClusterMembersTest {
     assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
     assertThat(forget("node2")).isEqualTo(200);
     expectMembers(0, 1);
-    assertThat(forget("node2")).as("nobody knows it").isEqualTo(404);
+    assertThat(forget("node2")).as("no node knows it").isEqualTo(404);
 
     start(2, 0);
     expectMembers(0, 1, 2);
   }
 
-  /** As a container does that is started again. */
+  /** Like a restarted container. */
   @Test
   void aNodeThatDiesAndComesBackWithAnotherAddressIsListedOnce() throws Exception {
     expectMembers(0, 1, 2);
@@ -160,9 +160,9 @@ class ClusterMembersTest {
     expectMembers(0, 1, 2);
   }
 
-  /** The node that the others have as their seed was itself started without one. */
+  /** The seed node of the others was itself started without a seed. */
   @Test
-  void theFirstNodeFindsTheOthersAgainAndDrainsAsItIsTold() throws Exception {
+  void theFirstNodeRejoinsAndDrainsOnRequest() throws Exception {
     expectMembers(0, 1, 2);
     nodes.get(0).signalTerminate();
     assertThat(nodes.remove(0).awaitEnd(STOP_LIMIT)).isZero();
@@ -185,7 +185,7 @@ class ClusterMembersTest {
       ReceivedMessage held = consumer.delivery();
       assertThat(leaving.post("/cluster/drain").status()).isEqualTo(200);
       Expect.response(consumer, "CLOSE_WAIT");
-      HttpProbe.Answer ready = leaving.get("/ready");
+      HttpProbe.Response ready = leaving.get("/ready");
       assertThat(ready.status()).isEqualTo(503);
       assertThat(ready.json().at("/problems/drain").asText()).isEqualTo("is stopping");
       assertThat(leaving.get("/alive").status()).isEqualTo(200);
@@ -227,7 +227,10 @@ class ClusterMembersTest {
     }
   }
 
-  /** All running nodes say of exactly these that they are up, reachable, and where they are. */
+  /**
+   * Waits until every running node lists exactly these members as up and reachable, with their
+   * addresses.
+   */
   private void expectMembers(Integer... expected) throws Exception {
     for (int asked : nodes.keySet()) {
       Await.until(
@@ -254,7 +257,7 @@ class ClusterMembersTest {
     return all;
   }
 
-  /** What nodes 0 and 1 say of another, as long as they know it. */
+  /** The entries that nodes 0 and 1 have for another node, if any. */
   private List<JsonNode> known(int node) throws Exception {
     List<JsonNode> known = new ArrayList<>(List.of(member(0, node), member(1, node)));
     known.removeIf(JsonNode::isMissingNode);

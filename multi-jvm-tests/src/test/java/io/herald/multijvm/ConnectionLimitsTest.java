@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * No more connections than {@code --max-connections}, no more from one address than {@code
- * --max-connections-per-address}: one too many is told so, closed and counted.
+ * Tests {@code --max-connections} and {@code --max-connections-per-address}. An excess connection
+ * gets an error, is closed, and is counted.
  */
 @HeraldOnly("takes as many connections as there are file descriptors")
 class ConnectionLimitsTest {
@@ -54,7 +54,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void oneConnectionTooManyFromAnAddressIsToldSo() throws Exception {
+  void aConnectionOverThePerAddressLimitGetsAnError() throws Exception {
     connected("127.0.0.1");
     Socket second = connected("127.0.0.1");
 
@@ -68,7 +68,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void oneConnectionTooManyInAllIsToldSo() throws Exception {
+  void aConnectionOverTheTotalLimitGetsAnError() throws Exception {
     Socket first = connected("127.0.0.1");
     connected("127.0.0.2");
     connected("127.0.0.3");
@@ -82,7 +82,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void aConnectionWithoutACommandMakesRoom() throws Exception {
+  void aConnectionWithoutACommandIsEvicted() throws Exception {
     Socket silent = connect("127.0.0.2");
     sockets.add(silent);
     Socket half = connect("127.0.0.3");
@@ -98,7 +98,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void thousandsOfRefusedConnectionsLeaveNothingBehindAndDisturbNobody() throws Exception {
+  void thousandsOfRefusedConnectionsLeakNothingAndDoNotAffectOtherClients() throws Exception {
     connected("127.0.0.1");
     Socket served = connected("127.0.0.1");
     for (int i = 0; i < 3000; i++) {
@@ -116,7 +116,7 @@ class ConnectionLimitsTest {
     assertThat(BROKER.process().loggedFailures()).isEmpty();
   }
 
-  /** A connection that has been taken, for it has an answer. */
+  /** A connection that is known to be accepted, because it has received a response. */
   private Socket connected(String from) throws IOException {
     Socket socket = connect(from);
     sockets.add(socket);
@@ -134,7 +134,7 @@ class ConnectionLimitsTest {
     }
   }
 
-  /** Sends nothing, for what it sends and nobody reads might cost it the answer. */
+  /** Sends nothing, because unread data could trigger a reset that discards the response. */
   private static String refused(String from) throws IOException {
     try (Socket socket = connect(from)) {
       String error = frame(socket);

@@ -13,9 +13,7 @@ import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Takes the pictures of the documentation ({@code make pictures}): a shop and what it publishes.
- */
+/** Takes the screenshots for the documentation ({@code make pictures}), using a simulated shop. */
 final class ConsolePictures {
   private static final Duration BEFORE = Duration.ofMinutes(5);
   private static final Duration FOR_A_PAGE = Duration.ofSeconds(5);
@@ -23,7 +21,7 @@ final class ConsolePictures {
 
   private ConsolePictures() {}
 
-  /** Starts a node, keeps it busy for a while, and writes the pictures to a directory. */
+  /** Starts a node, keeps it busy for a while, and writes the screenshots to a directory. */
   public static void main(String[] arguments) throws Exception {
     Path directory = Path.of(arguments[0]);
     try (BrokerProcess node = BrokerProcess.start(LaunchOptions.defaults());

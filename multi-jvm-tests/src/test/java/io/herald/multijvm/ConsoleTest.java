@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What people do at the console, in a real browser. */
+/** Tests the web console in a real browser. */
 @HeraldOnly("has no console")
 class ConsoleTest {
   private static final Duration SOON = Duration.ofSeconds(10);
@@ -52,8 +52,8 @@ class ConsoleTest {
   }
 
   /**
-   * A name that is no part of another one, and on the first page of a list, however many topics
-   * other classes have made.
+   * A name that is not a substring of another and sorts onto the first page, however many topics
+   * other classes have created.
    */
   private static String topic() {
     return "a-" + BROKER.topic() + "-z";
@@ -89,13 +89,13 @@ class ConsoleTest {
     return BROKER.http().channelStats(topic, "ch").path("depth").asLong();
   }
 
-  /** As a field for dates takes it. */
+  /** Formatted for a date input. */
   private static String inDays(int days) {
     return LocalDateTime.now(ZoneId.systemDefault()).plusDays(days).withNano(0).toString();
   }
 
   @Test
-  void theOverviewLeadsToTheChannelThatPilesUp() throws Exception {
+  void theOverviewLinksToTheChannelWithABacklog() throws Exception {
     String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=ch");
@@ -116,7 +116,7 @@ class ConsoleTest {
     BROKER.http().post("/topic/delete?topic=" + topic);
   }
 
-  /** Browsers take such a part of a path for the directory above. */
+  /** Browsers treat this path segment as the parent directory. */
   @Test
   void aTopicCalledDotDotHasAPageLikeAnyOther() throws Exception {
     BROKER.http().post("/pub?topic=..", "in the right place");
@@ -129,45 +129,46 @@ class ConsoleTest {
   }
 
   @Test
-  void aMessageCanBeReadWithoutConsumingItAndItsLifeFollowed() throws Exception {
+  void aMessageAndItsTimelineCanBeViewedWithoutConsumingIt() throws Exception {
     String topic = finished(3);
 
     Page page = open("topics/" + topic);
     Locator newest = page.getByText("{\"order\":{\"id\":2}}");
     newest.hover();
     BROKER.http().post("/pub?topic=" + topic, "newer");
-    assertThat(page.getByText("1 new message since")).isVisible(); // and not under the mouse
+    assertThat(page.getByText("1 new message not shown yet"))
+        .isVisible(); // so that the list does not shift
     newest.click();
     assertThat(page.locator("pre.body")).hasText("{\n  \"order\": {\n    \"id\": 2\n  }\n}");
-    link(page, "Its life").click();
+    link(page, "Timeline").click();
 
-    assertThat(page.locator("ol.life li").first()).containsText("Published by 127.0.0.1:");
-    assertThat(page.locator("ol.life li").last()).containsText("ch: finished");
+    assertThat(page.locator("ol.timeline li").first()).containsText("Published by 127.0.0.1:");
+    assertThat(page.locator("ol.timeline li").last()).containsText("ch: finished");
   }
 
   @Test
-  void aReplayIsPreviewedAndThenDone() throws Exception {
+  void aReplayIsPreviewedAndThenRun() throws Exception {
     String topic = finished(5);
 
     Page page = open("topics/" + topic + "/ch?tab=replay");
     button(page, "Preview").click();
-    assertThat(page.getByText("This delivers 5 messages again")).isVisible();
+    assertThat(page.getByText("This redelivers 5 messages")).isVisible();
     assertThat(waiting(topic)).as("nothing has happened yet").isZero();
     button(page, "Replay").click();
     Await.until("all messages wait again", SOON, () -> waiting(topic), count -> count == 5);
 
-    page.getByLabel("Go back to").fill(inDays(1));
+    page.getByLabel("Replay from").fill(inDays(1));
     button(page, "Preview").click();
     button(page, "Skip them").click();
-    Locator question = page.getByRole(AriaRole.DIALOG);
-    assertThat(question).containsText("Skip 5 messages");
+    Locator confirmation = page.getByRole(AriaRole.DIALOG);
+    assertThat(confirmation).containsText("Skip 5 messages");
     assertThat(waiting(topic)).as("nothing has happened yet").isEqualTo(5);
-    question.locator("button.go").click();
+    confirmation.locator("button.go").click();
     Await.until("none waits", SOON, () -> waiting(topic), count -> count == 0);
   }
 
   @Test
-  void aDeadLetterIsSentBack() throws Exception {
+  void aDeadLetterIsRedriven() throws Exception {
     String topic = topic();
     try (NsqConnection client = BROKER.connect()) {
       client.sub(topic, "ch");
@@ -180,24 +181,24 @@ class ConsoleTest {
       Page page = open("topics/" + topic + "/ch?tab=dead");
       assertThat(page.getByText("requeued, 1 attempt")).hasCount(3);
       page.getByText("letter 2").click();
-      button(page, "Send it back").click();
+      button(page, "Redrive").click();
       ReceivedMessage message = client.delivery(SOON).orElseThrow();
       assertThat(message.text()).isEqualTo("letter 2");
       client.fin(message.id());
 
-      button(page, "Send all back to ch").click();
-      assertThat(page.getByRole(AriaRole.DIALOG)).containsText("Send 2 messages back to ch");
-      button(page, "Send only one").click();
+      button(page, "Redrive all to ch").click();
+      assertThat(page.getByRole(AriaRole.DIALOG)).containsText("Redrive 2 messages to ch");
+      button(page, "Redrive only one").click();
       ReceivedMessage sentBack = client.delivery(SOON).orElseThrow();
       assertThat(sentBack.text()).isEqualTo("letter 1");
       assertThat(page.getByText("requeued, 1 attempt")).hasCount(1);
-      Locator life = open("messages/" + topic + "/" + sentBack.id()).locator("ol.life li");
-      assertThat(life.first()).containsText("Sent back to ch");
+      Locator life = open("messages/" + topic + "/" + sentBack.id()).locator("ol.timeline li");
+      assertThat(life.first()).containsText("Redriven to ch");
     }
   }
 
   @Test
-  void aChannelIsPausedAndGoesOn() throws Exception {
+  void aChannelIsPausedAndResumed() throws Exception {
     String topic = finished(1);
 
     Page page = open("topics/" + topic + "/ch");
@@ -211,12 +212,13 @@ class ConsoleTest {
     link(page, "Audit").click();
     page.getByLabel("Filter").fill("Paused " + topic);
     assertThat(page.locator("tbody tr")).hasCount(2);
-    assertThat(page.locator("tbody tr").last()).containsText("somebody paused " + topic + "/ch");
+    assertThat(page.locator("tbody tr").last())
+        .containsText("an anonymous user paused " + topic + "/ch");
   }
 
   @Test
   @Tag("long")
-  void aSearchIsInTheAddressAndHasAnEnd() throws Exception {
+  void aSearchIsInTheUrlAndTerminates() throws Exception {
     String topic = finished(3);
 
     Page page = open("topics/" + topic + "?tab=search");
@@ -235,7 +237,7 @@ class ConsoleTest {
     page.locator("h1").click();
     page.keyboard().press("/");
     page.keyboard().type("\"id\":2");
-    page.getByText("Messages of " + topic + " with this text").waitFor();
+    page.getByText("Messages in " + topic + " containing this text").waitFor();
     page.keyboard().press("Enter");
     assertThat(page.getByText("1 message found.")).isVisible();
   }
@@ -256,14 +258,14 @@ class ConsoleTest {
     page.getByRole(AriaRole.DIALOG)
         .getByText("Publish", new Locator.GetByTextOptions().setExact(true))
         .click();
-    assertThat(page.getByText("The message is published again.")).isVisible();
+    assertThat(page.getByText("The message was published again.")).isVisible();
     String both = BROKER.http().get("/channel/peek?topic=" + topic + "&channel=ch").text();
     assertThat(both.split(trace + ".{1,99}\"body\":\"order\"", -1)).hasSize(3);
   }
 
   @Test
   @Tag("long")
-  void howFarGraphsGoBackIsInTheUrl() throws Exception {
+  void theGraphTimeRangeIsInTheUrl() throws Exception {
     Page page = open("topics/" + finished(1));
     link(page, "two weeks").click();
     assertThat(page).hasURL(java.util.regex.Pattern.compile(".*span=weeks"));
@@ -273,7 +275,7 @@ class ConsoleTest {
   }
 
   @Test
-  void graphsGetDarkWithThePageAndChooseTheTimeToReplayFrom() throws Exception {
+  void graphsFollowDarkModeAndSelectTheReplayTime() throws Exception {
     String topic = finished(1);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=other");
     Page page = open("topics/" + topic + "/ch");
@@ -293,16 +295,18 @@ class ConsoleTest {
     page.keyboard().press("Enter");
     assertThat(page).hasTitle(topic + "/other – Herald");
     Locator area = page.locator(".chart .u-over").first();
-    area.click(new Locator.ClickOptions().setPosition(30, 30)); // near the beginning of the hour
-    String chosen = page.getByLabel("Go back to").inputValue();
+    area.click(new Locator.ClickOptions().setPosition(30, 30)); // near the left edge
+    String chosen = page.getByLabel("Replay from").inputValue();
+    LocalDateTime now = LocalDateTime.now(ZoneId.systemDefault());
     assertThat(LocalDateTime.parse(chosen))
-        .isBefore(LocalDateTime.now(ZoneId.systemDefault()).minusMinutes(40));
+        .as("the graph of a young node shows at least two minutes, but not the whole hour")
+        .isBetween(now.minusMinutes(45), now.minusMinutes(1));
     area.hover();
     assertThat(page.locator("figcaption .at").first()).containsText(":");
   }
 
   @Test
-  void deletingATopicTakesItsName() throws Exception {
+  void deletingATopicRequiresTypingItsName() throws Exception {
     String topic = finished(1);
 
     Page page = open("topics/" + topic);
@@ -315,18 +319,18 @@ class ConsoleTest {
     sure.click();
 
     Await.until("the topic is gone", () -> BROKER.http().topicStats(topic).isMissingNode());
-    assertThat(page).hasURL(java.util.regex.Pattern.compile(".*/topics")); // not what was before
+    assertThat(page).hasURL(java.util.regex.Pattern.compile(".*/topics")); // not the previous page
   }
 
   @Test
-  void whatCannotBeUndoneAsksFirst() throws Exception {
+  void irreversibleActionsRequireConfirmation() throws Exception {
     String topic = finished(1);
 
     Page page = open("topics/" + topic + "?tab=settings");
     page.getByLabel("ttl").fill("1s");
     page.keyboard().press("Enter");
-    Locator question = page.getByRole(AriaRole.DIALOG);
-    assertThat(question).containsText("Set ttl to 1s for " + topic);
+    Locator confirmation = page.getByRole(AriaRole.DIALOG);
+    assertThat(confirmation).containsText("Set ttl to 1s for " + topic);
     button(page, "Cancel").click();
     assertThat(page.getByLabel("ttl")).hasValue("");
 
@@ -337,13 +341,13 @@ class ConsoleTest {
         .click();
     assertThat(node.getByRole(AriaRole.DIALOG)).containsText("Hide " + topic);
     button(node, "Cancel").click();
-    assertThat(node.getByText("Nothing has changed.")).isVisible();
+    assertThat(node.getByText("No changes were made.")).isVisible();
   }
 
-  /** New figures come every two seconds, and used to wipe the answer away. */
+  /** Statistics refresh every two seconds, which used to clear the error. */
   @Test
   @Tag("long")
-  void whyAChangeWasRefusedStaysOnThePage() throws Exception {
+  void theErrorOfARejectedChangeStaysOnThePage() throws Exception {
     String topic = finished(1);
 
     Page page = open("topics/" + topic + "/ch?tab=settings");
@@ -363,7 +367,7 @@ class ConsoleTest {
 
   @Test
   @Tag("long")
-  void theKeyboardReachesThePageAndKeepsItsPlace() throws Exception {
+  void keyboardNavigationWorksAndKeepsFocus() throws Exception {
     String topic = finished(1);
 
     Page page = open("topics/" + topic);
@@ -384,7 +388,7 @@ class ConsoleTest {
 
   @Test
   @Tag("long")
-  void aMessageIdIsFoundFromEverywhere() throws Exception {
+  void aMessageIdCanBeSearchedFromAnyPage() throws Exception {
     String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     for (int i = 0; i < 21; i++) {
@@ -410,14 +414,14 @@ class ConsoleTest {
     assertThat(page.locator("dialog a")).hasCount(21);
     field.clear();
     page.keyboard().type(id);
-    page.getByText(id + " of " + topic).click();
+    page.getByText(id + " in " + topic).click();
 
     assertThat(page.locator("pre.body")).hasText("look for me");
   }
 
-  /** Whoever may publish or connect writes names and bodies, and must not write the page. */
+  /** Clients control names and bodies, and must not be able to inject HTML. */
   @Test
-  void markupOfOtherPeopleStaysText() throws Exception {
+  void untrustedMarkupIsEscaped() throws Exception {
     String markup = "<img src=x onerror=document.title='hacked'><script>alert(1)</script>";
     String topic = topic();
     try (NsqConnection client = BROKER.connect()) {
@@ -444,7 +448,7 @@ class ConsoleTest {
 
   @Test
   @Tag("long")
-  void aReaderLogsInAndIsOfferedNoChange(@TempDir Path directory) throws Exception {
+  void aReaderLogsInAndSeesNoWriteActions(@TempDir Path directory) throws Exception {
     String token = BearerToken.random();
     String limited = BearerToken.random();
     Path callers = directory.resolve("callers");
@@ -470,7 +474,7 @@ class ConsoleTest {
       assertThat(page.getByText("guest")).isVisible();
       assertThat(page.getByText("producers connect to port"))
           .containsText(
-              "port %d, consumers ask port %d"
+              "port %d, and consumers look up topics on port %d"
                   .formatted(node.tcp().getPort(), node.lookupHttp().getPort()));
       try (NsqConnection client = NsqConnection.open(node.tcp())) {
         client.pub("secrets", "x");
@@ -493,7 +497,7 @@ class ConsoleTest {
       assertThat(node.logged("who=team")).as("open pages do not fill the audit log").isEmpty();
 
       node.kill9();
-      assertThat(page.getByText("This node does not answer.")).containsText("What you see is from");
+      assertThat(page.getByText("This node is not responding.")).containsText("Showing data from");
     }
   }
 }

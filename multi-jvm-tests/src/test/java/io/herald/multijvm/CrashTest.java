@@ -12,8 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Kills a node under load again and again, starts it on the same data, and at the end accounts for
- * every message. The seed is printed; {@code -Dseed=N} repeats its choices.
+ * Repeatedly kills a node under load and restarts it on the same data, then accounts for every
+ * message. The seed is printed; {@code -Dseed=N} reproduces a run.
  */
 @HeraldOnly("keeps messages in memory and loses them")
 @Tag("long")

@@ -6,8 +6,8 @@ import java.io.OutputStream;
 import java.util.Random;
 
 /**
- * Writes what it is given in pieces of random length: a few bytes, up to 1 KiB or up to 32 KiB. On
- * a socket without Nagle's delay each piece is a packet of its own, unless they meet in a buffer.
+ * Splits its output into pieces of random length: a few bytes, up to 1 KiB or up to 32 KiB. With
+ * Nagle's algorithm disabled, each piece is a separate packet unless a buffer coalesces them.
  */
 public final class CutOutput extends FilterOutputStream {
   private final Random random;

@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * A node is killed again and again while it buries messages: each is in the dead-letter topic in
- * the end, and what consumers finish never is.
+ * Repeatedly kills a node while it dead-letters messages. Every failing message must end up in the
+ * dead-letter topic, and no finished message may.
  */
 @HeraldOnly("has no dead letters")
 @Timeout(900)
@@ -60,19 +60,19 @@ class DeadLetterCrashTest {
   }
 
   private JsonNode done(String path) throws Exception {
-    HttpProbe.Answer answer = http.post(path);
+    HttpProbe.Response answer = http.post(path);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     return answer.response().body().length == 0 ? null : answer.json();
   }
 
-  private JsonNode books() throws Exception {
-    JsonNode books = http.get("/verify?topic=t").json();
-    assertThat(books.path("balanced").asBoolean()).as(books.toString()).isTrue();
-    return books.at("/topics/0/partitions/0/channels/0");
+  private JsonNode counts() throws Exception {
+    JsonNode counts = http.get("/verify?topic=t").json();
+    assertThat(counts.path("consistent").asBoolean()).as(counts.toString()).isTrue();
+    return counts.at("/topics/0/partitions/0/channels/0");
   }
 
   @Test
-  void nothingIsLostWhenTheNodeIsKilledWhileItBuries() throws Exception {
+  void nothingIsLostWhenTheNodeIsKilledWhileDeadLettering() throws Exception {
     done("/topic/create?topic=t&partition_num=1");
     done("/channel/create?topic=t&channel=c");
     done("/channel/config?topic=t&channel=c&max-attempts=3");
@@ -95,17 +95,20 @@ class DeadLetterCrashTest {
     assertThat(dead.keySet()).noneMatch(body -> body.startsWith("good"));
     assertThat(dead).hasSize(BAD);
     long twice = dead.values().stream().filter(copies -> copies > 1).count();
-    System.out.println(twice + " of " + dead.size() + " were buried more than once");
+    System.out.println(twice + " of " + dead.size() + " were dead-lettered more than once");
   }
 
   private boolean isAnyLeft() throws Exception {
     Await.until(
-        "nothing is in flight", LIMIT, this::books, books -> books.path("in_flight").asInt() == 0);
-    JsonNode books = books();
-    return books.path("ready").asInt() + books.path("burying").asInt() > 0;
+        "nothing is in flight",
+        LIMIT,
+        this::counts,
+        counts -> counts.path("in_flight").asInt() == 0);
+    JsonNode counts = counts();
+    return counts.path("ready").asInt() + counts.path("deadLettering").asInt() > 0;
   }
 
-  /** Finishes good messages and requeues bad ones, until none comes for a while. */
+  /** Finishes good messages and requeues bad ones, until none arrives for a while. */
   private void consume(int count) throws IOException {
     try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
       consumer.sub("t", "c");
@@ -126,7 +129,7 @@ class DeadLetterCrashTest {
     }
   }
 
-  /** How often each is in the dead-letter topic. */
+  /** How often each body occurs in the dead-letter topic. */
   private Map<String, Integer> deadBodies() throws Exception {
     Map<String, Integer> copies = new TreeMap<>();
     try (NsqConnection dead = NsqConnection.open(node.tcp())) {

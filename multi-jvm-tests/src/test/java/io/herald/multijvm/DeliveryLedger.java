@@ -12,11 +12,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * What one channel delivered, over all lives of a node that is killed again and again, held against
- * what was published. Times are milliseconds since 1970, from the clock that the node has too.
+ * Checks the deliveries of one channel against what was published, across repeated kills of the
+ * node. Times are epoch milliseconds from the same clock as the node's.
  *
- * <p>A kill may undo what happened within {@link #FLUSH} before it: a FIN, a requeue, a raised
- * attempt. Nothing may undo what is older, and an acknowledged publish is never undone.
+ * <p>A kill may undo a FIN, a requeue or an attempt increment from the preceding {@link #FLUSH}.
+ * Older changes and acknowledged publishes must never be undone.
  */
 final class DeliveryLedger {
   /** Longer than a node takes to write its cursors to disk. */
@@ -46,9 +46,9 @@ final class DeliveryLedger {
   }
 
   /**
-   * A message has arrived.
+   * Records a delivery.
    *
-   * @param dueAt when its publisher wanted it delivered, 0 for at once
+   * @param dueAt the requested delivery time; 0 for immediate delivery
    */
   void delivered(long id, int attempt, long dueAt, long now) {
     deliveries.incrementAndGet();
@@ -113,7 +113,7 @@ final class DeliveryLedger {
     }
   }
 
-  /** The node has refused a FIN, REQ or TOUCH of a message that the consumer held. */
+  /** The node rejected a FIN, REQ or TOUCH for a message that the consumer held. */
   void refused(String error) {
     violations.add(error);
   }
@@ -132,31 +132,31 @@ final class DeliveryLedger {
     life.incrementAndGet();
   }
 
-  /** Acknowledged, and never delivered. */
+  /** Messages that were acknowledged but never delivered. */
   Set<Long> lost() {
     Set<Long> lost = new TreeSet<>(published.acknowledged());
     lost.removeAll(histories.keySet());
     return lost;
   }
 
-  /** Delivered, and never published. */
+  /** Messages that were delivered but never published. */
   Set<Long> unexpected() {
     Set<Long> unexpected = new TreeSet<>(histories.keySet());
     unexpected.removeAll(published.attempted());
     return unexpected;
   }
 
-  /** Deliveries beyond the first of each message; a requeue makes one, a kill may make more. */
+  /** The number of redeliveries. A requeue causes one, and a kill may cause more. */
   long duplicates() {
     return deliveries.get() - histories.size();
   }
 
-  /** Different messages delivered. */
+  /** The number of distinct messages delivered. */
   int received() {
     return histories.size();
   }
 
-  /** What was early, came back, or was counted wrongly. */
+  /** Deliveries that were early, followed a FIN, or had the wrong attempt count. */
   List<String> violations() {
     return List.copyOf(violations);
   }

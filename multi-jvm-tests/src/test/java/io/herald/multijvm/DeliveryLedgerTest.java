@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** The checker of the crash test finds what is planted. */
+/** Verifies that the crash test's checker detects injected errors. */
 class DeliveryLedgerTest {
   private static final long FLUSH = DeliveryLedger.FLUSH.toMillis();
 
@@ -12,7 +12,7 @@ class DeliveryLedgerTest {
   private final DeliveryLedger ledger = new DeliveryLedger(published);
 
   @Test
-  void aMessageDeliveredOnceIsInOrder() {
+  void aMessageDeliveredOnceIsValid() {
     publish(1);
     ledger.delivered(1, 1, 0, 100);
     ledger.finished(1, 101);
@@ -33,7 +33,7 @@ class DeliveryLedgerTest {
   }
 
   @Test
-  void aMessageWithoutAcknowledgementMayBeLostOrDelivered() {
+  void anUnacknowledgedMessageMayBeLostOrDelivered() {
     published.attempted(1);
     published.attempted(2);
     ledger.delivered(2, 1, 0, 100);
@@ -43,7 +43,7 @@ class DeliveryLedgerTest {
   }
 
   @Test
-  void aMessageThatNobodyPublishedIsFound() {
+  void anUnpublishedMessageIsFound() {
     ledger.delivered(7, 1, 0, 100);
 
     assertThat(ledger.unexpected()).containsExactly(7L);
@@ -61,7 +61,7 @@ class DeliveryLedgerTest {
   }
 
   @Test
-  void aMessageThatComesAgainAfterItsFinIsFound() {
+  void aRedeliveryAfterFinIsFound() {
     publish(1);
     ledger.delivered(1, 1, 0, 100);
     ledger.finished(1, 101);
@@ -71,7 +71,7 @@ class DeliveryLedgerTest {
   }
 
   @Test
-  void anAttemptThatDoesNotRiseByOneIsFound() {
+  void anAttemptThatDoesNotIncreaseByOneIsFound() {
     publish(1);
     ledger.delivered(1, 1, 0, 100);
     ledger.delivered(1, 3, 0, 102);

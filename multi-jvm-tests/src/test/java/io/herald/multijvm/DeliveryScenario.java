@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What topics and channels do with messages (nsq-facts 2). */
+/** Tests how topics and channels deliver messages (nsq-facts 2). */
 abstract class DeliveryScenario extends ClientScenario {
   private static final Duration QUIET = Duration.ofMillis(250);
 
@@ -127,7 +127,7 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void aPausedTopicHoldsItsMessagesForAllChannelsOfItsEnd() throws Exception {
+  void aPausedTopicHoldsItsMessagesForAllChannelsThatExistOnResume() throws Exception {
     try (NsqConnection first = consumer(topic, "first")) {
       post("/topic/pause?topic=" + topic);
       first.pub(topic, "held");
@@ -146,7 +146,7 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void anEphemeralChannelGoesWithItsLastClient() throws Exception {
+  void anEphemeralChannelIsDeletedWithItsLastClient() throws Exception {
     try (NsqConnection lasting = consumer(topic, "lasting")) {
       try (NsqConnection one = consumer(topic, "gone#ephemeral")) {
         try (NsqConnection two = consumer(topic, "gone#ephemeral")) {
@@ -165,7 +165,7 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void anEphemeralTopicGoesWithItsLastChannel() throws Exception {
+  void anEphemeralTopicIsDeletedWithItsLastChannel() throws Exception {
     topic = broker.ephemeralTopic();
     try (NsqConnection consumer = consumer(topic, "channel#ephemeral")) {
       consumer.pub(topic, "x");
@@ -190,8 +190,7 @@ abstract class DeliveryScenario extends ClientScenario {
   void emptyingAChannelDropsWhatIsQueuedInFlightAndDeferred() throws Exception {
     try (NsqConnection consumer = consumer(topic, "channel")) {
       consumer.rdy(1);
-      awaitChannel(
-          "channel", "/clients/0/ready_count", 1); // a node's first HTTP request takes long
+      awaitChannel("channel", "/clients/0/ready_count", 1); // a node's first HTTP request is slow
       Duration delay = Await.shortTimeout().multipliedBy(3).dividedBy(2);
       consumer.dpub(topic, delay, new byte[] {1});
       awaitChannel("channel", "/deferred_count", 1);
@@ -282,7 +281,7 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void deferredMessagesComeInTheOrderOfTheirTimes() throws Exception {
+  void deferredMessagesArriveInDueTimeOrder() throws Exception {
     try (NsqConnection consumer = consumer(topic, "channel")) {
       Duration step = Await.shortTimeout();
       consumer.dpub(topic, step.multipliedBy(3), "third".getBytes(UTF_8));
@@ -315,7 +314,7 @@ abstract class DeliveryScenario extends ClientScenario {
 
   @Test
   @HeraldOnly("drops what a sampling consumer does not take")
-  void whatOneConsumerDoesNotSampleGoesToTheOthers() throws Exception {
+  void messagesThatOneConsumerDoesNotSampleGoToTheOthers() throws Exception {
     try (NsqConnection sampling = broker.connect();
         NsqConnection other = consumer(topic, "channel")) {
       sampling.identify("{\"sample_rate\":19}");

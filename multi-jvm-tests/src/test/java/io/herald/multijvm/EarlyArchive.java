@@ -4,8 +4,8 @@ import org.junit.platform.launcher.LauncherSession;
 import org.junit.platform.launcher.LauncherSessionListener;
 
 /**
- * Has the {@link ClassArchive} made while JUnit still looks for tests and checks the rules of
- * modules, so that the first nodes need not wait for it.
+ * Builds the {@link ClassArchive} while JUnit is still discovering tests and checking module rules,
+ * so that the first nodes do not have to wait for it.
  */
 public final class EarlyArchive implements LauncherSessionListener {
   @Override
@@ -21,7 +21,7 @@ public final class EarlyArchive implements LauncherSessionListener {
     try {
       ClassArchive.options();
     } catch (Exception failure) {
-      // The first test that starts a node tries again, and fails with it.
+      // The first test that starts a node retries and reports the failure.
     }
   }
 }

@@ -19,16 +19,16 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * An Elasticsearch of one node in a process of its own, that can be killed and started again, or
- * the OpenSearch in the directory that {@code -Dherald.opensearch} names. Both refuse to run as
- * root, and other users may see no more of the checkout than of root's home: so they run from a
- * copy in the temporary directory that belongs to {@code nobody}.
+ * A single-node Elasticsearch in a separate process that can be killed and restarted, or the
+ * OpenSearch specified by {@code -Dherald.opensearch}. Neither runs as root, and other users may
+ * not be able to read the checkout. They therefore run as an unprivileged user from a copy in the
+ * temporary directory.
  */
 final class ElasticsearchProcess implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
   private static final Duration PAUSE = Duration.ofMillis(200);
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final String NOBODY = "nobody";
+  private static final String UNPRIVILEGED_UID = "65534";
   private static final String OPENSEARCH = System.getProperty("herald.opensearch", "");
 
   private final Path home = Files.createTempDirectory("elasticsearch-");
@@ -69,7 +69,9 @@ final class ElasticsearchProcess implements AutoCloseable {
         for (Path each : (Iterable<Path>) files::iterator) {
           Files.setOwner(
               each,
-              home.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(NOBODY));
+              home.getFileSystem()
+                  .getUserPrincipalLookupService()
+                  .lookupPrincipalByName(UNPRIVILEGED_UID));
         }
       }
     }
@@ -79,12 +81,12 @@ final class ElasticsearchProcess implements AutoCloseable {
     return "http://127.0.0.1:" + port;
   }
 
-  /** Starts it on its data, after {@link #kill9}. */
+  /** Restarts with the same data after {@link #kill9}. */
   void restart() throws Exception {
     List<String> command = new ArrayList<>();
-    String program = OPENSEARCH.isEmpty() ? "es" : "opensearch"; // as its properties begin
+    String program = OPENSEARCH.isEmpty() ? "es" : "opensearch"; // its property prefix
     if (isRoot) {
-      command.addAll(List.of("setpriv", "--reuid=" + NOBODY, "--clear-groups"));
+      command.addAll(List.of("setpriv", "--reuid=" + UNPRIVILEGED_UID, "--clear-groups"));
     }
     command.addAll(JavaCommand.shortLived());
     command.addAll(
@@ -116,7 +118,7 @@ final class ElasticsearchProcess implements AutoCloseable {
   }
 
   private boolean isReady() throws Exception {
-    Await.pass(PAUSE); // it needs the processor
+    Await.pass(PAUSE); // leave it the CPU
     if (!server.isAlive()) {
       throw new AssertionError("Elasticsearch ended: " + server.logTail());
     }
@@ -127,22 +129,22 @@ final class ElasticsearchProcess implements AutoCloseable {
     }
   }
 
-  /** SIGKILL. The data stay. */
+  /** Sends SIGKILL. The data is preserved. */
   void kill9() {
     server.kill9();
   }
 
-  /** SIGSTOP: nothing is answered. */
-  void hold() throws Exception {
+  /** Sends SIGSTOP, so that requests hang. */
+  void pause() throws Exception {
     server.pause();
   }
 
   /** SIGCONT. */
-  void goOn() throws Exception {
+  void resume() throws Exception {
     server.resume();
   }
 
-  /** The answer, whatever its status. */
+  /** Returns the response regardless of its status. */
   JsonNode ask(String method, String path, String body) throws IOException, InterruptedException {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create(url() + path))

@@ -2,7 +2,7 @@ package io.herald.multijvm;
 
 import java.util.Set;
 
-/** The error codes that a client of protocol V2 may have to expect. */
+/** The error codes that a protocol V2 client may receive. */
 public final class ErrorCodes {
   private static final Set<String> DOCUMENTED =
       Set.of(

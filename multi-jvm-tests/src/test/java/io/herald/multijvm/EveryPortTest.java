@@ -41,9 +41,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Wrong input at every port that a cluster opens, and at those of a pipe from syslog: all processes
- * live on, log no stack trace, and keep what they have acknowledged meanwhile. The seed is printed;
- * {@code -Dseed=N} repeats it, and {@code -Dfuzz.minutes=60} goes on for an hour.
+ * Fuzzes every port of a cluster and of a syslog pipe. All processes must survive, log no stack
+ * traces, and retain acknowledged messages. The seed is printed; {@code -Dseed=N} reproduces a run,
+ * and {@code -Dfuzz.minutes=60} runs for an hour.
  */
 @Tag("long")
 @HeraldOnly("has ports between nodes")
@@ -54,12 +54,12 @@ class EveryPortTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final Duration LENGTH = Duration.ofMinutes(Long.getLong("fuzz.minutes", 0));
 
-  /** Requests that would end the node, hide its log or take long, as they should. */
+  /** Requests that by design stop the node, hide its log or take a long time. */
   private static final Pattern MEANT = Pattern.compile("/cluster/|loglevel|log_level|profile");
 
   private static final Path ROUTES = Path.of("../http-api/src/test/resources/access-matrix.csv");
 
-  /** A port, and what it understands. */
+  /** A port and samples of valid input for it. */
   private record Door(InetSocketAddress address, List<byte[]> valid, boolean isUdp) {}
 
   private final List<String> seeds = Stream.generate(EveryPortTest::seed).limit(3).toList();
@@ -72,7 +72,7 @@ class EveryPortTest {
     return "127.0.0.1:" + FreePort.pairOnLoopback().getPort();
   }
 
-  /** All three nodes: no cluster begins with fewer. */
+  /** Starts all three nodes, because a cluster cannot form with fewer. */
   @BeforeEach
   void start() throws Exception {
     List<CompletableFuture<BrokerProcess>> starts =
@@ -105,7 +105,7 @@ class EveryPortTest {
     doors.add(new Door(node.lookupHttp(), requests("nsqlookupd"), false));
     doors.add(new Door(node.console(), pages(), false));
     doors.add(new Door(node.lookupTcp(), registrations(), false));
-    for (int next = 0; next < 2; next++) { // Akka's and Raft's
+    for (int next = 0; next < 2; next++) { // the Akka and Raft ports
       int port = Endpoint.parse(seeds.get(0)).port() + next;
       doors.add(
           new Door(new InetSocketAddress(node.tcp().getAddress(), port), betweenNodes(), false));
@@ -135,8 +135,8 @@ class EveryPortTest {
         LaunchOptions.defaults()
             .withMaxHeapMebibytes(256)
             .withHerald("--store", "replicated")
-            .withHerald("--cluster-failure-after", "10s") // the attack takes the processors
-            .withHerald("--cluster-secret", "what no stranger knows, as long as it is")
+            .withHerald("--cluster-failure-after", "10s") // the attack saturates the CPUs
+            .withHerald("--cluster-secret", "a cluster secret that is sufficiently long")
             .withHerald("--cluster-address", self);
     for (String seed : seeds) {
       options = options.withHerald("--cluster-seed", seed);
@@ -149,7 +149,7 @@ class EveryPortTest {
   }
 
   @Test
-  void whateverIsSentNothingEndsAndNothingIsLost() throws Exception {
+  void noInputCrashesAProcessOrLosesMessages() throws Exception {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("EveryPortTest: -Dseed=" + seed);
     HttpProbe http = new HttpProbe(nodes.get(0).http());
@@ -215,7 +215,7 @@ class EveryPortTest {
     return null;
   }
 
-  /** Reads whatever comes back, until the node closes the connection or is silent for long. */
+  /** Reads any response until the node closes the connection or stays silent for a long time. */
   private static void exchange(InetSocketAddress address, byte[] input) throws IOException {
     try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
       socket.setSoTimeout(SILENCE_MILLIS);
@@ -235,7 +235,7 @@ class EveryPortTest {
     }
   }
 
-  /** Each on a connection of its own, which begins with the magic. */
+  /** Each is sent on a separate connection that starts with the magic. */
   private static List<byte[]> commands() {
     List<byte[]> all = new ArrayList<>(FrameMutator.commands());
     all.add(
@@ -246,7 +246,7 @@ class EveryPortTest {
     return all.stream().map(command -> join("  V2".getBytes(UTF_8), command)).toList();
   }
 
-  /** Every route of a port, so that a new one is attacked as well. */
+  /** Covers every route of a port, so that new routes are fuzzed automatically. */
   private static List<byte[]> requests(String port) throws IOException {
     return Files.readAllLines(ROUTES).stream()
         .filter(line -> line.startsWith(port + "|") && !MEANT.matcher(line).find())
@@ -280,7 +280,7 @@ class EveryPortTest {
         .toList();
   }
 
-  /** The beginnings of Artery, HTTP/2 and TLS. */
+  /** The opening bytes of Artery, HTTP/2 and TLS. */
   private static List<byte[]> betweenNodes() throws Exception {
     SSLEngine client = SSLContext.getDefault().createSSLEngine();
     client.setUseClientMode(true);

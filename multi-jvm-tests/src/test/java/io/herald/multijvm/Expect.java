@@ -9,7 +9,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketException;
 
-/** What a client may expect on its connection next, as assertions. */
+/** Assertions about what a client receives next on its connection. */
 final class Expect {
   private Expect() {}
 
@@ -25,19 +25,19 @@ final class Expect {
     assertThat(frame.text()).isEqualTo(text);
   }
 
-  /** An error frame with this code and a text, and then the end of the connection. */
+  /** An error frame with this code and a description, after which the connection closes. */
   static void fatal(NsqConnection connection, String code) throws IOException {
     error(connection, code);
     closed(connection);
   }
 
-  /** An error frame with this code and a text, and the connection goes on. */
+  /** An error frame with this code and a description, after which the connection stays open. */
   static void nonFatal(NsqConnection connection, String code) throws IOException {
     error(connection, code);
     open(connection);
   }
 
-  /** Nothing but the end of the connection. */
+  /** The connection closes without another frame. */
   static void closed(NsqConnection connection) {
     assertThatThrownBy(
             () -> {
@@ -47,7 +47,7 @@ final class Expect {
         .isInstanceOfAny(EOFException.class, SocketException.class);
   }
 
-  /** The connection still takes commands and answers them. */
+  /** The connection still responds to commands. */
   static void open(NsqConnection connection) throws IOException {
     connection.pub("probe-of-open-connections#ephemeral", "x");
   }

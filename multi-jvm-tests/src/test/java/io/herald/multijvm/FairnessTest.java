@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Consumers of one channel with equal ready counts share its messages equally. One thread serves
- * them in turn, so that all are equally fast and only the broker decides who gets how many.
+ * them in turn, so that all are equally fast and only the broker decides the distribution.
  */
 @Tag("long")
 class FairnessTest {
@@ -67,7 +67,7 @@ class FairnessTest {
     }
   }
 
-  /** Finishes what a consumer holds, at most one ready count of it. */
+  /** Finishes a consumer's in-flight messages, up to its ready count. */
   private static int serve(NsqConnection consumer, BitSet received) throws IOException {
     for (int count = 0; count < READY; count++) {
       Optional<ReceivedMessage> delivery = consumer.delivery(TURN);

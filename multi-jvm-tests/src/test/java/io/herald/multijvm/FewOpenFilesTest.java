@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * A node that may open no more than 450 files, sockets included. The libraries of all these tests
- * are some 260 of them.
+ * Tests a node limited to 450 open files, including sockets. The jars on the test class path use
+ * about 260 of them.
  */
-@HeraldOnly("nsqd has no limit of connections of its own")
+@HeraldOnly("nsqd has no connection limit")
 @Timeout(900)
 @Tag("long")
 class FewOpenFilesTest {
@@ -24,7 +24,7 @@ class FewOpenFilesTest {
       List.of("sh", "-c", "ulimit -n 450 && exec \"$@\"", "sh");
 
   @Test
-  void moreTopicsThanFilesCanBePublishedToWhileClientsComeUntilTheyAreRefused() throws Exception {
+  void moreTopicsThanFilesAcceptPublishesWhileClientsConnectUpToTheLimit() throws Exception {
     List<NsqConnection> clients = new ArrayList<>();
     try (BrokerProcess node = BrokerProcess.start(LaunchOptions.defaults().withWrapper(LIMITED))) {
       IOException refusal = null;
@@ -56,9 +56,9 @@ class FewOpenFilesTest {
     }
   }
 
-  /** HTTP's port takes more connections than this node has files. */
+  /** The HTTP port allows more connections than this node has file descriptors. */
   @Test
-  void connectionsThatCannotBeAcceptedAreOneLineInTheLogAndLaterOnesAre() throws Exception {
+  void acceptFailuresAreLoggedOnceAndLaterConnectionsSucceed() throws Exception {
     List<Socket> crowd = new ArrayList<>();
     try (BrokerProcess node = BrokerProcess.start(LaunchOptions.defaults().withWrapper(LIMITED))) {
       Await.until(

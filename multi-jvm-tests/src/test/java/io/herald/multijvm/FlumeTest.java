@@ -25,14 +25,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A real agent of Apache Flume moves messages from topic to topic, and is killed on the way. */
+/** A real Apache Flume agent moves messages between topics and is killed midway. */
 @Tag("long")
 class FlumeTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   private static final int MESSAGES = 20_000;
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final String REFUSED = "can never be stored, and stops this sink";
+  private static final String REFUSED = "was permanently rejected; the sink is blocked";
 
   private final String from = BROKER.topic();
   private final String to = BROKER.topic();
@@ -55,7 +55,7 @@ class FlumeTest {
         a.sinks.nsq.type = io.herald.flume.NsqSink
         a.sinks.nsq.brokers = 127.0.0.1:%1$d
         a.sinks.nsq.topic = %%{to}
-        a.sinks.nsq.dropRefused = %4$s
+        a.sinks.nsq.dropRejected = %4$s
         a.sinks.nsq.channel = disk
         """
             .formatted(port, from, home, dropsRefused));
@@ -86,7 +86,7 @@ class FlumeTest {
     return count(to);
   }
 
-  /** What the sink has published so far, read by a channel of its own. */
+  /** The bodies that the sink has published so far, read through a separate channel. */
   private List<String> storedBodies() throws Exception {
     List<String> bodies = new ArrayList<>();
     try (NsqConnection consumer = BROKER.connect()) {
@@ -135,7 +135,7 @@ class FlumeTest {
             LIMIT,
             () -> arrived.size() >= MESSAGES);
       }
-      Await.until( // also what came again because of the kill
+      Await.until( // including redeliveries caused by the kill
           "the source has finished everything",
           LIMIT,
           () -> BROKER.http().channelStats(from, "flume"),
@@ -155,9 +155,12 @@ class FlumeTest {
     WorkDirectory.delete(home);
   }
 
-  /** One hop takes the topic's name from the last one, another the date from nowhere. */
+  /**
+   * One hop derives its topic name from the previous hop, and another needs a date without a
+   * timestamp header.
+   */
   @Test
-  void aSecondHopKnowsItsOwnTopicAndAnEventNeedsNoTime() throws Exception {
+  void aSecondHopUsesItsOwnTopicAndAnEventNeedsNoTimestamp() throws Exception {
     Path home = WorkDirectory.create();
     int port = BROKER.process().tcp().getPort();
     ChildProcess agent =
@@ -197,7 +200,8 @@ class FlumeTest {
                 .formatted(port, from, to));
     try (Producer producer = Producer.to("127.0.0.1:" + port)) {
       producer.publish(
-          Publication.of(from, "order".getBytes(UTF_8)).withHeader("id", "17")); // not NSQ's
+          Publication.of(from, "order".getBytes(UTF_8))
+              .withHeader("id", "17")); // not the NSQ message ID
       Await.until(agent::logTail, LIMIT, () -> count("end-" + to + "-17") == 1);
       Await.until(
           agent::logTail, LIMIT, () -> count(to + "-" + Year.now(ZoneId.systemDefault())) == 3);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A real browser, whose user looks at a page of another site. */
+/** Tests cross-site requests from a page in a real browser. */
 @HeraldOnly("has no such endpoints")
 @Tag("long")
 class ForeignPageTest {
@@ -26,7 +26,7 @@ class ForeignPageTest {
       """;
 
   @Test
-  void itCanPublishButTakesAndFinishesNothing() throws Exception {
+  void aCrossSitePageCanPublishButCannotReceiveOrFinish() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?channel=c&topic=" + topic);

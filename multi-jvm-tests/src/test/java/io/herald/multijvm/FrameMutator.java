@@ -9,7 +9,9 @@ import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
 
-/** Makes wrong input out of right input of any line-based protocol, the same from the same seed. */
+/**
+ * Mutates valid input of any line-based protocol into invalid input, deterministically from a seed.
+ */
 final class FrameMutator {
   private static final String TOPIC = "m#ephemeral";
   private static final String ID = "0123456789abcdef";
@@ -55,7 +57,7 @@ final class FrameMutator {
     ID
   };
 
-  /** Where the words of a line end: between a command's, and in a URL. */
+  /** Word boundaries in a command line or URL. */
   private static final Pattern WORD_END = Pattern.compile("(?<=[ /?&=])|(?=[ /?&=])");
 
   private final Random random;
@@ -65,13 +67,13 @@ final class FrameMutator {
     this(seed, commands());
   }
 
-  /** Makes it out of other input. */
+  /** Creates a mutator for the given valid input. */
   FrameMutator(long seed, List<byte[]> valid) {
     this.random = new Random(seed);
     this.valid = valid;
   }
 
-  /** NSQ's commands. */
+  /** The NSQ commands. */
   static List<byte[]> commands() {
     byte[] body = "body".getBytes(UTF_8);
     return List.of(
@@ -91,7 +93,7 @@ final class FrameMutator {
         CommandBytes.withBody("AUTH", body));
   }
 
-  /** Some right commands in a row: from nothing to a whole session. */
+  /** A sequence of valid commands, from none to a whole session. */
   byte[] prefix() {
     return switch (random.nextInt(4)) {
       case 0 -> join(valid.get(0), valid.get(1), valid.get(5));
@@ -101,7 +103,7 @@ final class FrameMutator {
     };
   }
 
-  /** One wrong frame. */
+  /** One malformed frame. */
   byte[] next() {
     byte[] frame = valid.get(random.nextInt(valid.size()));
     for (int i = random.nextInt(3); i >= 0; i--) {
@@ -134,7 +136,7 @@ final class FrameMutator {
     return flipped;
   }
 
-  /** Replaces the size behind the line, or the last four bytes. */
+  /** Replaces the size after the line, or the last four bytes. */
   private byte[] extreme(byte[] frame) {
     int at = new String(frame, UTF_8).indexOf('\n') + 1;
     int size = EXTREMES[random.nextInt(EXTREMES.length)];

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A thousand clients that send all they can and read nothing do not end a node of 300 MB. */
+/** A node with 300 MB survives a thousand clients that send as fast as they can and never read. */
 @Tag("long")
 @HeraldOnly("nsqd's memory has no limit")
 @Timeout(900)
@@ -41,14 +41,14 @@ class GreedyClientsTest {
   private static final int CLIENTS = 1000;
   private static final int MEBIBYTE = 1 << 20;
   private static final int METRICS_BYTES = 256 << 10; // the stream that reports the number
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @RegisterExtension
   static final SharedBroker BROKER =
       SharedBroker.with(LaunchOptions.defaults().withMaxHeapMebibytes(300));
 
-  /** A way to fill the memory, which each of the clients takes. */
-  @SuppressWarnings("ImmutableEnumChecker") // the functions hold nothing
+  /** A way to exhaust memory, which all clients use. */
+  @SuppressWarnings("ImmutableEnumChecker") // the functions are stateless
   private enum Door {
     IDENTITIES(
         BrokerProcess::tcp,
@@ -127,7 +127,7 @@ class GreedyClientsTest {
     return get(path, 0);
   }
 
-  /** With so many long headers. */
+  /** A GET request with this many long headers. */
   private static byte[] get(String path, int headers) {
     String rest = ("X-Long: " + letters(8000) + "\r\n").repeat(headers);
     return join("GET ", path, " HTTP/1.1\r\nHost: localhost\r\n", rest, "\r\n");
@@ -152,7 +152,7 @@ class GreedyClientsTest {
     try (Selector clients = Selector.open()) {
       connect(clients, door.port.apply(BROKER.process()));
       flood(clients, ByteBuffer.wrap(door.bytes.get()));
-      Await.until("it answers", PATIENCE, GreedyClientsTest::isHealthy, yes -> yes);
+      Await.until("it answers", TIMEOUT, GreedyClientsTest::isHealthy, yes -> yes);
       for (SelectionKey client : clients.keys()) {
         client.channel().close();
       }
@@ -160,7 +160,7 @@ class GreedyClientsTest {
 
     Await.until(
         "it has its memory back",
-        PATIENCE,
+        TIMEOUT,
         GreedyClientsTest::filledBytes,
         bytes -> bytes <= METRICS_BYTES);
     try (NsqConnection consumer = BROKER.connect()) {
@@ -174,7 +174,7 @@ class GreedyClientsTest {
   void onlyPublishesThatCanBeReadBackAreStored() throws Exception {
     HttpProbe http = BROKER.http();
     String topic = BROKER.topic();
-    HttpProbe.Answer refused = http.post("/mpub?topic=" + topic, "a\n".repeat(2_621_440));
+    HttpProbe.Response refused = http.post("/mpub?topic=" + topic, "a\n".repeat(2_621_440));
     assertThat(refused.status()).isEqualTo(413);
     assertThat(refused.text()).contains("messages in one publish");
     assertThat(http.post("/mpub?topic=" + topic, "a\n".repeat(750_000)).status()).isEqualTo(200);
@@ -193,14 +193,15 @@ class GreedyClientsTest {
   private static void connect(Selector clients, InetSocketAddress address) throws IOException {
     for (int n = 0; n < CLIENTS; n++) {
       SocketChannel client = SocketChannel.open();
-      client.setOption(StandardSocketOptions.SO_RCVBUF, 1024); // the node has to keep its answers
+      client.setOption(
+          StandardSocketOptions.SO_RCVBUF, 1024); // forces the node to buffer its responses
       client.connect(address);
       client.configureBlocking(false);
       client.register(clients, SelectionKey.OP_WRITE);
     }
   }
 
-  /** Sends the same from all clients, until the node has closed them or reads no more. */
+  /** Sends the same bytes from all clients until the node closes them or stops reading. */
   private static void flood(Selector clients, ByteBuffer bytes) throws IOException {
     for (SelectionKey client : clients.keys()) {
       client.attach(bytes.duplicate());

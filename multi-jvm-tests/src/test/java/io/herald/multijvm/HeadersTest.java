@@ -7,7 +7,7 @@ import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
-import io.herald.client.TopicHistory;
+import io.herald.client.TopicReader;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
@@ -54,7 +54,7 @@ class HeadersTest {
     return consumer;
   }
 
-  /** The headers and the body, as a client of Youzan's reads them. */
+  /** The headers and the body, as a Youzan client reads them. */
   private static String read(ReceivedMessage message) {
     ByteBuffer content = ByteBuffer.wrap(message.body());
     byte version = content.get();
@@ -74,9 +74,9 @@ class HeadersTest {
     }
   }
 
-  /** As Youzan's client for Go expects it. */
+  /** Youzan's Go client expects this. */
   @Test
-  void whoSendsATraceIdHearsWhereTheMessageIs() throws Exception {
+  void aPublishWithATraceIdReturnsTheMessagePosition() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=c");
@@ -111,7 +111,7 @@ class HeadersTest {
   }
 
   @Test
-  void onlyWhoAsksGetsHeaders() throws Exception {
+  void headersAreSentOnlyOnRequest() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=plain");
@@ -141,11 +141,11 @@ class HeadersTest {
   }
 
   @Test
-  void whatIsStoredCanBeReadFromAnyOffset() throws Exception {
+  void storedMessagesCanBeReadFromAnyOffset() throws Exception {
     String topic = BROKER.topic();
     publish(topic);
     String query = "/message/read?topic=" + topic + "&from=";
-    HttpProbe.Answer all = BROKER.http().get(query + "beginning");
+    HttpProbe.Response all = BROKER.http().get(query + "beginning");
     assertThat(stored(all))
         .containsExactly(
             "3 \u0004\0\u0015" + ORDER + "one",
@@ -160,7 +160,7 @@ class HeadersTest {
   }
 
   @Test
-  void aJavaConsumerGetsOnlyWhatItsFilterWants() throws Exception {
+  void aJavaConsumerGetsOnlyMessagesThatMatchItsFilter() throws Exception {
     String topic = BROKER.topic();
     String address = "127.0.0.1:" + BROKER.process().tcp().getPort();
     BlockingQueue<String> received = new LinkedBlockingQueue<>();
@@ -183,13 +183,13 @@ class HeadersTest {
   }
 
   @Test
-  void theJavaClientReadsItFromTheFirstNodeThatAnswers() throws Exception {
+  void theJavaClientReadsFromTheFirstNodeThatResponds() throws Exception {
     String topic = BROKER.topic();
     publish(topic);
     String nodes = "127.0.0.1:1,127.0.0.1:" + BROKER.process().http().getPort();
-    TopicHistory history = new TopicHistory(nodes, topic, ClientSettings.DEFAULTS);
-    TopicHistory.Partition only = history.partitions().get(0);
-    TopicHistory.Reading reading = history.read(0, only.firstOffset(), only.endOffset());
+    TopicReader history = new TopicReader(nodes, topic, ClientSettings.DEFAULTS);
+    TopicReader.Partition only = history.partitions().get(0);
+    TopicReader.Cursor reading = history.read(0, only.firstOffset(), only.endOffset());
     List<String> seen = new ArrayList<>();
     for (var next = reading.next(); next.isPresent(); next = reading.next()) {
       seen.add(
@@ -199,7 +199,7 @@ class HeadersTest {
   }
 
   /** The type and the content of each frame. */
-  private static List<String> stored(HttpProbe.Answer answer) {
+  private static List<String> stored(HttpProbe.Response answer) {
     ByteBuffer frames = ByteBuffer.wrap(answer.response().body());
     List<String> contents = new ArrayList<>();
     while (frames.hasRemaining()) {
@@ -210,9 +210,9 @@ class HeadersTest {
     return contents;
   }
 
-  /** As Youzan's clients ask for them (nsq-facts 8). */
+  /** Uses the filter syntax of Youzan's clients (nsq-facts 8). */
   @Test
-  void aConsumerGetsTheMessagesThatItWants() throws Exception {
+  void aConsumerGetsTheMessagesThatMatchItsFilter() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=c");
@@ -238,7 +238,7 @@ class HeadersTest {
   }
 
   @Test
-  void patternsThatWouldHangTheNodeAreRefused() throws Exception {
+  void patternsThatWouldHangTheNodeAreRejected() throws Exception {
     for (String regex : List.of("(?i)[\\x{100}-\\x{2000}]", "a{0,1000}a{0,1000}a{0,1000}b")) {
       try (NsqConnection client = BROKER.connect()) {
         client.send(CommandBytes.identify(byRegex(regex.replace("\\", "\\\\"))));
@@ -296,11 +296,11 @@ class HeadersTest {
   }
 
   @Test
-  void brokenHeadersAreRefused() throws IOException {
+  void malformedHeadersAreRejected() throws IOException {
     refuses(extended("[1]", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
     refuses(extended("{\"a\"", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
-    refuses(extended(ORDER, ""), "E_BAD_BODY PUB_EXT has no body behind its headers");
-    refuses(new byte[] {0}, "E_BAD_BODY PUB_EXT has no body behind its headers");
+    refuses(extended(ORDER, ""), "E_BAD_BODY PUB_EXT has no body after its headers");
+    refuses(new byte[] {0}, "E_BAD_BODY PUB_EXT has no body after its headers");
     refuses(
         extended("{\"a\":\"" + "x".repeat(4089) + "\"}", "x"),
         "E_INVALID_JSON_HEADER PUB_EXT headers too big 4097 > 4096");
@@ -314,7 +314,7 @@ class HeadersTest {
   }
 
   @Test
-  void headersComeByHttpAndSurviveADeadLetter() throws Exception {
+  void headersCanBePublishedOverHttpAndSurviveDeadLettering() throws Exception {
     String topic = BROKER.topic();
     HttpProbe http = BROKER.http();
     http.post("/topic/create?topic=" + topic);
@@ -353,7 +353,7 @@ class HeadersTest {
   }
 
   @Test
-  void theJavaClientKnowsHeaders() throws Exception {
+  void theJavaClientSupportsHeaders() throws Exception {
     String topic = BROKER.topic();
     String address = "127.0.0.1:" + BROKER.process().tcp().getPort();
     BlockingQueue<String> seen = new LinkedBlockingQueue<>();
@@ -374,9 +374,9 @@ class HeadersTest {
     }
   }
 
-  /** They are sent together, because there is no connection yet. */
+  /** The messages are batched, because there is no connection yet. */
   @Test
-  void inABatchOnlyTheMessageWithTooManyHeadersIsRefused() throws Exception {
+  void inABatchOnlyTheMessageWithTooManyHeadersIsRejected() throws Exception {
     String topic = BROKER.topic();
     Publication plain = Publication.of(topic, "body".getBytes(UTF_8));
     try (Producer producer = Producer.to("127.0.0.1:" + BROKER.process().tcp().getPort())) {

@@ -22,7 +22,7 @@ final class HeraldLauncher {
     try {
       child.awaitLine(READY, START_LIMIT);
     } catch (Exception | AssertionError isNotReady) {
-      child.kill9(); // nobody else knows it
+      child.kill9(); // the caller has no handle to it
       throw isNotReady;
     }
     String output = child.output();
@@ -41,8 +41,8 @@ final class HeraldLauncher {
   }
 
   /**
-   * The same options for java as the launcher script gives, and one more: most nodes end before an
-   * optimised compilation has paid, and without any a start takes half the CPU time.
+   * Uses the launcher script's JVM options and disables optimizing compilation. Most nodes exit
+   * before it pays off, and startup uses half the CPU time without it.
    */
   private static List<String> command(LaunchOptions options, Path dataPath) throws Exception {
     List<String> command = new ArrayList<>(options.wrapper());
@@ -51,7 +51,7 @@ final class HeraldLauncher {
     command.add("-XX:+UseG1GC");
     command.add("-XX:+ExitOnOutOfMemoryError");
     command.addAll(List.of("--add-opens", "java.base/java.nio=ALL-UNNAMED"));
-    command.add("-Duser.language=fa"); // its digits and letters must not change anything
+    command.add("-Duser.language=fa"); // a locale with other digits must change nothing
     command.addAll(options.javaOptions());
     String flags = String.join("=", options.heraldFlags()) + options.flags();
     boolean isSharded = flags.contains("--cassandra") || flags.contains("--store=replicated");
@@ -74,7 +74,7 @@ final class HeraldLauncher {
     }
   }
 
-  /** The address in the start line {@code name}. */
+  /** The address in the startup line {@code name}. */
   private static InetSocketAddress address(String output, String name) {
     Pattern line = Pattern.compile("(?im)^\\s*" + name + "\\s*:?\\s+(?:https?://)?(\\S+):(\\d+)");
     Matcher matcher = line.matcher(output);

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/** What Herald does on purpose and nsqd does not; not run against a real nsqd. */
+/**
+ * Marks behavior in which Herald deliberately differs from nsqd. The test is skipped against a real
+ * nsqd.
+ */
 @Target({ElementType.METHOD, ElementType.TYPE})
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(HeraldOnly.Condition.class)
@@ -17,7 +20,7 @@ public @interface HeraldOnly {
   /** What nsqd does instead. */
   String value();
 
-  /** Off only while nsqd is under test. */
+  /** Disables the test when nsqd is under test. */
   class Condition implements ExecutionCondition {
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {

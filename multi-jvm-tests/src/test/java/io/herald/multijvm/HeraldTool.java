@@ -4,21 +4,21 @@ import io.herald.testkit.JavaCommand;
 import java.time.Duration;
 import java.util.List;
 
-/** A {@code herald} command that ends by itself. */
+/** Runs a {@code herald} command to completion. */
 public final class HeraldTool {
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
   private HeraldTool() {}
 
-  /** How one ended, and what it printed to both of its outputs. */
+  /** The exit code and the combined standard output and error. */
   public record Result(int exitCode, String output) {}
 
-  /** Runs one. */
+  /** Runs a command. */
   public static Result result(String... arguments) throws Exception {
     return result(List.of(), arguments);
   }
 
-  /** Runs one with further options of Java. */
+  /** Runs a command with additional JVM options. */
   static Result result(List<String> options, String... arguments) throws Exception {
     List<String> command = JavaCommand.forHerald();
     command.addAll(options);

@@ -20,14 +20,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * What NSQ never had, for a client from a registry that knows nothing of it: on a node in its own
- * process, on whatever store. Four stories, each with a topic of its own, begin before the node is
- * killed and go on afterwards.
+ * Tests features that NSQ lacks with an unmodified third-party client, against a node in a separate
+ * process with any store. Four scenarios, each with a separate topic, start before the node is
+ * killed and continue afterward.
  */
 @Timeout(900)
 abstract class HistoryScenario {
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final int DELAY_MILLIS = 15_000; // the node is killed and back before
+  private static final int DELAY_MILLIS = 15_000; // long enough to kill and restart the node
   private static final String CHANNEL = "billing";
   private static final String REPLAYED = "replayed";
   private static final String DEFERRED = "deferred";
@@ -66,16 +66,16 @@ abstract class HistoryScenario {
   }
 
   @Test
-  void replayDelayDeadLettersAndExpiryOutliveAKill() throws Exception {
+  void replayDelayDeadLettersAndExpirySurviveAKill() throws Exception {
     whatWasConsumedComesAgainInItsOrder();
-    whatIsSpentIsBuried();
+    exhaustedMessagesAreDeadLettered();
     whatIsDeferredWaitsUnlessItIsCancelled();
     whatIsTooOldExpires();
-    http.awaitStoredCursors(); // REQ is remembered as FIN is: not at once
+    http.awaitStoredCursors(); // like FIN, REQ is persisted asynchronously
     node.kill9();
     node.close();
     begin();
-    itComesOnceMoreAndInANewChannel();
+    replayWorksAgainAndInAnotherChannel();
     deadLettersAreReadAndSentBack();
     theOthersComeAndNoneTooEarly();
     nothingOldComes();
@@ -89,21 +89,21 @@ abstract class HistoryScenario {
       client.publish(REPLAYED, orders).consume(REPLAYED, CHANNEL, 1);
       await("all", () -> client.received().size(), seen -> seen == orders.size());
       assertThat(client.received()).isEqualTo(orders);
-      awaitBooks(REPLAYED, Map.of("finished", orders.size()));
+      awaitCounts(REPLAYED, Map.of("finished", orders.size()));
       JsonNode effect = done("/channel/seek", REPLAYED, "&to=beginning");
       assertThat(effect.path("replayed").asInt()).isEqualTo(orders.size());
       await("all again", () -> client.received().size(), seen -> seen == 2 * orders.size());
       assertThat(client.received().subList(orders.size(), 2 * orders.size())).isEqualTo(orders);
     }
-    await( // or it would get the first message, which then comes behind the others
+    await( // otherwise it would get the first message, which would then be redelivered last
         "the consumer has gone",
         () -> http.channelStats(REPLAYED, CHANNEL).path("client_count").asInt(-1),
         count -> count == 0);
     done("/channel/seek", REPLAYED, "&to=beginning");
   }
 
-  private void itComesOnceMoreAndInANewChannel() throws Exception {
-    awaitBooks(REPLAYED, Map.of("published", orders.size()));
+  private void replayWorksAgainAndInAnotherChannel() throws Exception {
+    awaitCounts(REPLAYED, Map.of("published", orders.size()));
     done("/channel/create?topic=" + REPLAYED + "&channel=audit&from=beginning");
     try (StockClient client = client();
         StockClient auditor = client()) {
@@ -153,7 +153,7 @@ abstract class HistoryScenario {
             message.finish();
           });
       await("what was deferred", () -> came.size(), seen -> seen == due.size() - 1);
-      awaitBooks(DEFERRED, Map.of("published", due.size(), "finished", due.size()));
+      awaitCounts(DEFERRED, Map.of("published", due.size(), "finished", due.size()));
     }
     assertThat(came).doesNotContainKey(cancelled);
     came.forEach((body, at) -> assertThat(at).as(body).isGreaterThanOrEqualTo(due.get(body)));
@@ -165,7 +165,7 @@ abstract class HistoryScenario {
 
   // ---- dead letters
 
-  private void whatIsSpentIsBuried() throws Exception {
+  private void exhaustedMessagesAreDeadLettered() throws Exception {
     create(POISONED);
     done("/channel/create?topic=" + POISONED + "&channel=other");
     done("/channel/config", POISONED, "&max-attempts=2");
@@ -180,7 +180,7 @@ abstract class HistoryScenario {
             attempts.add(message.getAttempts());
             message.requeue();
           });
-      awaitBooks(POISONED, Map.of("dead_lettered", poison.size(), "finished", 0));
+      awaitCounts(POISONED, Map.of("dead_lettered", poison.size(), "finished", 0));
       assertThat(attempts).hasSize(2 * poison.size()).containsOnly(1, 2);
     }
     assertThat(peek(POISONED, "dead")).hasSize(poison.size());
@@ -188,10 +188,10 @@ abstract class HistoryScenario {
 
   private void deadLettersAreReadAndSentBack() throws Exception {
     int count = poison.size();
-    awaitBooks(POISONED, Map.of("dead_lettered", count));
+    awaitCounts(POISONED, Map.of("dead_lettered", count));
     String letters = POISONED + "." + CHANNEL + ".dead";
     try (StockClient reader = client();
-        StockClient mended = client();
+        StockClient fixed = client();
         StockClient other = client()) {
       done("/channel/create?topic=" + letters + "&channel=reader&from=beginning");
       reader.consume(letters, "reader", 10);
@@ -199,12 +199,12 @@ abstract class HistoryScenario {
       assertThat(reader.received()).allMatch(letter -> letter.contains("\"reason\":\"requeued\""));
       other.consume(POISONED, "other", 10);
       await("the other channel", () -> other.received().size(), seen -> seen == count);
-      mended.consume(POISONED, CHANNEL, 10);
+      fixed.consume(POISONED, CHANNEL, 10);
       JsonNode redriven = done("/channel/redrive", POISONED, "");
       assertThat(redriven.path("redriven").asInt()).isEqualTo(count);
-      await("what was sent back", () -> mended.received().size(), seen -> seen == count);
-      assertThat(mended.received()).containsExactlyInAnyOrderElementsOf(poison);
-      awaitBooks(
+      await("the redriven messages arrive", () -> fixed.received().size(), seen -> seen == count);
+      assertThat(fixed.received()).containsExactlyInAnyOrderElementsOf(poison);
+      awaitCounts(
           POISONED, Map.of("published", 2 * count, "finished", count, "dead_lettered", count));
       assertThat(other.received()).as("it was for the one channel only").hasSize(count);
     }
@@ -221,7 +221,7 @@ abstract class HistoryScenario {
   }
 
   private void nothingOldComes() throws Exception {
-    awaitBooks(OLD, Map.of("expired", 10));
+    awaitCounts(OLD, Map.of("expired", 10));
     done("/topic/config?topic=" + OLD + "&ttl=1h");
     try (StockClient client = client()) {
       client.publish(OLD, List.of("new")).consume(OLD, CHANNEL, 10);
@@ -230,7 +230,7 @@ abstract class HistoryScenario {
     }
   }
 
-  // ---- asking the node
+  // ---- querying the node
 
   private StockClient client() {
     return new StockClient(node);
@@ -250,7 +250,7 @@ abstract class HistoryScenario {
   }
 
   private JsonNode done(String path) throws Exception {
-    HttpProbe.Answer answer = http.post(path);
+    HttpProbe.Response answer = http.post(path);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     return answer.response().body().length == 0 ? null : answer.json();
   }
@@ -260,12 +260,12 @@ abstract class HistoryScenario {
     return http.get("/channel/peek" + what).json().path("messages");
   }
 
-  /** The figures of the channel, which have to balance; none while it is still being recovered. */
-  private JsonNode books(String topic) throws Exception {
-    JsonNode books = http.get("/verify?topic=" + topic).json();
-    JsonNode channels = books.at("/topics/0/partitions/0/channels");
+  /** The channel's counts, which must be consistent; empty while the channel is recovering. */
+  private JsonNode counts(String topic) throws Exception {
+    JsonNode counts = http.get("/verify?topic=" + topic).json();
+    JsonNode channels = counts.at("/topics/0/partitions/0/channels");
     if (!channels.isEmpty()) {
-      assertThat(books.path("balanced").asBoolean()).as("%s", books).isTrue();
+      assertThat(counts.path("consistent").asBoolean()).as("%s", counts).isTrue();
     }
     for (JsonNode channel : channels) {
       if (channel.path("channel").asText().equals(CHANNEL)) {
@@ -275,18 +275,18 @@ abstract class HistoryScenario {
     return channels.path(-1);
   }
 
-  private void awaitBooks(String topic, Map<String, Integer> figures) throws Exception {
+  private void awaitCounts(String topic, Map<String, Integer> expectedCounts) throws Exception {
     Await.until(
-        topic + " with " + figures,
+        topic + " with " + expectedCounts,
         LIMIT,
-        () -> books(topic),
-        books ->
-            figures.entrySet().stream()
-                .allMatch(each -> books.path(each.getKey()).asInt(-1) == each.getValue()));
+        () -> counts(topic),
+        counts ->
+            expectedCounts.entrySet().stream()
+                .allMatch(each -> counts.path(each.getKey()).asInt(-1) == each.getValue()));
   }
 
   private static <T> void await(
-      String what, Await.Look<T, Exception> look, Predicate<? super T> isExpected)
+      String what, Await.Probe<T, Exception> look, Predicate<? super T> isExpected)
       throws Exception {
     Await.until(what, LIMIT, look, isExpected);
   }

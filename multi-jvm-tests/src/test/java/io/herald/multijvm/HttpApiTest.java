@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Routes, methods, statuses and bodies of nsqd's HTTP address (nsq-facts 3). */
+/** Tests the routes, methods, statuses and bodies of the nsqd HTTP API (nsq-facts 3). */
 class HttpApiTest {
   private static final String NSQ_HEADER = "X-NSQ-Content-Type";
   private static final String JSON = "application/json; charset=utf-8";
@@ -28,8 +28,8 @@ class HttpApiTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
-  void pingAnswersOkAsPlainTextWithoutTheNsqHeader() throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get("/ping");
+  void pingReturnsOkAsPlainTextWithoutTheNsqHeader() throws Exception {
+    HttpProbe.Response answer = BROKER.http().get("/ping");
 
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.text()).isEqualTo("OK");
@@ -39,8 +39,8 @@ class HttpApiTest {
   }
 
   @Test
-  void infoTellsTheAddressesAndLimits() throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get("/info");
+  void infoReportsTheAddressesAndLimits() throws Exception {
+    HttpProbe.Response answer = BROKER.http().get("/info");
 
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.header("Content-Type")).get().asString().isEqualToIgnoringCase(JSON);
@@ -102,7 +102,7 @@ class HttpApiTest {
         "POST, /topic/empty?topic=a%20b, 400, INVALID_TOPIC",
         "POST, /topic/empty?topic=unknown, 404, TOPIC_NOT_FOUND"
       })
-  void aWrongRequestIsRefused(String method, String path, int status, String message)
+  void anInvalidRequestIsRejected(String method, String path, int status, String message)
       throws Exception {
     refuses(BROKER.http().request(method, path, new byte[0]), status, message);
   }
@@ -121,7 +121,7 @@ class HttpApiTest {
     refuses(http.post(path + "?topic=" + topic + "&channel="), 400, "INVALID_ARG_CHANNEL");
     refuses(http.post(path + "?topic=unknown&channel=a%20b"), 400, "INVALID_ARG_CHANNEL");
     refuses(http.post(path + "?topic=unknown&channel=x"), 404, "TOPIC_NOT_FOUND");
-    HttpProbe.Answer unknownChannel = http.post(path + "?topic=" + topic + "&channel=unknown");
+    HttpProbe.Response unknownChannel = http.post(path + "?topic=" + topic + "&channel=unknown");
     if (action.equals("create")) {
       succeeds(unknownChannel);
     } else {
@@ -145,7 +145,7 @@ class HttpApiTest {
   }
 
   @Test
-  void aTopicMayBeCreatedAndDeletedAtTheSameMoment() throws Exception {
+  void aTopicMayBeCreatedAndDeletedConcurrently() throws Exception {
     HttpProbe http = BROKER.http();
     ExecutorService clients = Executors.newFixedThreadPool(3);
     try {
@@ -178,7 +178,7 @@ class HttpApiTest {
   @Test
   void headIsNotAllowedAndOptionsIs() throws Exception {
     assertThat(BROKER.http().request("HEAD", "/ping", new byte[0]).status()).isEqualTo(405);
-    HttpProbe.Answer options = BROKER.http().request("OPTIONS", "/pub", new byte[0]);
+    HttpProbe.Response options = BROKER.http().request("OPTIONS", "/pub", new byte[0]);
     assertThat(options.status()).isEqualTo(200);
     assertThat(options.text()).isEmpty();
     assertThat(options.header("Allow").orElseThrow()).contains("POST");
@@ -186,14 +186,14 @@ class HttpApiTest {
 
   @Test
   void aTrailingSlashIsRedirected() throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get("/ping/");
+    HttpProbe.Response answer = BROKER.http().get("/ping/");
     assertThat(answer.status()).isEqualTo(301);
     assertThat(answer.header("Location").orElseThrow()).endsWith("/ping");
   }
 
   @Test
   @HeraldOnly("has no console")
-  void aMalformedBodyIsNoErrorOfTheConsole() throws Exception {
+  void aMalformedBodyIsNotAConsoleError() throws Exception {
     String request =
         "POST /do/pub?topic=t HTTP/1.1\r\n"
             + "Host: localhost\r\n"
@@ -213,25 +213,25 @@ class HttpApiTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"/debug/pprof/", "/debug/pprof/goroutine?debug=1", "/debug/pprof/heap?debug=1"})
-  void diagnosticsAnswerText(String path) throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get(path);
+  void diagnosticsReturnText(String path) throws Exception {
+    HttpProbe.Response answer = BROKER.http().get(path);
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.text()).isNotBlank();
   }
 
   @Test
   @HeraldOnly("acts and then answers 500")
-  void freeingMemoryAnswersOk() throws Exception {
+  void freeingMemoryReturnsOk() throws Exception {
     assertThat(BROKER.http().post("/debug/freememory").status()).isEqualTo(200);
   }
 
-  private static void succeeds(HttpProbe.Answer answer) {
+  private static void succeeds(HttpProbe.Response answer) {
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     assertThat(answer.text()).isEmpty();
     assertThat(answer.header(NSQ_HEADER)).contains("nsq; version=1.0");
   }
 
-  private static void refuses(HttpProbe.Answer answer, int status, String message) {
+  private static void refuses(HttpProbe.Response answer, int status, String message) {
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
     assertThat(answer.header("Content-Type")).get().asString().isEqualToIgnoringCase(JSON);

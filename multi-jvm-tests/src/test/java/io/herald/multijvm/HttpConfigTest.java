@@ -31,13 +31,13 @@ class HttpConfigTest {
     "log_level, 2"
   })
   void optionsAreReadByNsqdsKeys(String key, String value) throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get("/config/" + key);
+    HttpProbe.Response answer = BROKER.http().get("/config/" + key);
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.text()).isEqualTo(value);
   }
 
   @Test
-  void textIsBareAndTheRestIsJson() throws Exception {
+  void stringsAreUnquotedAndOtherValuesAreJson() throws Exception {
     HttpProbe http = BROKER.http();
     assertThat(http.get("/config/data_path").text())
         .isEqualTo(BROKER.process().dataPath().toString());
@@ -47,7 +47,7 @@ class HttpConfigTest {
   @ParameterizedTest
   @CsvSource({"debug, 1", "info, 2", "warn, 3", "error, 4", "fatal, 5"})
   void theLogLevelChangesAtRunTime(String name, String number) throws Exception {
-    HttpProbe.Answer answer = BROKER.http().put("/config/log_level", name);
+    HttpProbe.Response answer = BROKER.http().put("/config/log_level", name);
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.text()).isEqualTo(number);
     assertThat(BROKER.http().get("/config/log_level").text()).isEqualTo(number);
@@ -64,12 +64,12 @@ class HttpConfigTest {
     awaitRegistration(topic, true);
     assertThat(http.put("/config/nsqlookupd_tcp_addresses", "[]").text()).isEqualTo("[]");
     awaitRegistration(topic, false);
-    HttpProbe.Answer refused = http.put("/config/nsqlookupd_tcp_addresses", "not json");
+    HttpProbe.Response refused = http.put("/config/nsqlookupd_tcp_addresses", "not json");
     assertThat(refused.text()).isEqualTo("{\"message\":\"INVALID_VALUE\"}");
     assertThat(http.put("/config/nsqlookupd_tcp_addresses", before).text()).isEqualTo(before);
   }
 
-  /** Herald also lists itself without a connection; the id is then the address for clients. */
+  /** Herald also lists itself without a connection, using its client address as the ID. */
   private static void awaitRegistration(String topic, boolean isExpected) throws Exception {
     String self = "127.0.0.1:" + BROKER.process().tcp().getPort();
     Await.until(
@@ -87,17 +87,17 @@ class HttpConfigTest {
     "max_rdy_count, 5, 400, INVALID_OPTION",
     "nonsense, 5, 400, INVALID_OPTION"
   })
-  void whatCannotBeSetIsRefused(String key, String value, int status, String message)
+  void readOnlyOptionsCannotBeSet(String key, String value, int status, String message)
       throws Exception {
-    HttpProbe.Answer answer = BROKER.http().put("/config/" + key, value);
+    HttpProbe.Response answer = BROKER.http().put("/config/" + key, value);
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"nonsense", "MSG_TIMEOUT", "msg-timeout"})
-  void anUnknownOptionIsRefused(String key) throws Exception {
-    HttpProbe.Answer answer = BROKER.http().get("/config/" + key);
+  void anUnknownOptionIsRejected(String key) throws Exception {
+    HttpProbe.Response answer = BROKER.http().get("/config/" + key);
     assertThat(answer.status()).isEqualTo(400);
     assertThat(answer.text()).isEqualTo("{\"message\":\"INVALID_OPTION\"}");
   }

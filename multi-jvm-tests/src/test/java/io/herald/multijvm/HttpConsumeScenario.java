@@ -24,12 +24,12 @@ abstract class HttpConsumeScenario extends ClientScenario {
     return "?channel=c&topic=" + topic;
   }
 
-  private HttpProbe.Answer post(String path) throws Exception {
+  private HttpProbe.Response post(String path) throws Exception {
     return post(path, "");
   }
 
-  private HttpProbe.Answer post(String path, String body) throws Exception {
-    HttpProbe.Answer answer = broker.http().post(path, body);
+  private HttpProbe.Response post(String path, String body) throws Exception {
+    HttpProbe.Response answer = broker.http().post(path, body);
     assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
     return answer;
   }
@@ -50,7 +50,7 @@ abstract class HttpConsumeScenario extends ClientScenario {
   }
 
   @Test
-  void allIsTakenOnceAndFinished() throws Exception {
+  void everyMessageIsReceivedOnceAndFinished() throws Exception {
     String query = filled();
     Set<String> bodies = new TreeSet<>();
     List<JsonNode> all = new ArrayList<>();
@@ -66,17 +66,17 @@ abstract class HttpConsumeScenario extends ClientScenario {
     assertThat(finished.path("done").asInt()).isEqualTo(10);
     assertThat(finished.path("not_in_flight")).isEmpty();
     assertThat(receive(query + "&wait=1s")).isEmpty();
-    HttpProbe.Answer again = broker.http().post("/channel/finish" + query, receipts(all));
+    HttpProbe.Response again = broker.http().post("/channel/finish" + query, receipts(all));
     assertThat(again.status()).isEqualTo(404);
     assertThat(again.json().path("code").asText()).isEqualTo("MESSAGE_NOT_IN_FLIGHT");
     Await.until(
-        "nobody is left",
+        "no consumer is left",
         () -> broker.http().topicStats(topic).at("/channels/0/client_count").asInt(),
         count -> count == 0);
   }
 
   @Test
-  void whatIsNotFinishedComesAgain() throws Exception {
+  void unfinishedMessagesAreRedelivered() throws Exception {
     post("/pub?topic=" + topic, "x");
     String query = "?channel=c&topic=" + topic;
     assertThat(attempts(receive(query + "&timeout=1s"))).containsExactly(1);
@@ -91,7 +91,7 @@ abstract class HttpConsumeScenario extends ClientScenario {
     return messages.stream().map(each -> each.path("attempts").asInt()).toList();
   }
 
-  /** Ids can be guessed, and are the same for every consumer. */
+  /** IDs are guessable and identical for every consumer. */
   @Test
   void onlyTheReceiverOfAMessageSettlesIt() throws Exception {
     post("/pub?topic=" + topic, "x");

@@ -33,14 +33,14 @@ public final class HttpProbe {
     this(address, "");
   }
 
-  /** Requests of a caller with a token. */
+  /** Sends requests with a token. */
   HttpProbe(InetSocketAddress address, String token) {
     this.base = "http://" + address.getHostString() + ":" + address.getPort();
     this.token = token;
   }
 
-  /** What came back. */
-  public record Answer(int status, HttpResponse<byte[]> response) {
+  /** An HTTP response. */
+  public record Response(int status, HttpResponse<byte[]> response) {
     public String text() {
       return new String(response.body(), UTF_8);
     }
@@ -54,28 +54,28 @@ public final class HttpProbe {
     }
   }
 
-  public Answer get(String path) throws IOException, InterruptedException {
+  public Response get(String path) throws IOException, InterruptedException {
     return request("GET", path, new byte[0]);
   }
 
-  public Answer post(String path) throws IOException, InterruptedException {
+  public Response post(String path) throws IOException, InterruptedException {
     return request("POST", path, new byte[0]);
   }
 
-  public Answer post(String path, byte[] body) throws IOException, InterruptedException {
+  public Response post(String path, byte[] body) throws IOException, InterruptedException {
     return request("POST", path, body);
   }
 
-  public Answer post(String path, String body) throws IOException, InterruptedException {
+  public Response post(String path, String body) throws IOException, InterruptedException {
     return request("POST", path, body.getBytes(UTF_8));
   }
 
   /**
-   * Makes a change that may be repeated, as Herald's documentation says: again after 503 and 504,
-   * which a cluster may answer whenever a node or the store is slow.
+   * Makes an idempotent change, retrying on 503 and 504 as the documentation recommends. A cluster
+   * may return these whenever a node or the store is slow.
    */
   void change(String path) throws Exception {
-    Answer answer =
+    Response answer =
         Await.until(
             path + " is answered",
             Duration.ofMinutes(2),
@@ -84,7 +84,7 @@ public final class HttpProbe {
     assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
   }
 
-  /** Waits until the channels have stored all that their consumers have done so far. */
+  /** Waits until the channels have persisted their consumers' progress. */
   void awaitStoredCursors() throws Exception {
     Await.until(
         "all cursors are stored",
@@ -92,38 +92,38 @@ public final class HttpProbe {
         cursors -> cursors.contains("current") && !cursors.contains("behind"));
   }
 
-  public Answer put(String path, String body) throws IOException, InterruptedException {
+  public Response put(String path, String body) throws IOException, InterruptedException {
     return request("PUT", path, body.getBytes(UTF_8));
   }
 
-  public Answer request(String method, String path, byte[] body)
+  public Response request(String method, String path, byte[] body)
       throws IOException, InterruptedException {
     return send(HttpRequest.newBuilder(URI.create(base + path)), method, body);
   }
 
-  /** Publishes under a key, so that the publish can be repeated. */
-  public Answer publish(String path, String key, byte[] body)
+  /** Publishes with a deduplication key, so that the publish can be retried. */
+  public Response publish(String path, String key, byte[] body)
       throws IOException, InterruptedException {
     HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
-    return send(request.header("Herald-Publish-Key", key), "POST", body);
+    return send(request.header("Idempotency-Key", key), "POST", body);
   }
 
-  private Answer send(HttpRequest.Builder request, String method, byte[] body)
+  private Response send(HttpRequest.Builder request, String method, byte[] body)
       throws IOException, InterruptedException {
     if (!token.isEmpty()) {
       request.header("Authorization", "Bearer " + token);
     }
     request
-        .timeout(Await.patience(TIMEOUT))
+        .timeout(Await.scaled(TIMEOUT))
         .method(
             method, body.length == 0 ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body));
     HttpResponse<byte[]> response = CLIENT.send(request.build(), BodyHandlers.ofByteArray());
-    return new Answer(response.statusCode(), response);
+    return new Response(response.statusCode(), response);
   }
 
   /**
-   * The TCP ports of the nodes that run partitions of a topic, from the answer to {@code /nodes}.
-   * With a shared store, {@code /lookup} may name one more.
+   * The TCP ports of the nodes that run partitions of a topic, from the {@code /nodes} response.
+   * With a shared store, {@code /lookup} may list one more.
    */
   public static List<Integer> producersOf(String topic, JsonNode nodes) {
     List<Integer> ports = new ArrayList<>();

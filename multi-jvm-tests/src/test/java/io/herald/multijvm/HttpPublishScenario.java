@@ -20,7 +20,7 @@ abstract class HttpPublishScenario extends ClientScenario {
   private static final int MAX_BODY = 5 * 1024 * 1024;
 
   @Test
-  void aBodyIsPublishedAsItIs() throws Exception {
+  void aBodyIsPublishedUnchanged() throws Exception {
     accepts(broker.http().post("/pub?topic=" + topic, "line\nand \0 more\r\n"));
     assertThat(consume(topic, 1)).containsExactly("line\nand \0 more\r\n");
   }
@@ -39,7 +39,7 @@ abstract class HttpPublishScenario extends ClientScenario {
     "'/mpub', x, 400, MISSING_ARG_TOPIC",
     "'/mpub?topic=a%20b', x, 400, INVALID_TOPIC"
   })
-  void wrongArgumentsAreRefused(String path, String body, int status, String message)
+  void invalidArgumentsAreRejected(String path, String body, int status, String message)
       throws Exception {
     refuses(broker.http().post(path, body), status, message);
   }
@@ -62,19 +62,19 @@ abstract class HttpPublishScenario extends ClientScenario {
       long start = System.nanoTime();
       accepts(broker.http().post("/pub?topic=" + topic + "&defer=600", "later"));
       assertThat(consumer.delivery().text()).isEqualTo("later");
-      assertThat(System.nanoTime() - start).isGreaterThan(599_000_000L); // by whole milliseconds
+      assertThat(System.nanoTime() - start).isGreaterThan(599_000_000L); // millisecond resolution
     }
   }
 
   @Test
-  void aTextBatchIsCutAtLineFeedsOnlyAndSkipsEmptyLines() throws Exception {
+  void aTextBatchIsSplitAtLineFeedsOnlyAndSkipsEmptyLines() throws Exception {
     accepts(broker.http().post("/mpub?topic=" + topic, "one\n\n\ntwo\r\nthree \n four"));
     assertThat(consume(topic, 4)).containsExactlyInAnyOrder("one", "two\r", "three ", " four");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "\n", "\n\n\n"})
-  void aTextBatchMayHoldNothing(String body) throws Exception {
+  void aTextBatchMayBeEmpty(String body) throws Exception {
     broker.http().post("/topic/create?topic=" + topic);
     accepts(broker.http().post("/mpub?topic=" + topic, body));
     assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
@@ -98,7 +98,7 @@ abstract class HttpPublishScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"false", "0"})
-  void aBatchIsTextUnlessBinaryIsAskedFor(String binary) throws Exception {
+  void aBatchIsTextUnlessBinaryIsRequested(String binary) throws Exception {
     accepts(broker.http().post("/mpub?topic=" + topic + "&binary=" + binary, "a\nb"));
     assertThat(consume(topic, 2)).containsExactlyInAnyOrder("a", "b");
   }
@@ -114,7 +114,7 @@ abstract class HttpPublishScenario extends ClientScenario {
     "'1 1048577', BAD_MESSAGE",
     "'1 5 0', BAD_MESSAGE"
   })
-  void aMalformedBinaryBatchIsRefused(String ints, String message) throws Exception {
+  void aMalformedBinaryBatchIsRejected(String ints, String message) throws Exception {
     ByteBuffer body = ByteBuffer.allocate(4 * ints.split(" ", -1).length);
     for (String number : ints.split(" ", -1)) {
       body.putInt(Integer.parseInt(number));
@@ -139,13 +139,13 @@ abstract class HttpPublishScenario extends ClientScenario {
     return bodies;
   }
 
-  private static void accepts(HttpProbe.Answer answer) {
+  private static void accepts(HttpProbe.Response answer) {
     assertThat(answer.text()).isEqualTo("OK");
     assertThat(answer.status()).isEqualTo(200);
     assertThat(answer.header("X-NSQ-Content-Type")).contains("nsq; version=1.0");
   }
 
-  private static void refuses(HttpProbe.Answer answer, int status, String message) {
+  private static void refuses(HttpProbe.Response answer, int status, String message) {
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** GET /stats: every field, the filters and the text (nsq-facts 3). */
 abstract class HttpStatsScenario extends ClientScenario {
-  /** What Herald says of a channel and nsqd does not. */
+  /** The channel fields that only Herald reports. */
   private static final Set<String> OURS =
       Set.of(
           "dropped_count",
@@ -52,7 +52,7 @@ abstract class HttpStatsScenario extends ClientScenario {
       assertThat(stats.get("health").asText()).isEqualTo("OK");
       assertThat(keys(stats.at("/topics/0")))
           .filteredOn(
-              key -> !Set.of("partitions", "stored_bytes", "node").contains(key)) // Herald's own
+              key -> !Set.of("partitions", "stored_bytes", "node").contains(key)) // Herald only
           .containsExactlyInAnyOrder(
               "topic_name",
               "channels",
@@ -127,7 +127,7 @@ abstract class HttpStatsScenario extends ClientScenario {
   }
 
   @Test
-  void countsAreThoseOfTheMessages() throws Exception {
+  void countsMatchTheMessages() throws Exception {
     try (NsqConnection consumer = subscribed(topic)) {
       consumer.rdy(3);
       consumer.mpub(topic, List.of(new byte[10], new byte[20], new byte[30], new byte[40]));
@@ -178,7 +178,7 @@ abstract class HttpStatsScenario extends ClientScenario {
   }
 
   @Test
-  void aTopicAndAChannelMayBeChosen() throws Exception {
+  void statsCanBeFilteredByTopicAndChannel() throws Exception {
     HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     http.post("/channel/create?topic=" + topic + "&channel=one");
@@ -192,7 +192,7 @@ abstract class HttpStatsScenario extends ClientScenario {
   }
 
   @Test
-  void clientsAndMemoryMayBeLeftOut() throws Exception {
+  void clientsAndMemoryCanBeOmitted() throws Exception {
     try (NsqConnection consumer = subscribed(topic)) {
       Expect.open(consumer);
       JsonNode with = stats("&include_clients=true&include_mem=1&topic=" + topic);
@@ -208,7 +208,7 @@ abstract class HttpStatsScenario extends ClientScenario {
   }
 
   @Test
-  void whoPublishedIsAProducer() throws Exception {
+  void aClientThatPublishedIsListedAsAProducer() throws Exception {
     try (NsqConnection producer = broker.connect()) {
       producer.identify("{\"client_id\":\"producer-of-" + topic + "\"}");
       producer.mpub(topic, List.of(new byte[1], new byte[1], new byte[1]));
@@ -225,7 +225,7 @@ abstract class HttpStatsScenario extends ClientScenario {
   }
 
   @Test
-  void theTextShowsTheSame() throws Exception {
+  void theTextFormatShowsTheSameData() throws Exception {
     try (NsqConnection consumer = subscribed(topic)) {
       consumer.pub(topic, "x");
       Await.until(
@@ -234,7 +234,7 @@ abstract class HttpStatsScenario extends ClientScenario {
           () -> broker.http().channelStats(topic, "channel"),
           stats -> stats.path("depth").asInt() == 1);
       broker.http().post("/channel/pause?topic=" + topic + "&channel=channel");
-      HttpProbe.Answer answer = broker.http().get("/stats?topic=" + topic);
+      HttpProbe.Response answer = broker.http().get("/stats?topic=" + topic);
       assertThat(answer.header("Content-Type").orElseThrow()).startsWith("text/plain");
       assertThat(answer.text())
           .contains("start_time ", "uptime ", "Health: OK", "Memory:", "Topics:", "Producers:")

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A node one of whose event loops does nothing any more: a debugger holds its thread. */
+/** Tests a node with a stalled event loop, whose thread is suspended by a debugger. */
 @HeraldOnly("has no event loops")
 @Tag("long")
 class HungLoopTest {
@@ -48,7 +48,7 @@ class HungLoopTest {
   /** Loop 0 is Akka's default dispatcher, which the checks themselves run on. */
   @ParameterizedTest
   @CsvSource({"herald-loop-1-1, herald-loop-0", "herald-loop-1-2, herald-loop-1"})
-  void aNodeWithALoopThatHangsSaysSo(String thread, String name) throws Exception {
+  void aNodeReportsAHungLoop(String thread, String name) throws Exception {
     HttpProbe nsqd = new HttpProbe(node.http());
     HttpProbe lookup = new HttpProbe(node.lookupHttp());
     for (String probe : List.of("/alive", "/ready", "/ping")) {
@@ -62,8 +62,8 @@ class HungLoopTest {
         LIMIT,
         () -> nsqd.get("/ping").status(),
         status -> status == 500);
-    String problem = name + " does not answer; see the log";
-    Map<Callable<HttpProbe.Answer>, String> questions =
+    String problem = name + " is not responding; see the log";
+    Map<Callable<HttpProbe.Response>, String> requests =
         Map.of(
             () -> nsqd.get("/alive"),
             "{\"alive\":false,\"problems\":{\"actors\":\"" + problem + "\"}}",
@@ -74,13 +74,13 @@ class HungLoopTest {
             () -> nsqd.get("/ping"),
             "NOK - " + problem);
     ExecutorService threads = Executors.newCachedThreadPool();
-    try { // side by side, because each waits for the loop
+    try { // in parallel, because each waits for the loop
       List<String> answers = new ArrayList<>();
-      for (Future<HttpProbe.Answer> asked : threads.invokeAll(questions.keySet())) {
+      for (Future<HttpProbe.Response> asked : threads.invokeAll(requests.keySet())) {
         assertThat(asked.get().status()).isIn(500, 503);
         answers.add(asked.get().text());
       }
-      assertThat(answers).containsExactlyInAnyOrderElementsOf(questions.values());
+      assertThat(answers).containsExactlyInAnyOrderElementsOf(requests.values());
     } finally {
       threads.shutdown();
     }
@@ -114,7 +114,7 @@ class HungLoopTest {
                 "-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=127.0.0.1:0"));
   }
 
-  /** Java says it before anything else. */
+  /** The JVM prints the port before any other output. */
   private static String debugPort(BrokerProcess node) {
     String line = node.logged("Listening for transport dt_socket at address: ").get(0);
     return line.substring(line.lastIndexOf(' ') + 1);

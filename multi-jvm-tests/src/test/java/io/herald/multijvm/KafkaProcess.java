@@ -19,7 +19,7 @@ import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** A Kafka of one broker in a process of its own, that can be killed and started again. */
+/** A single-broker Kafka in a separate process that can be killed and restarted. */
 final class KafkaProcess implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
   private static final Duration PAUSE = Duration.ofMillis(200);
@@ -64,7 +64,7 @@ final class KafkaProcess implements AutoCloseable {
     return "127.0.0.1:" + port;
   }
 
-  /** Starts it on its data, after {@link #kill9}. */
+  /** Restarts with the same data after {@link #kill9}. */
   void restart() throws Exception {
     List<String> command = JavaCommand.shortLived();
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC"));
@@ -75,7 +75,7 @@ final class KafkaProcess implements AutoCloseable {
   }
 
   private boolean isListening() {
-    Await.pass(PAUSE); // it needs the processor
+    Await.pass(PAUSE); // leave it the CPU
     if (!server.isAlive()) {
       throw new AssertionError("Kafka ended: " + server.logTail());
     }
@@ -86,18 +86,18 @@ final class KafkaProcess implements AutoCloseable {
     }
   }
 
-  /** SIGKILL. The data stay. */
+  /** Sends SIGKILL. The data is preserved. */
   void kill9() {
     server.kill9();
   }
 
-  /** SIGSTOP: nothing is answered. */
-  void hold() throws Exception {
+  /** Sends SIGSTOP, so that requests hang. */
+  void pause() throws Exception {
     server.pause();
   }
 
   /** SIGCONT. */
-  void goOn() throws Exception {
+  void resume() throws Exception {
     server.resume();
   }
 

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.yaml.snakeyaml.Yaml;
 
 /**
- * The manifests for Kubernetes: each pod is a process in a network of its own, with the command
- * line, the variables and the probes of the manifest. A file of hosts takes the place of DNS.
+ * Tests the Kubernetes manifests. Each pod is a process in a separate network namespace, with the
+ * command line, environment and probes from the manifest. A hosts file replaces DNS.
  */
 @Tag("long")
 @HeraldOnly("has no manifests")
@@ -66,7 +66,7 @@ class KubernetesTest {
   }
 
   @Test
-  void oneNodeBecomesOneOfThreeWithItsMessages() throws Exception {
+  void oneNodeGrowsToThreeAndKeepsItsMessages() throws Exception {
     JsonNode one = container("base/nodes.yaml");
     start(0, one);
     awaitProbes(0, one);
@@ -81,13 +81,13 @@ class KubernetesTest {
     assertThat(pods[0].awaitEnd(LIMIT)).isZero();
 
     ObjectNode three = one.deepCopy();
-    ObjectNode patch = (ObjectNode) container("three-copies/copies.yaml");
+    ObjectNode patch = (ObjectNode) container("replicated/replicas.yaml");
     ArrayNode variables = ((ArrayNode) three.get("env")).addAll((ArrayNode) patch.get("env"));
     three.setAll(patch);
     three.set("env", variables); // Kustomize merges them by name
     start(0, three);
     pods[0].awaitLine(
-        Pattern.compile("DNS does not know yet: herald-1.herald-nodes, herald-2.herald-nodes"),
+        Pattern.compile("Not yet resolvable in DNS: herald-1.herald-nodes, herald-2.herald-nodes"),
         LIMIT);
     start(1, three);
     start(2, three);
@@ -106,7 +106,7 @@ class KubernetesTest {
     }
   }
 
-  /** The container of a manifest, or what a patch replaces of it. */
+  /** The container spec of a manifest, or the part of it that a patch replaces. */
   private static JsonNode container(String manifest) throws IOException {
     Object yaml = new Yaml().load(Files.readString(MANIFESTS.resolve(manifest)));
     return new ObjectMapper().valueToTree(yaml).at("/spec/template/spec/containers/0");
@@ -125,7 +125,7 @@ class KubernetesTest {
     return new InetSocketAddress(network.host(pod), port);
   }
 
-  /** As the script herald runs it in the image; the volume is a directory of the test. */
+  /** Starts the pod as the herald script does in the image, with a test directory as the volume. */
   private void start(int pod, JsonNode container) throws Exception {
     String name = "herald-" + pod + ".herald-nodes";
     String line = network.host(pod) + " " + name + " " + name + ".default.svc\n";

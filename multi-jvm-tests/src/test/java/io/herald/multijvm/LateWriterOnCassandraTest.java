@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A former owner of a channel's cursor writes once more, after its successor has: in the same
- * Cassandra rows, as a node does that was stopped between looking at its lease and writing.
+ * A former owner of a channel's cursor writes to the same Cassandra rows after its successor has.
+ * This happens when a node is paused between checking its lease and writing.
  */
 @Tag("long")
 @HeraldOnly("has no such store")
@@ -44,7 +44,7 @@ class LateWriterOnCassandraTest {
   private int cursors;
 
   @Test
-  void whatAFormerOwnerWritesLateChangesNothing() throws Exception {
+  void aLateWriteByAFormerOwnerChangesNothing() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
     String address = CASSANDRA.process().address();
@@ -67,7 +67,7 @@ class LateWriterOnCassandraTest {
     Cursor first = new Cursor(1);
     first.store(new CursorOpened(0, 0));
     first.store(advanced(10));
-    Cursor former = new Cursor(2); // and it writes nothing, so that no event of it is there
+    Cursor former = new Cursor(2); // writes nothing, so it has no events
     Cursor present = new Cursor(3);
     present.store(new ChannelPaused(true));
     for (int floor = 20; floor <= 40; floor += 10) {
@@ -92,7 +92,7 @@ class LateWriterOnCassandraTest {
         0);
   }
 
-  /** The cursor as one owner keeps it, with this test as the owner's actor. */
+  /** One owner's view of the cursor, with this test acting as the owner's actor. */
   private final class Cursor {
     private final BlockingQueue<EventKeeper.Reply<CursorState>> replies =
         new LinkedBlockingQueue<>();

@@ -1,17 +1,17 @@
 package io.herald.multijvm;
 
+import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
-import io.herald.testkit.RefusedException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Random;
 
-/** Consumes one channel until the connection breaks or it is told to stop. */
+/** Consumes one channel until the connection fails or it is stopped. */
 final class LoadConsumer implements Runnable {
-  /** What it does with a message. */
+  /** How it handles messages. */
   enum Manner {
     /** Finishes most, requeues some with and without delay, touches some, keeps a few. */
     UNRELIABLE,
@@ -23,7 +23,7 @@ final class LoadConsumer implements Runnable {
   private static final int LONGEST_DELAY_MILLIS = 500;
   private static final Duration POLL = Duration.ofMillis(50);
 
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private final InetSocketAddress address;
   private final String topic;
@@ -55,7 +55,7 @@ final class LoadConsumer implements Runnable {
   @Override
   public void run() {
     try (NsqConnection connection = NsqConnection.open(address)) {
-      connection.readTimeout(PATIENCE); // the topic may have to be opened from a slow Cassandra
+      connection.readTimeout(TIMEOUT); // the topic may have to be opened from a slow Cassandra
       connection.sub(topic, channel);
       connection.rdy(READY);
       while (!stopped) {
@@ -64,7 +64,7 @@ final class LoadConsumer implements Runnable {
           handle(connection, delivery.get());
         }
       }
-    } catch (RefusedException e) {
+    } catch (BrokerRejectedException e) {
       if (!e.getMessage().equals("CLOSE_WAIT")) {
         throw new AssertionError("a command was refused", e);
       }
@@ -73,11 +73,11 @@ final class LoadConsumer implements Runnable {
     }
   }
 
-  /** A partition that begins anew, because its lease has run out, takes its messages back. */
+  /** A partition that restarts because its lease expired revokes its in-flight messages. */
   private Optional<ReceivedMessage> poll(NsqConnection connection) throws IOException {
     try {
       return connection.delivery(POLL);
-    } catch (RefusedException refused) {
+    } catch (BrokerRejectedException refused) {
       if (!refused.getMessage().matches("E_(FIN|REQ|TOUCH)_FAILED .*")) {
         throw refused;
       }
@@ -103,7 +103,7 @@ final class LoadConsumer implements Runnable {
       ledger.finished(message.id(), now);
       connection.fin(delivery.id());
     }
-    // The rest is kept until the end of the connection.
+    // The rest stay in flight until the connection closes.
   }
 
   private void requeue(NsqConnection connection, String id, LoadMessage message, int delay)

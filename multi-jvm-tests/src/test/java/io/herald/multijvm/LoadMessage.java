@@ -6,7 +6,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A message that names itself.
+ * A message whose body contains its ID.
  *
  * <pre>
  *   | int64 id | int64 due at, ms since 1970, or 0 | 0 to 200 bytes of padding |

@@ -13,8 +13,8 @@ import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Publishes to one topic until the connection breaks: windows of pipelined PUB, MPUB and DPUB, each
- * answer noted in the ledger.
+ * Publishes windows of pipelined PUB, MPUB and DPUB to one topic until the connection fails, and
+ * records each response in the ledger.
  */
 final class LoadPublisher implements Runnable {
   private static final int WINDOW = 10;
@@ -42,7 +42,7 @@ final class LoadPublisher implements Runnable {
         LockSupport.parkNanos(PAUSE_NANOS);
       }
     } catch (IOException e) {
-      // The broker was killed or stopped: what has no answer stays unacknowledged.
+      // The broker was killed or stopped; messages without a response remain unacknowledged.
     }
   }
 

@@ -3,7 +3,7 @@ package io.herald.multijvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Where Maven lays out the servers that pipes are tried with. */
+/** Locates the servers that Maven installs for the pipe tests. */
 final class LogServers {
   private LogServers() {}
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Three nodes that found each other by seed: each answers lookup for all. */
+/** Tests three nodes joined through a seed. Each serves lookups for the whole cluster. */
 @HeraldOnly("knows of no other nsqd")
 class LookupClusterTest {
   private static final int NODES = 3;
@@ -24,7 +24,7 @@ class LookupClusterTest {
   /** How soon a change must be seen at every node. */
   private static final Duration SEEN_WITHIN = Duration.ofSeconds(2);
 
-  private static final Duration GIVEN_UP_WITHIN = Duration.ofSeconds(60);
+  private static final Duration REMOVED_WITHIN = Duration.ofSeconds(60);
 
   private static final List<BrokerProcess> BROKERS = new ArrayList<>();
 
@@ -44,7 +44,7 @@ class LookupClusterTest {
                 .withHerald("--cluster-failure-after", "2s")
                 .withHerald("--inactive-producer-timeout", "5s")
                 .withHerald("--cluster-seed", SEED)));
-    seen("/nodes", GIVEN_UP_WITHIN, answer -> answer.get("producers").size() == BROKERS.size());
+    seen("/nodes", REMOVED_WITHIN, answer -> answer.get("producers").size() == BROKERS.size());
   }
 
   @AfterAll
@@ -56,7 +56,7 @@ class LookupClusterTest {
   }
 
   @Test
-  void everyNodeAnswersTheSameWithinTwoSeconds() throws Exception {
+  void everyNodeReturnsTheSameResultWithinTwoSeconds() throws Exception {
     nsqd(0).post("/pub?topic=shared", "one");
     nsqd(1).post("/pub?topic=shared", "two");
     nsqd(0).post("/channel/create?topic=shared&channel=ch");
@@ -72,7 +72,7 @@ class LookupClusterTest {
   }
 
   @Test
-  void aNewTopicBeginsAsItIsOnOtherNodes() throws Exception {
+  void aNewTopicInheritsItsStateFromOtherNodes() throws Exception {
     nsqd(0).post("/topic/create?topic=grown");
     for (String channel : List.of("one", "two")) {
       nsqd(0).post("/channel/create?topic=grown&channel=" + channel);
@@ -99,7 +99,7 @@ class LookupClusterTest {
   }
 
   @Test
-  void anNsqdRegisteredAtOneNodeIsSeenAtAllUntilItDisconnects() throws Exception {
+  void anNsqdRegisteredWithOneNodeIsVisibleOnAllUntilItDisconnects() throws Exception {
     try (LookupConnection nsqd = LookupConnection.open(BROKERS.get(1).lookupTcp())) {
       nsqd.identifyAs("10.1.1.1", 24150, 24151);
       nsqd.command("REGISTER real ch");
@@ -113,9 +113,9 @@ class LookupClusterTest {
     seen("/nodes", answer -> answer.path("producers").size() == NODES);
   }
 
-  /** First at lookup, then at each producer, as nsqadmin does. */
+  /** Deletes on the lookup first and then on each producer, as nsqadmin does. */
   @Test
-  void whatIsDeletedAsNsqadminDoesItIsGoneFromAllNodesAndStaysAway() throws Exception {
+  void anNsqadminStyleDeletionIsPermanentOnAllNodes() throws Exception {
     for (int i = 0; i < NODES; i++) {
       nsqd(i).post("/topic/create?topic=passing");
       nsqd(i).post("/channel/create?topic=passing&channel=ch");
@@ -126,15 +126,15 @@ class LookupClusterTest {
       assertThat(nsqd(i).post("/topic/delete?topic=passing").status()).isEqualTo(200);
     }
     seen("/topics", answer -> !answer.toString().contains("passing"));
-    nsqd(0).post("/topic/create?topic=afterwards"); // behind all of it, and told by gossip, too
+    nsqd(0).post("/topic/create?topic=afterwards"); // a marker, gossiped after the deletions
     seen("/lookup?topic=afterwards", answer -> answer.path("producers").size() == 1);
     assertThat(answers("/topics")).noneMatch(topics -> topics.toString().contains("passing"));
-    nsqd(2).post("/pub?topic=passing", "anew");
+    nsqd(2).post("/pub?topic=passing", "again");
     assertThat(nsqd(2).topicStats("passing").get("channels")).isEmpty();
   }
 
   @Test
-  void theConsoleOfAnyNodeShowsAndChangesWhatIsOnAll() throws Exception {
+  void theConsoleOfAnyNodeManagesTheWholeCluster() throws Exception {
     nsqd(0).post("/pub?topic=shown", "one");
     nsqd(1).post("/pub?topic=shown", "two");
     seen("/lookup?topic=shown", answer -> answer.path("producers").size() == 2);
@@ -149,7 +149,7 @@ class LookupClusterTest {
 
     JsonNode topic =
         Await.until(
-            "both messages are counted", // figures are up to a second old
+            "both messages are counted", // statistics are up to a second old
             () -> console.get("/view/topic?topic=shown&messages=9").json(),
             view -> view.at("/topic/waiting").asInt() == 2);
     assertThat(topic.at("/topic/nodes")).hasSize(2);
@@ -163,9 +163,9 @@ class LookupClusterTest {
         .anyMatch(deed -> deed.contains("paused") && deed.contains("shown"));
   }
 
-  /** A node may have been away when the others were changed. */
+  /** A node may have been down when the others were changed. */
   @Test
-  void whereNodesDifferTheConsoleSaysSo() throws Exception {
+  void theConsoleShowsWhereNodesDiffer() throws Exception {
     for (int i = 0; i < 2; i++) {
       nsqd(i).post("/topic/create?topic=uneven");
       nsqd(i).post("/channel/create?topic=uneven&channel=ch");
@@ -191,21 +191,21 @@ class LookupClusterTest {
   }
 
   @Test
-  void aNodeThatDiesIsListedForTheTimeoutAndItsChannelsAreKnownStill() throws Exception {
+  void aDeadNodeIsListedUntilTheTimeoutAndItsChannelsRemainKnown() throws Exception {
     nsqd(2).post("/topic/create?topic=left");
     nsqd(2).post("/channel/create?topic=left&channel=ch");
     seen("/channels?topic=left", answer -> answer.get("channels").size() == 1);
     BROKERS.remove(2).close();
     Expectation isGone = answer -> answer.get("producers").isEmpty();
-    seen("/lookup?topic=left&access=w", GIVEN_UP_WITHIN, isGone);
-    seen("/nodes", GIVEN_UP_WITHIN, answer -> answer.get("producers").size() == NODES - 1);
+    seen("/lookup?topic=left&access=w", REMOVED_WITHIN, isGone);
+    seen("/nodes", REMOVED_WITHIN, answer -> answer.get("producers").size() == NODES - 1);
     seen("/lookup?topic=left", isGone);
     nsqd(0).post("/pub?topic=left", "for its consumers, wherever they come back");
     assertThat(nsqd(0).channelStats("left", "ch").get("depth").asInt()).isEqualTo(1);
     start("127.0.0.1:0");
   }
 
-  /** Something an answer fulfils. */
+  /** A condition on a response. */
   private interface Expectation {
     boolean isMetBy(JsonNode answer);
   }
@@ -214,7 +214,7 @@ class LookupClusterTest {
     return seen(path, SEEN_WITHIN, expected);
   }
 
-  /** Waits until all nodes give the same answer and it is as expected; returns it. */
+  /** Waits until all nodes return the same, expected response, and returns it. */
   private static JsonNode seen(String path, Duration within, Expectation expected)
       throws Exception {
     List<JsonNode> answers =

@@ -11,8 +11,8 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 
 /**
- * A connection that nsqd would hold to nsqlookupd: lines out, answers of int32 size and bytes in
- * (nsq-facts 4).
+ * A connection like the one from nsqd to nsqlookupd: it sends lines and receives size-prefixed
+ * responses (nsq-facts 4).
  */
 final class LookupConnection implements Closeable {
 

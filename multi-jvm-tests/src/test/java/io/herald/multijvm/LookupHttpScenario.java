@@ -16,7 +16,7 @@ abstract class LookupHttpScenario extends ClientScenario {
   private static final Duration SOON = Duration.ofSeconds(5);
 
   @Test
-  void pingAndInfoAnswer() throws Exception {
+  void pingAndInfoRespond() throws Exception {
     HttpProbe lookup = broker.lookup();
     assertThat(lookup.get("/ping").text()).isEqualTo("OK");
     assertThat(lookup.get("/ping").header("X-NSQ-Content-Type")).isEmpty();
@@ -45,16 +45,16 @@ abstract class LookupHttpScenario extends ClientScenario {
     "POST, /channel/delete?topic=x, 400, MISSING_ARG_CHANNEL",
     "POST, /channel/delete?topic=x&channel=unknown, 404, CHANNEL_NOT_FOUND"
   })
-  void aWrongRequestIsRefused(String method, String path, int status, String message)
+  void anInvalidRequestIsRejected(String method, String path, int status, String message)
       throws Exception {
-    HttpProbe.Answer answer = broker.lookup().request(method, path, new byte[0]);
+    HttpProbe.Response answer = broker.lookup().request(method, path, new byte[0]);
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
     assertThat(answer.header("X-NSQ-Content-Type")).contains("nsq; version=1.0");
   }
 
   @Test
-  void theNodeIsFoundByWhatItsTopicsHold() throws Exception {
+  void theNodeIsFoundByItsTopics() throws Exception {
     HttpProbe lookup = broker.lookup();
     broker.http().post("/topic/create?topic=" + topic);
     broker.http().post("/channel/create?topic=" + topic + "&channel=channel");
@@ -90,7 +90,7 @@ abstract class LookupHttpScenario extends ClientScenario {
   }
 
   @Test
-  void aConsumerMayAskForAStandbyNode() throws Exception {
+  void aConsumerMayRequestAStandbyNode() throws Exception {
     broker.http().change("/topic/create?topic=" + topic);
     Await.until(
         "a cluster names two nodes",
@@ -99,7 +99,7 @@ abstract class LookupHttpScenario extends ClientScenario {
   }
 
   @Test
-  void topicsAndChannelsMayBeCreatedAndDeletedByHand() throws Exception {
+  void topicsAndChannelsMayBeCreatedAndDeletedManually() throws Exception {
     HttpProbe lookup = broker.lookup();
     succeeds(lookup.post("/channel/create?topic=" + topic + "&channel=channel"));
     JsonNode found = lookup.get("/lookup?topic=" + topic).json();
@@ -117,13 +117,13 @@ abstract class LookupHttpScenario extends ClientScenario {
   }
 
   @Test
-  void aTopicBeginsWithTheChannelsThatLookupKnows() throws Exception {
+  void aTopicStartsWithTheChannelsKnownToLookup() throws Exception {
     for (String channel : List.of("one", "two", "passing%23ephemeral")) {
       succeeds(broker.lookup().post("/channel/create?topic=" + topic + "&channel=" + channel));
     }
     assertThat(broker.http().post("/pub?topic=" + topic, "first").text()).isEqualTo("OK");
     assertThat(broker.http().topicStats(topic).get("channels")).hasSize(2);
-    for (int n = 0; n < 2; n++) { // a channel hears of a message after its publisher does
+    for (int n = 0; n < 2; n++) { // a channel is notified after the publisher
       String depth = "/channels/" + n + "/depth";
       Await.until(
           "the message is in both channels",
@@ -135,7 +135,7 @@ abstract class LookupHttpScenario extends ClientScenario {
 
   @Test
   @HeraldOnly("creates the channels again until they are deleted at nsqlookupd, too")
-  void aTopicCreatedAnewDoesNotBeginWithTheChannelsItWasDeletedWith() throws Exception {
+  void aRecreatedTopicDoesNotInheritItsDeletedChannels() throws Exception {
     HttpProbe nsqd = broker.http();
     nsqd.post("/topic/create?topic=" + topic);
     nsqd.post("/channel/create?topic=" + topic + "&channel=channel");
@@ -214,7 +214,7 @@ abstract class LookupHttpScenario extends ClientScenario {
         text -> text.equals("{\"channels\":[\"" + channel + "\"]}"));
   }
 
-  private static void succeeds(HttpProbe.Answer answer) {
+  private static void succeeds(HttpProbe.Response answer) {
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     assertThat(answer.text()).isEmpty();
   }

@@ -16,14 +16,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** nsqlookupd's protocol V1: what a real nsqd says to register itself (nsq-facts 4). */
+/** Tests the nsqlookupd protocol V1, which a real nsqd uses to register (nsq-facts 4). */
 class LookupTcpTest {
   private static final ObjectMapper MAPPER = new ObjectMapper();
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
-  void anotherMagicIsRefused() throws IOException {
+  void aWrongMagicIsRejected() throws IOException {
     try (LookupConnection connection = new LookupConnection(BROKER.process().lookupTcp(), "  V2")) {
       assertThat(connection.answer()).isEqualTo("E_BAD_PROTOCOL");
       closed(connection);
@@ -31,7 +31,7 @@ class LookupTcpTest {
   }
 
   @Test
-  void identifyAnswersWhoTheLookupIs() throws IOException {
+  void identifyReturnsTheLookupIdentity() throws IOException {
     try (LookupConnection connection = open()) {
       JsonNode answer =
           MAPPER.readTree(
@@ -127,7 +127,7 @@ class LookupTcpTest {
   }
 
   @Test
-  void unregisterTakesBackOneChannelOrTheWholeTopic() throws Exception {
+  void unregisterRemovesOneChannelOrTheWholeTopic() throws Exception {
     String topic = BROKER.topic();
     try (LookupConnection nsqd = open()) {
       nsqd.identifyAs("10.0.0.4", 4150, 4151);

@@ -24,9 +24,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Wrong frames, each on a connection of its own behind some right ones: the answer is a documented
- * error or the end of the connection, and afterwards the node is as before. The seed is printed;
- * {@code -Dseed=N} repeats it.
+ * Sends malformed frames after valid ones, each on a separate connection. The node must return a
+ * documented error or close the connection, and be unaffected afterward. The seed is printed;
+ * {@code -Dseed=N} reproduces a run.
  */
 @Tag("long")
 class MalformedInputTest {
@@ -38,7 +38,7 @@ class MalformedInputTest {
   private static final long MEBIBYTE = 1024 * 1024;
 
   @Test
-  void wrongFramesAreRefusedAndLeaveNothingBehind() throws Exception {
+  void malformedFramesAreRejectedAndLeakNothing() throws Exception {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("MalformedInputTest: -Dseed=" + seed);
     try (BrokerProcess node = BrokerProcess.start(LaunchOptions.defaults())) {
@@ -105,7 +105,7 @@ class MalformedInputTest {
         }
       }
     } catch (EOFException | SocketException e) {
-      // Closed, as it should be: nothing more was to come from this side.
+      // Closed as expected, because this side had finished sending.
     } catch (SocketTimeoutException silence) {
       String sent = new String(prefix, ISO_8859_1) + new String(wrong, ISO_8859_1);
       throw new AssertionError("not closed after: " + sent.replaceAll("[^ -~]", "."), silence);
@@ -131,7 +131,7 @@ class MalformedInputTest {
     return count;
   }
 
-  /** Mutated names that are valid have made topics. */
+  /** Mutated names that happen to be valid have created topics. */
   private static void deleteTopics(BrokerProcess node) throws Exception {
     HttpProbe http = new HttpProbe(node.http());
     for (JsonNode topic : http.get("/stats?format=json").json().get("topics")) {

@@ -28,17 +28,18 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * A million messages that wait for their time. Prints rates and lateness for docs/guide/delay.md;
- * what they may be depends on the machine, so only what must hold on any is asserted.
+ * Tests a million deferred messages. Prints rates and lateness for docs/guide/delay.md, but asserts
+ * only what holds on any machine.
  */
-@HeraldOnly("keeps deferred messages in memory, in a queue of its own for each channel")
+@HeraldOnly("keeps deferred messages in memory, in a separate queue for each channel")
 @Timeout(900)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ManyDeferredTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final int MILLION = 1_000_000;
   private static final int PIPELINED = 1000;
-  private static final int LIVE_MESSAGES = Volume.of(20_000, 200_000); // nothing but a figure
+  private static final int LIVE_MESSAGES =
+      Volume.of(20_000, 200_000); // only used for a measurement
   private static final int BATCH = 100;
   private static final byte[] BODY = new byte[100];
 
@@ -67,7 +68,7 @@ class ManyDeferredTest {
   @Test
   @Tag("long")
   void aMillionDeferredMessagesAreHeldWhileOthersAreDelivered() throws Exception {
-    rate("live"); // warm
+    rate("live"); // warm-up
     double before = rate("live");
     long residentBefore = new ProcessUsage(node.pid()).residentBytes();
     long begun = System.nanoTime();
@@ -118,7 +119,7 @@ class ManyDeferredTest {
     }
   }
 
-  /** Messages a second through a topic, published and finished. */
+  /** The throughput of a topic, in messages published and finished per second. */
   private double rate(String topic) throws Exception {
     List<byte[]> batch = Collections.nCopies(BATCH, BODY);
     try (NsqConnection consumer = NsqConnection.open(node.tcp());

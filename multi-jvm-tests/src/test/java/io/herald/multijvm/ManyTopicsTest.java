@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 @Tag("long")
 class ManyTopicsTest {
-  private static final String REFUSAL = "creates no more topics and channels";
+  private static final String REFUSAL = "cannot create more topics or channels";
 
   @Test
-  void clientsCannotFillTheMemoryWithTopicsAndThoseThatExistGoOn() throws Exception {
+  void clientsCannotExhaustMemoryWithTopicsAndExistingTopicsKeepWorking() throws Exception {
     LaunchOptions small = LaunchOptions.defaults().withMaxHeapMebibytes(64);
     try (BrokerProcess node = BrokerProcess.start(small);
         NsqConnection publisher = NsqConnection.open(node.tcp());
@@ -25,12 +25,12 @@ class ManyTopicsTest {
       HttpProbe http = new HttpProbe(node.http());
       assertThat(http.post("/topic/create?topic=orders").status()).isEqualTo(200);
       assertThat(http.post("/channel/create?topic=orders&channel=billing").status()).isEqualTo(200);
-      for (String topic : List.of("large", "larger")) { // take most of the memory for topics
+      for (String topic : List.of("large", "larger")) { // use up most of the topic memory
         assertThat(http.post("/topic/create?partition_num=570&topic=" + topic).status())
             .isEqualTo(200);
       }
       int created = 0;
-      HttpProbe.Answer answer = http.post("/topic/create?topic=topic0");
+      HttpProbe.Response answer = http.post("/topic/create?topic=topic0");
       while (answer.status() == 200 && created < 100) {
         created++;
         answer = http.post("/topic/create?topic=topic" + created);

@@ -13,8 +13,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Consumes mixed messages and compares each, byte for byte: one consumer of one publisher gets them
- * in their order.
+ * Consumes mixed messages and compares them byte for byte. A single consumer receives a single
+ * publisher's messages in order.
  */
 final class MixedConsumer {
   private static final int READY = 500;
@@ -32,7 +32,7 @@ final class MixedConsumer {
     this.messages = messages;
   }
 
-  /** Returns when all have been consumed, finished, and the broker has read that. */
+  /** Returns when all messages have been consumed and the broker has read their FINs. */
   void run() throws IOException {
     connection.rdy(READY);
     FrameReader reader = connection.frames();
@@ -47,7 +47,8 @@ final class MixedConsumer {
           finished.reset();
         }
       } else {
-        assertThat(frames.frame()).matches(Frame::isHeartbeat, "a heartbeat"); // a FIN answers it
+        assertThat(frames.frame())
+            .matches(Frame::isHeartbeat, "a heartbeat"); // a FIN counts as the reply
       }
     }
     connection.cls();

@@ -4,10 +4,10 @@ import java.nio.ByteBuffer;
 import java.util.Random;
 
 /**
- * Messages from 1 byte to 1 MiB, the same from the same seed: 90 % below 200 bytes, 9 % below 2 KB,
+ * Messages from 1 byte to 1 MiB, generated from a seed: 90 % below 200 bytes, 9 % below 2 KB,
  * nearly 1 % below 32 KB, one in 5000 anything up to 1 MiB; the first two are the smallest and the
- * largest. Their bytes are cut from one pool, half noise and half repetition, so that making and
- * comparing them costs next to nothing.
+ * largest. Their bytes are cut from one pool, half noise and half repetition, so that generating
+ * and comparing them is cheap.
  */
 final class MixedMessages {
   private static final int SIZE_MAX = 1 << 20;
@@ -59,7 +59,7 @@ final class MixedMessages {
     return total;
   }
 
-  /** The bytes of one message, to be read. */
+  /** The bytes of one message, for reading only. */
   ByteBuffer body(int index) {
     return ByteBuffer.wrap(pool, offsets[index], sizes[index]).asReadOnlyBuffer();
   }

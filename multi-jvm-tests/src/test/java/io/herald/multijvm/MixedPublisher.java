@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.Random;
 
-/** Publishes mixed messages in their order, by PUB and MPUB, pipelined, on a connection. */
+/** Publishes mixed messages in order on one connection, with pipelined PUB and MPUB. */
 final class MixedPublisher {
   private static final int BURST_BYTES = 64 * 1024;
   private static final int BURSTS_IN_FLIGHT = 3;
@@ -32,7 +32,7 @@ final class MixedPublisher {
     this.random = new Random(seed);
   }
 
-  /** Returns when each publish has had its OK. */
+  /** Returns when every publish is confirmed. */
   void run() throws IOException {
     while (next < messages.count()) {
       sendBurst();

@@ -28,7 +28,7 @@ import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/** Who may use whom; the picture is in ARCHITECTURE.md. */
+/** Enforces the allowed dependencies; see the diagram in ARCHITECTURE.md. */
 @AnalyzeClasses(packages = "io.herald", importOptions = DoNotIncludeTests.class)
 class ModuleRulesTest {
   private static final String PROTOCOL = "io.herald.protocol..";
@@ -79,7 +79,7 @@ class ModuleRulesTest {
       only(CONSOLE, HTTP, BROKER, LOOKUP, PROTOCOL, CONFIG);
 
   @ArchTest
-  static final ArchRule NOBODY_KNOWS_THE_APPS =
+  static final ArchRule NO_MODULE_DEPENDS_ON_APPS =
       noClasses()
           .that(not(resideInAPackage(APPS)).and(not(resideInAPackage("io.herald.benchmarks.."))))
           .should()
@@ -87,8 +87,8 @@ class ModuleRulesTest {
           .resideInAPackage(APPS);
 
   /**
-   * Packages are layers, as modules are. A topic, its partitions, their channels and the
-   * connections that they serve talk to each other, so they count as one.
+   * Packages are layered, like modules. Topics, partitions, channels and connections call each
+   * other, so they count as one layer.
    */
   @ArchTest
   static final ArchRule PACKAGES_FORM_NO_CIRCLE =
@@ -115,7 +115,7 @@ class ModuleRulesTest {
   }
 
   @ArchTest
-  static final ArchRule NOBODY_SLEEPS =
+  static final ArchRule NO_CLASS_SLEEPS =
       noClasses()
           .should()
           .callMethod(Thread.class, "sleep", long.class)
@@ -124,7 +124,10 @@ class ModuleRulesTest {
           .orShould()
           .callMethodWhere(target(owner(assignableTo(TimeUnit.class))).and(target(name("sleep"))));
 
-  /** Rules that are tested by the million: they know neither Akka, nor a clock, nor threads. */
+  /**
+   * Pure logic that is tested with millions of cases. It must not depend on Akka, clocks or
+   * threads.
+   */
   private static final String[] PLAIN = {
     PROTOCOL,
     "io.herald.broker.delivery..",
@@ -166,7 +169,7 @@ class ModuleRulesTest {
           .dependOnClassesThat()
           .areAssignableTo(Thread.class);
 
-  /** So they need none of the node's threads while they wait for an answer. */
+  /** This keeps auth requests from blocking the node's threads. */
   @ArchTest
   static final ArchRule AUTH_SERVERS_ARE_ASKED_WITHOUT_AKKA =
       noClasses()
@@ -177,8 +180,8 @@ class ModuleRulesTest {
           .resideInAnyPackage("akka..", "scala..", "io.netty..", "io.herald.broker.connection..");
 
   /**
-   * A regex from outside can fill the heap, and Java's own can take years. So those that are not
-   * constants are compiled by {@link RegexSet}.
+   * An untrusted regex can exhaust the heap, and java.util.regex can take years to match one.
+   * Non-constant patterns must therefore be compiled by {@link RegexSet}.
    */
   @ArchTest
   static final ArchRule ONLY_CONSTANTS_ARE_COMPILED_ELSEWHERE =
@@ -197,7 +200,7 @@ class ModuleRulesTest {
             || (target.equals("Pattern.matches") && arguments > 1));
   }
 
-  /** The first package uses nothing of ours but itself and the others. */
+  /** The first package may depend on no Herald packages other than the listed ones. */
   private static ArchRule only(String user, String... used) {
     String[] allowed = Arrays.copyOf(used, used.length + 1);
     allowed[used.length] = user;

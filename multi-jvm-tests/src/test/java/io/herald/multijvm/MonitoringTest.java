@@ -38,7 +38,7 @@ class MonitoringTest {
   private static final Path SHIPPED = Path.of("../docs/monitoring");
   static final Set<String> SHARED_STORE =
       Set.of(
-          "herald_complete_copies",
+          "herald_in_sync_replicas",
           "herald_disk_slow",
           "herald_raft_elections_total",
           "herald_raft_replica_stalled_seconds",
@@ -66,7 +66,9 @@ class MonitoringTest {
     return NAME.matcher(text).results().map(MatchResult::group).collect(Collectors.toSet());
   }
 
-  /** The metrics of the dashboard and the alerts that a node does not have; it needs a channel. */
+  /**
+   * The metrics used by the dashboard and alerts that a node lacks. The node must have a channel.
+   */
   static Set<String> missing(String metrics) throws IOException {
     Set<String> missing = new TreeSet<>();
     for (String file : List.of("grafana-dashboard.json", "alerts.yml")) {
@@ -79,7 +81,7 @@ class MonitoringTest {
   }
 
   @Test
-  void aNodeHasAllMetricsOfTheDashboardAndTheAlertsThatConcernIt() throws Exception {
+  void aNodeExportsAllMetricsUsedByTheDashboardAndAlerts() throws Exception {
     try (NsqConnection consumer = BROKER.connect()) {
       consumer.sub(BROKER.topic(), "channel");
     }
@@ -88,13 +90,13 @@ class MonitoringTest {
 
   @Test
   @Tag("long")
-  void soHasANodeWithCassandra() throws Exception {
+  void aNodeWithCassandraExportsAllMetricsUsedByTheDashboardAndAlerts() throws Exception {
     try (BrokerProcess node = BrokerProcess.start(CASSANDRA.common());
         NsqConnection consumer = NsqConnection.open(node.tcp())) {
       consumer.sub(BROKER.topic(), "channel");
       Set<String> absent =
           Set.of(
-              "herald_complete_copies",
+              "herald_in_sync_replicas",
               "herald_disk_slow",
               "herald_raft_elections_total",
               "herald_raft_replica_stalled_seconds",
@@ -139,7 +141,7 @@ class MonitoringTest {
   }
 
   /**
-   * Has a real Prometheus read the nodes and one that is missing, and evaluate all alerts and
+   * Runs a real Prometheus that scrapes the nodes plus a missing one, and evaluates all alerts and
    * panels. One of the nodes needs a channel. Skips the rest of the test if there is no Prometheus.
    *
    * @param absent the metrics that this kind of cluster does not have
@@ -239,7 +241,7 @@ class MonitoringTest {
     return answer.at("/data/result");
   }
 
-  /** Prints the names of the heap's pools, one a line. */
+  /** Prints the names of the heap memory pools, one per line. */
   static final class Pools {
     public static void main(String[] arguments) {
       ManagementFactory.getMemoryPoolMXBeans().stream()
@@ -249,8 +251,8 @@ class MonitoringTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"G1", "Parallel", "Serial", "Z"}) // of HERALD_GC
-  void theAlertForAFullHeapKnowsThePoolOfEachCollector(String collector) throws Exception {
+  @ValueSource(strings = {"G1", "Parallel", "Serial", "Z"}) // the values of HERALD_GC
+  void theFullHeapAlertCoversThePoolOfEachCollector(String collector) throws Exception {
     Matcher pool =
         Pattern.compile("pool=~\"([^\"]+)\"")
             .matcher(Files.readString(SHIPPED.resolve("alerts.yml")));

@@ -16,8 +16,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Load on a node over all its lives, and the account of it. Topic {@code busy} has a channel with
- * unreliable consumers and one without any; topic {@code waiting} has no channel until the end.
+ * Generates and records load on a node across restarts. Topic {@code busy} has one channel with
+ * unreliable consumers and one with none; topic {@code waiting} has no channel until the end.
  */
 final class NodeLoad implements AutoCloseable {
   private static final Duration DRAIN_LIMIT = Duration.ofSeconds(60);
@@ -33,7 +33,10 @@ final class NodeLoad implements AutoCloseable {
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final List<Future<?>> running = new ArrayList<>();
 
-  /** Starts publishers and consumers; they end with the node. In the first life, waits for OKs. */
+  /**
+   * Starts publishers and consumers, which stop when the node does. On the first start, waits for
+   * OKs.
+   */
   void start(BrokerProcess node, Random random) throws Exception {
     HttpProbe http = new HttpProbe(node.http());
     http.change("/topic/create?topic=" + BUSY);
@@ -51,7 +54,9 @@ final class NodeLoad implements AutoCloseable {
         () -> !busy.acknowledged().isEmpty() && !waiting.acknowledged().isEmpty());
   }
 
-  /** Waits for the threads of a node that ended at {@code endedAt}, in ms since 1970. */
+  /**
+   * Waits for the client threads of a node that exited at {@code endedAt}, in epoch milliseconds.
+   */
   void ended(long endedAt) throws Exception {
     awaitThreads();
     for (DeliveryLedger ledger : ledgers()) {
@@ -92,8 +97,8 @@ final class NodeLoad implements AutoCloseable {
   }
 
   /**
-   * Nothing was early, came back after its FIN was on disk, lost count of its attempts, or was
-   * taken from its consumer.
+   * Asserts that no message was early, redelivered after a persisted FIN, given a wrong attempt
+   * count, or revoked from its consumer.
    */
   void assertNoViolations() {
     for (DeliveryLedger ledger : ledgers()) {
@@ -121,7 +126,7 @@ final class NodeLoad implements AutoCloseable {
     running.clear();
   }
 
-  /** Messages that any channel still holds in any way; at least 1 until all channels are there. */
+  /** The number of unfinished messages in all channels; at least 1 until all channels exist. */
   private static long unfinished(HttpProbe http) throws Exception {
     long count = 0;
     JsonNode topics = http.get("/stats?format=json&include_clients=false").json().get("topics");

@@ -9,9 +9,7 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Starts a real nsqd and the nsqlookupd beside it, to check that the tests ask for what NSQ does.
- */
+/** Starts a real nsqd and nsqlookupd, to verify that the tests match NSQ's behavior. */
 final class NsqdLauncher {
   private static final Duration START_LIMIT = Duration.ofSeconds(20);
 

@@ -37,9 +37,9 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * What 1.0.0 has stored is read by every later 1.x. These data directories never change. Until
- * 1.0.0 is published, {@code -Dherald.data=multi-jvm-tests/src/test/resources/data-1.0.0} makes
- * them anew.
+ * Every later 1.x release must read data stored by 1.0.0, so these data directories never change.
+ * Until 1.0.0 is released, {@code -Dherald.data=multi-jvm-tests/src/test/resources/data-1.0.0}
+ * regenerates them.
  */
 @HeraldOnly("has other files")
 class OldDataTest {
@@ -51,7 +51,10 @@ class OldDataTest {
   /** Enough events for a snapshot of a cursor. */
   private static final int PAUSES = 1100;
 
-  /** In the archive, the statements that made the tables, and the rows of each as JSON. */
+  /**
+   * The file with the statements that created the tables. The archive also holds each table's rows
+   * as JSON.
+   */
   private static final String TABLES = "tables.cql";
 
   private static final String OLD_KEYSPACE = "old_keyspace";
@@ -75,7 +78,7 @@ class OldDataTest {
   }
 
   @Test
-  void aNodesStoreIsRead() throws Exception {
+  void anEmbeddedStoreIsRead() throws Exception {
     unpack("embedded");
     expectAll(options(directory));
   }
@@ -109,9 +112,9 @@ class OldDataTest {
         .withDataPath(directory);
   }
 
-  /** With the logs of Raft. */
+  /** Includes the Raft logs. */
   @Test
-  void aCopyOfThreeIsRead() throws Exception {
+  void aReplicaIsRead() throws Exception {
     unpack("replicated");
     HeraldTool.Result detached =
         HeraldTool.result("cluster", "detach", "--data-path", directory.toString());
@@ -134,7 +137,7 @@ class OldDataTest {
       assertThat(config).contains("{\"name\":\"max-attempts\",\"value\":\"1\"");
       String letter = http.get("/channel/peek?topic=orders&channel=billing&state=dead").text();
       assertThat(letter).contains("\"headers\":{\"tenant\":\"shop\"}", "\"reason\":\"requeued\"");
-      assertThat(http.get("/verify").json().path("balanced").asBoolean()).isTrue();
+      assertThat(http.get("/verify").json().path("consistent").asBoolean()).isTrue();
       assertThat(http.post("/channel/unpause?topic=orders&channel=archive").status())
           .isEqualTo(200);
       assertThat(consume(node, "archive", MESSAGES, true)).containsExactlyElementsOf(bodies());
@@ -164,7 +167,7 @@ class OldDataTest {
     return bodies;
   }
 
-  /** Takes messages; the last one is sent back unless all are finished. */
+  /** Receives messages, and requeues the last one unless {@code finishesAll} is set. */
   private static Set<String> consume(
       BrokerProcess node, String channel, int count, boolean finishesAll) throws Exception {
     Set<String> bodies = new TreeSet<>();
@@ -182,7 +185,7 @@ class OldDataTest {
           consumer.req(delivery.id(), Duration.ZERO);
         }
       }
-      consumer.cls(); // when it is answered, all has been heard
+      consumer.cls(); // its response confirms all earlier commands
     }
     return bodies;
   }
@@ -266,12 +269,12 @@ class OldDataTest {
     }
     fill(nodes.get(0).join());
     for (CompletableFuture<BrokerProcess> node : nodes) {
-      node.join().kill9(); // the store may lack what Raft's log has
+      node.join().kill9(); // the store may lag behind the Raft log
     }
     pack(directory.resolve("node0"), "replicated");
   }
 
-  /** Something of each kind that is stored. */
+  /** Stores one example of every kind of data. */
   private static void fill(BrokerProcess node) throws Exception {
     HttpProbe http = new HttpProbe(node.http());
     for (String path :

@@ -5,9 +5,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * What has arrived of each producer's numbered messages, in order of arrival. The next must be the
- * last once more, or the one behind it; after a kill it may once begin earlier, because what was
- * finished in the moment before can come again.
+ * Checks the arrival order of each producer's numbered messages. Each must repeat or directly
+ * follow the previous one. After a kill, the sequence may rewind once, because recently finished
+ * messages can be redelivered.
  */
 public final class OrderLedger {
   private static final int VIOLATIONS_MAX = 20;
@@ -20,7 +20,7 @@ public final class OrderLedger {
   private int kills;
   private long arrived;
 
-  /** Of so many producers. */
+  /** Creates a ledger for {@code keys} producers. */
   OrderLedger(int keys, int messagesPerKey) {
     this.messagesPerKey = messagesPerKey;
     this.last = new int[keys];
@@ -36,7 +36,7 @@ public final class OrderLedger {
   }
 
   /**
-   * A message is there, before anything is answered.
+   * Records a delivery before it is acknowledged.
    *
    * @param body {@code key:number}
    */
@@ -58,7 +58,7 @@ public final class OrderLedger {
     }
   }
 
-  /** How many different messages, if none was left out. */
+  /** The number of distinct messages, assuming no gaps. */
   public synchronized long arrived() {
     return arrived;
   }

@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** 100,000 messages of an ordered topic while consumers vanish and the node is killed. */
+/**
+ * Sends 100,000 messages through an ordered topic while consumers disconnect and the node is
+ * killed.
+ */
 @HeraldOnly("has no order")
 @Timeout(900)
 @Tag("long")
@@ -19,7 +22,7 @@ class OrderedDeliveryTest {
   private static final int MESSAGES_PER_PRODUCER = Volume.of(5_000, 12_500);
   private static final int KILLS = Volume.of(2, 3);
 
-  private final String address = FreePort.address(); // no other node gets it meanwhile
+  private final String address = FreePort.address(); // reserved while the node is down
   private Path dataPath;
   private volatile BrokerProcess node;
 
@@ -50,7 +53,7 @@ class OrderedDeliveryTest {
   }
 
   @Test
-  void whatAProducerPublishesComesInItsOrderWhoeverIsKilled() throws Exception {
+  void eachProducersOrderSurvivesKills() throws Exception {
     long seed = System.nanoTime();
     try (OrderedLoad load = new OrderedLoad(MESSAGES_PER_PRODUCER, any -> node.tcp(), seed)) {
       load.start();

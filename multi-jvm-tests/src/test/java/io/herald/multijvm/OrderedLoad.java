@@ -21,8 +21,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Producers of an ordered topic, which are told apart by their client_id, and consumers that now
- * and then vanish. What one producer has published must come in that order, without a gap.
+ * Runs producers for an ordered topic, distinguished by client_id, and consumers that occasionally
+ * disconnect. Each producer's messages must arrive in order and without gaps.
  */
 public final class OrderedLoad implements AutoCloseable {
   /** The topic and the channel, which must exist. */
@@ -45,10 +45,10 @@ public final class OrderedLoad implements AutoCloseable {
   private final List<Future<Void>> parts = new ArrayList<>();
 
   /**
-   * Nobody has begun.
+   * Creates the load without starting it.
    *
    * @param node where to connect next
-   * @param seed decides which consumers vanish when
+   * @param seed decides which consumers disconnect when
    */
   public OrderedLoad(int messagesPerProducer, Function<Random, InetSocketAddress> node, long seed) {
     this.messagesPerProducer = messagesPerProducer;
@@ -57,7 +57,7 @@ public final class OrderedLoad implements AutoCloseable {
     this.ledger = new OrderLedger(PRODUCERS, messagesPerProducer);
   }
 
-  /** Everybody begins. */
+  /** Starts all producers and consumers. */
   public void start() {
     for (int i = 0; i < PRODUCERS; i++) {
       int producer = i;
@@ -69,18 +69,18 @@ public final class OrderedLoad implements AutoCloseable {
     }
   }
 
-  /** Waits until this part of all messages has come, from 0 to 1. */
+  /** Waits until this fraction (0 to 1) of all messages has arrived. */
   public void awaitArrived(double part) throws Exception {
     long due = (long) (part * total());
     Await.until(due + " messages have arrived", LIMIT, ledger::arrived, arrived -> arrived >= due);
   }
 
-  /** A node is about to be killed: what was finished in the moment before may come again. */
+  /** Call before killing a node: recently finished messages may be redelivered. */
   public void killing() {
     ledger.killed();
   }
 
-  /** Waits until everything has come, and fails if it did not come in order. */
+  /** Waits for all messages, and fails if they arrived out of order. */
   public void assertInOrder() throws Exception {
     for (Future<Void> part : parts) {
       part.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
@@ -93,13 +93,13 @@ public final class OrderedLoad implements AutoCloseable {
     return (long) PRODUCERS * messagesPerProducer;
   }
 
-  /** Publishes one message at a time; what has no answer is published again. */
+  /** Publishes one message at a time, and retries if there is no response. */
   private Void produce(int producer) {
     Random random = new Random(seed + producer);
     int next = 0;
     while (next < messagesPerProducer) {
       try (NsqConnection connection = NsqConnection.open(node.apply(random))) {
-        connection.readTimeout(LIMIT); // what it gave up on could be stored behind later ones
+        connection.readTimeout(LIMIT); // a timed-out publish could be stored after later ones
         connection.identify("{\"client_id\":\"producer-" + producer + "\"}");
         while (next < messagesPerProducer) {
           connection.pub(TOPIC, producer + ":" + next);

@@ -4,20 +4,20 @@ import io.herald.testkit.JavaCommand;
 import java.time.Duration;
 import java.util.List;
 
-/** {@code herald pipe} in a process of its own, that can be killed and started again. */
+/** Runs {@code herald pipe} in a separate process that can be killed and restarted. */
 final class PipeProcess implements AutoCloseable {
   private static final Duration END_LIMIT = Duration.ofSeconds(60);
 
   private final List<String> words;
   private ChildProcess process;
 
-  /** Starts one with these words behind {@code pipe}. */
+  /** Starts {@code herald pipe} with these arguments. */
   PipeProcess(List<String> words) throws Exception {
     this.words = words;
     restart();
   }
 
-  /** Starts it anew, after {@link #kill9}. */
+  /** Restarts it after {@link #kill9}. */
   void restart() throws Exception {
     List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC"));
@@ -32,7 +32,7 @@ final class PipeProcess implements AutoCloseable {
     process.kill9();
   }
 
-  /** How large its files may become, in bytes, or {@code unlimited}. */
+  /** Sets its file size limit, in bytes or {@code unlimited}. */
   void limitFiles(String bytes) throws Exception {
     process.limit("fsize", bytes);
   }

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The topic that a pipe moves somewhere. Its messages are {@code {"n":0}}, {@code {"n":1}} and so
- * on, published in portions, so that a test can do something between two of them.
+ * The source topic of a pipe. Its messages are {@code {"n":0}}, {@code {"n":1}} and so on,
+ * published in batches so that a test can inject faults in between.
  */
 final class PipeSource {
   /** How many messages a test moves. */
@@ -25,7 +25,7 @@ final class PipeSource {
   private static final int PORTION = 500;
   private static final Duration LIMIT = Duration.ofMinutes(5);
 
-  /** Between two looks, because the pipe needs the processor. */
+  /** The poll interval, which leaves the CPU to the pipe. */
   private static final Duration PAUSE = Duration.ofMillis(100);
 
   private final HttpProbe http;
@@ -45,12 +45,12 @@ final class PipeSource {
     return topic;
   }
 
-  /** Where unwanted messages go. */
+  /** The dead-letter topic. */
   String deadTopic() {
     return topic + "." + CHANNEL + ".dead";
   }
 
-  /** The words that begin a pipe. */
+  /** The leading arguments of a pipe command. */
   List<String> words() {
     return List.of(
         "from",
@@ -60,7 +60,7 @@ final class PipeSource {
         "--nsqd-tcp-address=" + broker.getHostString() + ":" + broker.getPort());
   }
 
-  /** Publishes as many messages as there are portions in a share of all. */
+  /** Publishes this fraction of all messages. */
   void publish(double share) throws Exception {
     int end = (int) Math.min(MESSAGES, published + share * MESSAGES);
     while (published < end) {
@@ -72,12 +72,12 @@ final class PipeSource {
     }
   }
 
-  /** Publishes something else. */
+  /** Publishes an arbitrary body. */
   void publish(byte[] body) throws Exception {
     assertThat(http.post("/pub?topic=" + topic, body).status()).isEqualTo(200);
   }
 
-  /** Waits until the pipe has moved a part of what is there. */
+  /** Waits until the pipe has moved some of the backlog. */
   void awaitProgress() throws Exception {
     int before = waiting();
     Await.until("the pipe moves something", LIMIT, this::waiting, now -> now < before || now == 0);
@@ -102,7 +102,7 @@ final class PipeSource {
   }
 
   /**
-   * Fails unless exactly the published messages have arrived; says how many came more than once.
+   * Fails unless exactly the published messages have arrived; prints the number of duplicates.
    *
    * @param received in any order
    */
@@ -122,7 +122,7 @@ final class PipeSource {
     assertThat(bodies).isEqualTo(expected);
   }
 
-  /** How many messages were given up. */
+  /** The number of dead-lettered messages. */
   int dead() throws Exception {
     return http.topicStats(deadTopic()).path("message_count").asInt();
   }

@@ -11,13 +11,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An Elasticsearch that dies, hangs and refuses has each message exactly once in the end. */
+/** Elasticsearch ends up with each message exactly once despite crashes, hangs and rejections. */
 @Tag("long")
 class PipeToElasticsearchTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
-  void everyMessageIsThereOnceWhateverDies() throws Exception {
+  void everyMessageIsIndexedOnceDespiteCrashes() throws Exception {
     PipeSource source = new PipeSource(BROKER);
     String index = source.topic() + "-all";
     List<String> words = new ArrayList<>(source.words());
@@ -37,10 +37,10 @@ class PipeToElasticsearchTest {
         source.publish("no JSON".getBytes(UTF_8));
         search.restart();
         source.awaitProgress();
-        search.hold();
+        search.pause();
         source.publish(0.1);
         Await.pass(Duration.ofSeconds(2));
-        search.goOn();
+        search.resume();
         block(search, index, true);
         source.publish(0.1);
         Await.pass(Duration.ofSeconds(1));
@@ -56,7 +56,7 @@ class PipeToElasticsearchTest {
     assertThat(source.dead()).isEqualTo(2);
   }
 
-  /** As Elasticsearch does by itself when its disk is full. */
+  /** Blocks writes, as Elasticsearch does when its disk is full. */
   private static void block(ElasticsearchProcess search, String index, boolean isOn)
       throws Exception {
     String settings = "{\"index.blocks.write\":" + isOn + "}";

@@ -15,12 +15,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Files have each message on a line of its own, though the pipe is killed and the disk is full. */
+/** Each message is written as a complete line, even if the pipe is killed or the disk is full. */
 @Tag("long")
 class PipeToFileTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
-  /** Small enough to be reached when half of the messages are there. */
+  /** Small enough to be reached after half of the messages. */
   private static final int LARGEST_FILE = PipeSource.MESSAGES * 5;
 
   private static final int KILLS = 4;

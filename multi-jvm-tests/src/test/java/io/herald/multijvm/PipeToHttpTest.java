@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An HTTP server that dies, is slow and refuses has accepted each message in the end. */
+/** An HTTP server eventually accepts each message despite crashes, delays and rejections. */
 @Tag("long")
 class PipeToHttpTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -54,7 +54,7 @@ class PipeToHttpTest {
   }
 
   @Test
-  void everyMessageIsAcceptedWhateverDies() throws Exception {
+  void everyMessageIsAcceptedDespiteCrashes() throws Exception {
     PipeSource source = new PipeSource(BROKER);
     List<String> words = new ArrayList<>(source.words());
     words.addAll(List.of("to", "http", "--http-client-request-timeout=5s"));

@@ -14,16 +14,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Nothing is lost on the way to a Kafka that dies, hangs and refuses. */
+/** No message is lost when Kafka crashes, hangs or rejects writes. */
 @Tag("long")
 class PipeToKafkaTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
-  /** With its headers it is larger than Kafka allows, but not larger than NSQ does. */
+  /** With its headers, this exceeds Kafka's size limit but not NSQ's. */
   private static final int TOO_LARGE = (1 << 20) - 10;
 
   @Test
-  void everyMessageIsThereWhateverDies() throws Exception {
+  void everyMessageReachesKafkaDespiteCrashes() throws Exception {
     PipeSource source = new PipeSource(BROKER);
     List<String> words = new ArrayList<>(source.words());
     try (KafkaProcess kafka = KafkaProcess.start()) {
@@ -40,10 +40,10 @@ class PipeToKafkaTest {
         source.publish(new byte[TOO_LARGE]);
         kafka.restart();
         source.awaitProgress();
-        kafka.hold();
+        kafka.pause();
         source.publish(0.2);
         Await.pass(Duration.ofSeconds(2));
-        kafka.goOn();
+        kafka.resume();
         source.publish(1);
         source.awaitEmpty(pipe);
         assertThat(pipe.stop()).isZero();

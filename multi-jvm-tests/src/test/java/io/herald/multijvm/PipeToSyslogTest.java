@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A syslog server that dies with unread messages and does not read for a while has all of them. */
+/** A syslog server receives every message, even if it stalls or crashes with unread data. */
 @Tag("long")
 class PipeToSyslogTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -76,7 +76,7 @@ class PipeToSyslogTest {
     }
   }
 
-  /** Before each message is its length; -1 at the end. */
+  /** Reads a message's length prefix; -1 at end of stream. */
   private static int length(InputStream in) throws IOException {
     int length = 0;
     for (int c = in.read(); c != ' '; c = in.read()) {
@@ -88,10 +88,10 @@ class PipeToSyslogTest {
     return length;
   }
 
-  /** As a killed process: connections are reset, and what was not read is lost. */
+  /** Simulates a killed process: connections are reset and unread data is lost. */
   private void die(ServerSocket server) throws Exception {
     server.close();
-    acceptor.join(); // the port is taken until it has noticed
+    acceptor.join(); // the port stays bound until the acceptor exits
     for (Socket client = clients.poll(); client != null; client = clients.poll()) {
       try {
         client.setSoLinger(true, 0);
@@ -103,7 +103,7 @@ class PipeToSyslogTest {
   }
 
   @Test
-  void everyMessageArrivesWhateverDies() throws Exception {
+  void everyMessageArrivesDespiteCrashes() throws Exception {
     PipeSource source = new PipeSource(BROKER);
     List<String> words = new ArrayList<>(source.words());
     words.addAll(List.of("to", "syslog"));
@@ -119,7 +119,7 @@ class PipeToSyslogTest {
       isHeld = true;
       source.publish(0.2);
       Await.pass(Duration.ofSeconds(2));
-      die(server); // while much is unread
+      die(server); // with a lot of unread data
       isHeld = false;
       Await.pass(Duration.ofSeconds(1));
       server = listen();

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Archives of a pipe that is killed while it writes are whole and have everything. */
+/** Archives are intact and complete even if the pipe is killed while writing. */
 @Tag("long")
 class PipeToTarTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();

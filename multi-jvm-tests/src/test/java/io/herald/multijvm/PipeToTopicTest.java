@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A copy in another broker is complete whatever dies, and with {@code --once} has no repeats. */
+/**
+ * A copy to another broker is complete despite crashes, and has no duplicates with {@code
+ * --idempotent}.
+ */
 @Tag("long")
 class PipeToTopicTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -25,7 +28,7 @@ class PipeToTopicTest {
   private static final int LARGEST = 1_000;
 
   @Test
-  void everyMessageIsCopiedOnceWhateverDies() throws Exception {
+  void everyMessageIsCopiedOnceDespiteCrashes() throws Exception {
     PipeSource source = new PipeSource(BROKER);
     Path data = WorkDirectory.create();
     String address = FreePort.address();
@@ -35,7 +38,7 @@ class PipeToTopicTest {
             .with("--tcp-address", address)
             .with("--max-msg-size", Integer.toString(LARGEST));
     List<String> words = new ArrayList<>(source.words());
-    words.addAll(List.of("to", "topic", COPY, "--once", "--nsqd-tcp-address=" + address));
+    words.addAll(List.of("to", "topic", COPY, "--idempotent", "--nsqd-tcp-address=" + address));
     BrokerProcess copy = BrokerProcess.start(options);
     try (PipeProcess pipe = new PipeProcess(words)) {
       source.publish(0.2);

@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Nodes that share a store and have partitions with very different load: those with much to do part
- * and go to a node that joins, and nothing that was acknowledged meanwhile is lost.
+ * Tests load-based placement on nodes that share a store. Hot partitions are spread out and move to
+ * a joining node, without losing acknowledged messages.
  */
 @Tag("long")
 @HeraldOnly("does not move topics")
@@ -77,7 +77,7 @@ class PlacementByLoadTest {
   }
 
   @Test
-  void hotPartitionsPartAndGoToANodeThatJoins() throws Exception {
+  void hotPartitionsAreSpreadOutAndMoveToAJoiningNode() throws Exception {
     http().change("/topic/create?topic=pair&partition_num=2");
     Await.until(
         "its partitions are on both nodes",
@@ -126,7 +126,7 @@ class PlacementByLoadTest {
     }
   }
 
-  /** All of a topic's messages, until every one that was acknowledged is there. */
+  /** Consumes a topic until every acknowledged message has arrived. */
   private Set<Long> received(String topic, PublishLedger ledger) throws Exception {
     try (ClusterConsumer consumer = new ClusterConsumer(nodes.get(0), topic, "channel", 1000)) {
       return consumer.finishUntil(ledger.acknowledged(), message -> LoadMessage.of(message).id());
@@ -171,7 +171,7 @@ class PlacementByLoadTest {
     return new HttpProbe(nodes.get(0).http());
   }
 
-  /** Publishes at a steady pace, whatever is refused while its topic moves, until interrupted. */
+  /** Publishes at a steady rate until interrupted, ignoring rejections while its topic moves. */
   private final class Publisher extends Thread {
     private final String topic;
     private final PublishLedger ledger = new PublishLedger();
@@ -191,7 +191,7 @@ class PlacementByLoadTest {
             LockSupport.parkNanos(BETWEEN_BATCHES.toNanos());
           }
         } catch (IOException refused) {
-          LockSupport.parkNanos(BETWEEN_BATCHES.toNanos()); // it is not acknowledged, and goes on
+          LockSupport.parkNanos(BETWEEN_BATCHES.toNanos()); // not acknowledged; keep publishing
         }
       }
     }

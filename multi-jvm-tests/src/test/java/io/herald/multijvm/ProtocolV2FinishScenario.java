@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** FIN, REQ and TOUCH: who may, when, and what refuses (nsq-facts 1.2, 2). */
+/** Tests when FIN, REQ and TOUCH are allowed, and their errors (nsq-facts 1.2, 2). */
 abstract class ProtocolV2FinishScenario extends ClientScenario {
   private static final String UNKNOWN = "0123456789abcdef";
 
@@ -42,7 +42,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
         "REQ " + UNKNOWN + " soon\n",
         "REQ " + UNKNOWN + " 1.5\n"
       })
-  void malformedOnesAreInvalidAndClose(String line) throws IOException {
+  void malformedCommandsAreInvalidAndCloseTheConnection(String line) throws IOException {
     try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
@@ -60,7 +60,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
     "REQ ZZZZZZZZ-------- 0, E_REQ_FAILED",
     "TOUCH ffffffffffffffff, E_TOUCH_FAILED"
   })
-  void anIdThatIsNotInFlightFailsAndTheConnectionGoesOn(String line, String code)
+  void anIdThatIsNotInFlightFailsAndTheConnectionStaysOpen(String line, String code)
       throws IOException {
     try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
       connection.send(line + "\n");
@@ -103,7 +103,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   }
 
   @Test
-  void aRequeuedMessageComesAgainWithTheNextAttempt() throws Exception {
+  void aRequeuedMessageIsRedeliveredWithTheNextAttempt() throws Exception {
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "again");
@@ -123,7 +123,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   }
 
   @Test
-  void aRequeuedMessageGoesBehindThoseThatWait() throws Exception {
+  void aRequeuedMessageGoesToTheBackOfTheQueue() throws Exception {
     try (NsqConnection connection = subscribed(topic, "{}")) {
       for (String each : List.of("A", "B", "C", "D", "E")) {
         connection.pub(topic, each);
@@ -140,18 +140,18 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   }
 
   @Test
-  void aMessageRequeuedWithDelayWaitsForIt() throws Exception {
+  void aMessageRequeuedWithADelayIsDeferred() throws Exception {
     try (NsqConnection connection = subscribed(topic, "{}")) {
       connection.rdy(1);
       connection.pub(topic, "later");
       ReceivedMessage first = connection.delivery();
-      broker.http().channelStats(topic, "channel"); // a node's first HTTP request takes long
+      broker.http().channelStats(topic, "channel"); // a node's first HTTP request is slow
       long start = System.nanoTime();
       Duration delay = Await.shortTimeout();
       connection.req(first.id(), delay);
       Expect.open(connection);
       JsonNode channel = awaitChannel("channel", "/requeue_count", 1);
-      if (millisSince(start) < delay.toMillis() - 1) { // a busy cluster may answer later
+      if (millisSince(start) < delay.toMillis() - 1) { // a busy cluster may respond later
         assertThat(channel.path("deferred_count").asInt()).isEqualTo(1);
         assertThat(channel.path("in_flight_count").asInt()).isZero();
       }
@@ -229,7 +229,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
 
   @Test
   @HeraldOnly("leaves them to their timeout")
-  void whatAClosedConsumerHeldGoesToAnotherAtOnce() throws Exception {
+  void aClosedConsumersMessagesAreRedeliveredImmediately() throws Exception {
     try (NsqConnection other = subscribed(topic, "{}")) {
       ReceivedMessage held;
       try (NsqConnection holder = subscribed(topic, "{}")) {
@@ -238,14 +238,14 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
         held = holder.delivery();
         other.rdy(1);
       }
-      ReceivedMessage again = other.delivery(Await.patience(Duration.ofSeconds(2))).orElseThrow();
+      ReceivedMessage again = other.delivery(Await.scaled(Duration.ofSeconds(2))).orElseThrow();
       assertThat(again.id()).isEqualTo(held.id());
       assertThat(again.attempt()).isEqualTo(2);
     }
   }
 
   private static long latest(Duration due) {
-    return due.plus(Await.patience(SLACK)).toMillis();
+    return due.plus(Await.scaled(SLACK)).toMillis();
   }
 
   private static long millisSince(long start) {

@@ -26,7 +26,7 @@ class ProtocolV2FramingTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"  V1", "  v2", "V2  ", " V2 ", "GET ", "\0\0\0\0"})
-  void anyOtherMagicIsAnsweredWithBadProtocolAndClosed(String magic) throws IOException {
+  void anyOtherMagicReturnsBadProtocolAndCloses(String magic) throws IOException {
     try (NsqConnection connection = NsqConnection.openWithoutMagic(BROKER.process().tcp())) {
       connection.send(magic);
 
@@ -73,7 +73,7 @@ class ProtocolV2FramingTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"NOP\n", "NOP\r\n", "NOP surplus parameters\n", "NOP \n", "NOP  x\r\n"})
-  void nopHasNoAnswer(String line) throws IOException {
+  void nopHasNoResponse(String line) throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send(line);
       connection.send(CommandBytes.pub(BROKER.topic(), new byte[] {1}));
@@ -83,7 +83,7 @@ class ProtocolV2FramingTest {
   }
 
   @Test
-  void surplusParametersAreIgnored() throws IOException {
+  void extraParametersAreIgnored() throws IOException {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
       connection.send("SUB " + topic + " channel more of them\n");
@@ -94,7 +94,7 @@ class ProtocolV2FramingTest {
   }
 
   @Test
-  void eachSpaceSeparatesSoThatTwoMakeAnEmptyName() throws IOException {
+  void twoSpacesDelimitAnEmptyName() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send("PUB  " + BROKER.topic() + "\n");
 
@@ -121,7 +121,7 @@ class ProtocolV2FramingTest {
   }
 
   @Test
-  void aLineWithoutEndClosesWithoutAFrame() throws IOException {
+  void anUnterminatedLineClosesWithoutAFrame() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send("x".repeat(LONGEST_LINE));
 
@@ -130,7 +130,7 @@ class ProtocolV2FramingTest {
   }
 
   @Test
-  void pipelinedCommandsAreAnsweredInOrder() throws IOException {
+  void pipelinedCommandsGetResponsesInOrder() throws IOException {
     String first = BROKER.topic();
     String second = BROKER.topic();
     ByteArrayOutputStream script = new ByteArrayOutputStream();
@@ -156,7 +156,7 @@ class ProtocolV2FramingTest {
   }
 
   @Test
-  void aNonFatalErrorTakesNoAnswerFromAPublish() throws IOException {
+  void aNonFatalErrorDoesNotReplaceAPublishResponse() throws IOException {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
       connection.sub(topic, "channel");
@@ -178,7 +178,7 @@ class ProtocolV2FramingTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  void bytesMayBeCutAnywhere(long seed) throws IOException {
+  void inputMayBeSplitAtAnyByte(long seed) throws IOException {
     Random random = new Random(seed);
     String topic = BROKER.topic();
     byte[] script = publishingScript(topic, random);
@@ -203,7 +203,7 @@ class ProtocolV2FramingTest {
     }
   }
 
-  /** 20 PUB, 20 MPUB of two and 20 DPUB without delay: 60 answers, 80 messages. */
+  /** 20 PUB, 20 MPUB of two and 20 DPUB without delay: 60 responses, 80 messages. */
   private static byte[] publishingScript(String topic, Random random) throws IOException {
     ByteArrayOutputStream script = new ByteArrayOutputStream();
     for (int i = 0; i < 20; i++) {

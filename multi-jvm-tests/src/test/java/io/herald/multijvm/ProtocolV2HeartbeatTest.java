@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Heartbeats, and the end of those who do not answer them (nsq-facts 1.4). */
+/** Tests heartbeats and the disconnection of clients that ignore them (nsq-facts 1.4). */
 @Order(2)
 class ProtocolV2HeartbeatTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -42,7 +42,7 @@ class ProtocolV2HeartbeatTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void whoIsSilentForTwoIntervalsIsClosedWithoutAFrame(boolean subscribed) throws IOException {
+  void aClientSilentForTwoIntervalsIsClosedWithoutAFrame(boolean subscribed) throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       long start = System.nanoTime();
       connection.identify(withHeartbeats);
@@ -62,7 +62,7 @@ class ProtocolV2HeartbeatTest {
   }
 
   @Test
-  void anyCommandAnswersAHeartbeat() throws IOException {
+  void anyCommandCountsAsAHeartbeatReply() throws IOException {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
       connection.identify(withHeartbeats);
@@ -75,7 +75,7 @@ class ProtocolV2HeartbeatTest {
   }
 
   @Test
-  void withoutHeartbeatsThereAreNoneAndSubIsInvalid() throws IOException {
+  void disablingHeartbeatsStopsThemAndMakesSubInvalid() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.identify("{\"heartbeat_interval\":-1}");
       assertThat(connection.poll(Duration.ofMillis(1500))).isEmpty();

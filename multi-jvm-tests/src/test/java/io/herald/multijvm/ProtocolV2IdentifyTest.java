@@ -19,21 +19,21 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** IDENTIFY: its fields, their ranges and its answer (NSQ protocol, IDENTIFY; nsq-facts 1.3). */
+/** IDENTIFY: its fields, their ranges and its response (NSQ protocol, IDENTIFY; nsq-facts 1.3). */
 class ProtocolV2IdentifyTest {
   private static final ObjectMapper MAPPER = new ObjectMapper();
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   @Test
-  void withoutFeatureNegotiationTheAnswerIsOk() throws IOException {
+  void withoutFeatureNegotiationTheResponseIsOk() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       assertThat(connection.identify("{\"client_id\":\"a\",\"hostname\":\"b\"}")).isEqualTo("OK");
     }
   }
 
   @Test
-  void withFeatureNegotiationTheAnswerHasEveryKeyAndTheDefaults() throws IOException {
+  void withFeatureNegotiationTheResponseHasEveryKeyAndTheDefaults() throws IOException {
     JsonNode answer = negotiated("{\"feature_negotiation\":true}");
 
     List<String> keys = new ArrayList<>();
@@ -72,7 +72,7 @@ class ProtocolV2IdentifyTest {
   }
 
   @Test
-  void theAnswerRepeatsWhatWasGranted() throws IOException {
+  void theResponseEchoesTheNegotiatedValues() throws IOException {
     JsonNode answer =
         negotiated(
             "{\"feature_negotiation\":true,\"msg_timeout\":5000,\"sample_rate\":42,"
@@ -96,7 +96,7 @@ class ProtocolV2IdentifyTest {
   }
 
   @Test
-  void compressionIsGrantedAndTlsNotWithoutACertificate() throws IOException {
+  void compressionIsGrantedButTlsRequiresACertificate() throws IOException {
     JsonNode answer =
         negotiated(
             "{\"feature_negotiation\":true,\"tls_v1\":true,\"deflate\":true,\"deflate_level\":3}");
@@ -112,7 +112,7 @@ class ProtocolV2IdentifyTest {
 
   @Test
   @HeraldOnly("puts a second layer around the first")
-  void aSecondUpgradeIsRefusedWithoutAReplyThatGrantsIt() throws IOException {
+  void aSecondUpgradeIsRejectedWithoutAReplyThatGrantsIt() throws IOException {
     String json = "{\"feature_negotiation\":true,\"snappy\":true}";
     try (NsqConnection connection = BROKER.connect()) {
       connection.identify(json);
@@ -123,12 +123,12 @@ class ProtocolV2IdentifyTest {
   }
 
   /**
-   * A client that reads by the packet adds compression when it has the answer to IDENTIFY, and
-   * takes all that came with it for plain text. On a busy machine it may be late now and then.
+   * A client that reads packet by packet enables compression after the IDENTIFY response, and
+   * treats the rest of that packet as plaintext. On a busy machine, it may occasionally read late.
    */
   @ParameterizedTest
   @ValueSource(strings = {"snappy", "deflate"})
-  void theOkOfACompressedConnectionHasAPacketOfItsOwn(String compression) throws IOException {
+  void theOkOfACompressedConnectionIsASeparatePacket(String compression) throws IOException {
     byte[] identify =
         CommandBytes.identify("{\"feature_negotiation\":true,\"" + compression + "\":true}");
     InetSocketAddress address = BROKER.process().tcp();
@@ -150,7 +150,7 @@ class ProtocolV2IdentifyTest {
   }
 
   @Test
-  void bothCompressionsAtOnceAreRefused() throws IOException {
+  void requestingBothCompressionsIsRejected() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send(
           CommandBytes.identify("{\"feature_negotiation\":true,\"snappy\":true,\"deflate\":true}"));
@@ -230,7 +230,7 @@ class ProtocolV2IdentifyTest {
         "{\"feature_negotiation\":1}",
         "{\"sample_rate\":99999999999}"
       })
-  void whatIsNotAnObjectOfTheRightTypesIsABadBody(String json) throws IOException {
+  void aNonObjectOrAWrongTypeIsABadBody(String json) throws IOException {
     refuses(CommandBytes.identify(json));
   }
 
@@ -250,7 +250,7 @@ class ProtocolV2IdentifyTest {
   }
 
   @Test
-  void whatWasIdentifiedIsShownInStats() throws Exception {
+  void identifyFieldsAreShownInStats() throws Exception {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
       connection.identify(

@@ -33,7 +33,7 @@ class ProtocolV2LimitsTest {
               .with("--max-heartbeat-interval", "5s"));
 
   @Test
-  void identifyTellsTheLimits() throws IOException {
+  void identifyReportsTheLimits() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       var answer = MAPPER.readTree(connection.identify("{\"feature_negotiation\":true}"));
       assertThat(answer.get("max_rdy_count").asInt()).isEqualTo(10);
@@ -51,7 +51,7 @@ class ProtocolV2LimitsTest {
 
   @Test
   @HeraldOnly("resets the connection, and the error is often lost")
-  void aClientThatIsStillSendingLearnsWhyItWasRefused() throws IOException {
+  void aClientThatIsStillSendingReceivesTheError() throws IOException {
     String topic = BROKER.topic();
     for (int i = 0; i < 10; i++) {
       try (NsqConnection connection = BROKER.connect()) {
@@ -75,7 +75,7 @@ class ProtocolV2LimitsTest {
   }
 
   @Test
-  void aFreedPlaceMayBeTaken() throws Exception {
+  void aFreedConsumerSlotCanBeReused() throws Exception {
     String topic = BROKER.topic();
     try (NsqConnection first = BROKER.connect()) {
       first.sub(topic, "channel");
@@ -94,7 +94,7 @@ class ProtocolV2LimitsTest {
   }
 
   @Test
-  void theReadyCountHasItsMaximum() throws IOException {
+  void theReadyCountIsLimited() throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.sub(BROKER.topic(), "channel");
       connection.rdy(10);
@@ -105,7 +105,7 @@ class ProtocolV2LimitsTest {
   }
 
   @Test
-  void messageAndBatchSizesHaveTheirMaximum() throws IOException {
+  void messageAndBatchSizesAreLimited() throws IOException {
     String topic = BROKER.topic();
     List<byte[]> largestBatch = Collections.nCopies(9, new byte[100]);
     try (NsqConnection connection = BROKER.connect()) {
@@ -138,7 +138,7 @@ class ProtocolV2LimitsTest {
       long start = System.nanoTime();
       connection.req(connection.delivery().id(), Duration.ofHours(1));
       assertThat(connection.delivery().attempt()).isEqualTo(2);
-      assertThat(System.nanoTime() - start).isGreaterThan(999_000_000L); // by whole milliseconds
+      assertThat(System.nanoTime() - start).isGreaterThan(999_000_000L); // millisecond resolution
     }
   }
 

@@ -67,7 +67,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
 
   @ParameterizedTest
   @MethodSource("invalidNames")
-  void anInvalidTopicNameIsRefusedBeforeTheBodyIsRead(String name) throws IOException {
+  void anInvalidTopicNameIsRejectedBeforeTheBodyIsRead(String name) throws IOException {
     refuses(CommandBytes.line("PUB " + name), "E_BAD_TOPIC");
     refuses(CommandBytes.line("MPUB " + name), "E_BAD_TOPIC");
     refuses(CommandBytes.line("DPUB " + name + " x"), "E_BAD_TOPIC");
@@ -190,7 +190,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"-1", "x", "1.5", "1e3", "+1", "0x1"})
-  void aDelayThatIsNotDigitsIsInvalid(String delay) throws IOException {
+  void aNonNumericDelayIsInvalid(String delay) throws IOException {
     refuses(CommandBytes.line("DPUB " + broker.topic() + " " + delay), "E_INVALID");
   }
 

@@ -39,7 +39,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
         "SUB\n",
         "SUB topic\n"
       })
-  void beforeSubTheseAreInvalid(String line) throws IOException {
+  void commandsThatRequireSubAreInvalidBeforeIt(String line) throws IOException {
     try (NsqConnection connection = broker.connect()) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
@@ -48,7 +48,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"IDENTIFY\n", "SUB topic channel\n", "SUB\n", "AUTH\n"})
-  void afterSubTheseAreInvalid(String line) throws IOException {
+  void setupCommandsAreInvalidAfterSub(String line) throws IOException {
     try (NsqConnection connection = subscribed(broker.topic())) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
@@ -57,7 +57,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"CLS\n", "SUB topic channel\n", "IDENTIFY\n"})
-  void afterClsTheseAreInvalid(String line) throws IOException {
+  void someCommandsAreInvalidAfterCls(String line) throws IOException {
     try (NsqConnection connection = subscribed(broker.topic())) {
       connection.cls();
       connection.send(line);
@@ -67,7 +67,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"AUTH surplus\n", "AUTH\n\0\0\0\0", "AUTH\n\0\0\0\6secret"})
-  void authIsRefusedInNsqdsOrder(String command) throws IOException {
+  void authErrorsAreCheckedInTheSameOrderAsNsqd(String command) throws IOException {
     String code =
         command.contains("surplus")
             ? "E_INVALID"
@@ -86,7 +86,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
     "topic, '', E_BAD_CHANNEL",
     "topic, channel#temporary, E_BAD_CHANNEL"
   })
-  void badNamesAreRefusedTopicFirst(String topic, String channel, String code) throws IOException {
+  void badNamesAreRejectedTopicFirst(String topic, String channel, String code) throws IOException {
     try (NsqConnection connection = broker.connect()) {
       connection.send(CommandBytes.sub(topic, channel));
       Expect.fatal(connection, code);
@@ -100,18 +100,18 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
       assertThat(channel.path("client_count").asInt()).isEqualTo(1);
       assertThat(channel.at("/clients/0/state").asInt()).isEqualTo(3);
       connection.cls();
-      boolean isAtOwner = broker.process().equals(broker.owner()); // others are not told of CLS
+      boolean isAtOwner = broker.process().equals(broker.owner()); // other nodes do not see CLS
       assertThat(broker.http().channelStats(topic, "channel").at("/clients/0/state").asInt())
           .isEqualTo(isAtOwner ? 4 : 3);
     }
   }
 
   /**
-   * The last consumer's leaving deletes the topic, which the next one makes anew. The nonsense ends
-   * connections while their SUB is still under way.
+   * The topic is deleted when its last consumer leaves, and re-created by the next. The invalid
+   * command closes connections while their SUB is still in progress.
    */
   @Test
-  void consumersOfAnEphemeralTopicMayComeWhileItIsDeleted() throws Exception {
+  void consumersMayJoinAnEphemeralTopicWhileItIsBeingDeleted() throws Exception {
     topic = broker.ephemeralTopic();
     int times = broker.nodes().size() == 1 ? 300 : 15; // a cluster takes a second to re-create it
     ExecutorService threads = Executors.newFixedThreadPool(COMING_AND_GOING);
@@ -132,7 +132,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
                         connection.read();
                       }
                     } catch (EOFException | SocketException end) {
-                      // It has answered and closed.
+                      // The broker has responded and closed the connection.
                     }
                   }
                   return null;
@@ -158,7 +158,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"RDY 0\n", "RDY 2500\n", "RDY 007\n", "RDY\n", "RDY 1 surplus\n"})
-  void aReadyCountInRangeHasNoAnswer(String line) throws IOException {
+  void aReadyCountInRangeHasNoResponse(String line) throws IOException {
     try (NsqConnection connection = subscribed(broker.topic())) {
       connection.send(line);
       Expect.open(connection);
@@ -176,7 +176,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   }
 
   @Test
-  void theReadyCountIsACeilingOnWhatIsHeld() throws IOException {
+  void theReadyCountLimitsMessagesInFlight() throws IOException {
     try (NsqConnection connection = subscribed(topic)) {
       connection.mpub(topic, List.of(new byte[] {1}, new byte[] {2}, new byte[] {3}));
       connection.rdy(2);
@@ -236,7 +236,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
 
   @Test
   @HeraldOnly("keeps it in the buffer until the output timeout that the client asked for")
-  void aLongOutputTimeoutDoesNotDelayALonelyMessage() throws IOException {
+  void aLongOutputTimeoutDoesNotDelayASingleMessage() throws IOException {
     try (NsqConnection connection = broker.connect()) {
       connection.identify("{\"output_buffer_size\":65536,\"output_buffer_timeout\":30000}");
       connection.sub(topic, "channel");
@@ -247,7 +247,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   }
 
   @Test
-  void afterClsWhatIsHeldMayBeFinishedAndNothingNewComes() throws Exception {
+  void afterClsInFlightMessagesMayBeFinishedAndNoMoreArrive() throws Exception {
     try (NsqConnection connection = subscribed(topic)) {
       connection.rdy(3);
       connection.mpub(topic, List.of(new byte[] {1}, new byte[] {2}, new byte[] {3}));

@@ -3,7 +3,7 @@ package io.herald.multijvm;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** What was published to one topic: tried, and acknowledged. Every message has an id of its own. */
+/** Records the attempted and acknowledged publishes to one topic. Every message has a unique ID. */
 final class PublishLedger {
   private final Set<Long> attempted = ConcurrentHashMap.newKeySet();
   private final Set<Long> acknowledged = ConcurrentHashMap.newKeySet();
@@ -18,7 +18,7 @@ final class PublishLedger {
     acknowledged.add(id);
   }
 
-  /** After a refusal: the broker must never deliver it. */
+  /** After a rejection: the broker must never deliver it. */
   void refused(long id) {
     attempted.remove(id);
   }

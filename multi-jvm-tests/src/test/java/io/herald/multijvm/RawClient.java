@@ -13,8 +13,8 @@ import java.net.SocketTimeoutException;
 import java.time.Duration;
 
 /**
- * A socket that may be cut off at any time: what it cannot send is lost, as it would be for a
- * client that did not look.
+ * A socket that may be disconnected at any time. It silently drops data that it cannot send, like a
+ * client that ignores errors.
  */
 public final class RawClient implements Closeable {
   private static final byte[] MAGIC = CommandBytes.MAGIC.getBytes(US_ASCII);
@@ -47,7 +47,7 @@ public final class RawClient implements Closeable {
     return joined.toByteArray();
   }
 
-  /** Sends all these bytes in one write; false if the other side has gone. */
+  /** Sends all these bytes in one write; false if the peer has disconnected. */
   public boolean send(byte[]... parts) {
     try {
       socket.getOutputStream().write(join(parts));
@@ -57,33 +57,36 @@ public final class RawClient implements Closeable {
     }
   }
 
-  /** Says that nothing more will be sent. */
+  /** Half-closes the connection. */
   public void endOutput() {
     try {
       socket.shutdownOutput();
     } catch (IOException e) {
-      // It has gone already.
+      // The peer has already disconnected.
     }
   }
 
-  /** Ends with RST. */
+  /** Closes the connection with RST. */
   public void reset() throws IOException {
     socket.setSoLinger(true, 0);
     socket.close();
   }
 
-  /** Waits for one byte at least, and for the end if there is none. */
+  /** Waits for at least one byte or the end of the stream. */
   public void awaitSomething() throws IOException {
     socket.setSoTimeout(Await.limitMillis());
     int unused = socket.getInputStream().read(new byte[4096]);
   }
 
-  /** Reads to the end of the connection and returns what came; fails if it does not end. */
+  /** Reads until the connection closes and returns the data; fails if it stays open. */
   public byte[] drain() throws IOException {
     return drain(Duration.ofMillis(Await.limitMillis()));
   }
 
-  /** As above. Heartbeats would let it read for ever, so the limit is for all of it. */
+  /**
+   * Like {@link #drain()}. The limit covers the whole read, because heartbeats would keep it going
+   * forever.
+   */
   public byte[] drain(Duration limit) throws IOException {
     ByteArrayOutputStream received = new ByteArrayOutputStream();
     byte[] buffer = new byte[16 * 1024];

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * A channel of a node in its own process is moved through history, and new ones begin in it. Each
- * test has a topic of its own.
+ * Tests moving a channel through a topic's retained messages and starting new channels within them,
+ * on a node in a separate process. Each test uses a separate topic.
  */
 @HeraldOnly("cannot read again")
 @Timeout(900)
@@ -77,13 +77,13 @@ class ReplayTest {
   }
 
   private JsonNode done(String path) throws Exception {
-    HttpProbe.Answer answer = http.post(path);
+    HttpProbe.Response answer = http.post(path);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     return answer.response().body().length == 0 ? null : answer.json();
   }
 
   private void expectRefusal(String path, int status, String message) throws Exception {
-    HttpProbe.Answer answer = http.post(path);
+    HttpProbe.Response answer = http.post(path);
     assertThat(answer.text()).contains(message);
     assertThat(answer.status()).isEqualTo(status);
   }
@@ -99,7 +99,7 @@ class ReplayTest {
     return bodies;
   }
 
-  /** By /mpub, so that the batches go to the partitions in turn. */
+  /** Uses /mpub, so that batches are distributed round-robin across the partitions. */
   private void publish(String topic, List<byte[]> bodies) throws Exception {
     for (int from = 0; from < bodies.size(); from += BATCH) {
       List<byte[]> batch = bodies.subList(from, Math.min(bodies.size(), from + BATCH));
@@ -143,7 +143,7 @@ class ReplayTest {
     return shown(deliveries.stream().map(ReceivedMessage::body).toList());
   }
 
-  /** FINs are on their way for a while. */
+  /** FINs are processed asynchronously. */
   private void awaitFinished(String channel, String to, int replayed) throws Exception {
     String dryRun =
         "/channel/seek?dry_run=true&topic=" + topic + "&channel=" + channel + "&to=" + to;
@@ -159,8 +159,7 @@ class ReplayTest {
   }
 
   @Test
-  void movedToTheBeginningTheSameBytesComeInTheSameOrderTwiceWhileAnotherChannelGoesOn()
-      throws Exception {
+  void rewindingTwiceReplaysTheSameBytesInOrderWithoutAffectingAnotherChannel() throws Exception {
     List<byte[]> bodies = bodies(20_000);
     List<String> published = shown(bodies);
     done("/topic/create?topic=" + topic + "&partition_num=1");
@@ -180,7 +179,7 @@ class ReplayTest {
         assertThat(shownBodies(consume(again, 20_000))).as("seed %d", seed).isEqualTo(published);
       }
       assertThat(shownBodies(other.get(LIMIT.toSeconds(), TimeUnit.SECONDS))).isEqualTo(published);
-      again.cls(); // what is delivered before the kill comes with another attempt
+      again.cls(); // deliveries before the kill get a higher attempt count
       done("/channel/seek?topic=" + topic + "&channel=again&to=beginning");
     }
     node.kill9();
@@ -191,7 +190,7 @@ class ReplayTest {
   }
 
   @Test
-  void twoPartitionsGoToATimeAMessageOrTheEndTogether() throws Exception {
+  void twoPartitionsSeekTogetherToATimeAMessageOrTheEnd() throws Exception {
     done("/topic/create?topic=" + topic + "&partition_num=2");
     done("/channel/create?topic=" + topic + "&channel=c");
     List<byte[]> bodies = bodies(4_000);
@@ -244,7 +243,7 @@ class ReplayTest {
   }
 
   @Test
-  void whatIsNotInHistoryIsRefusedAndNothingMoves() throws Exception {
+  void aPositionOutsideTheLogIsRejectedAndNothingMoves() throws Exception {
     String seek = "/channel/seek?topic=" + topic + "&channel=c&to=";
     expectRefusal(seek + "beginning", 404, "TOPIC_NOT_FOUND");
     done("/topic/create?topic=" + topic + "&partition_num=2");
@@ -252,26 +251,28 @@ class ReplayTest {
     expectRefusal(seek + "beginning&dry_run=true", 404, "CHANNEL_NOT_FOUND");
     done("/channel/create?topic=" + topic + "&channel=c");
     publish(topic, bodies(400));
-    expectRefusal(seek + "timestamp:1000", 400, "is before history, which starts at partition 0");
+    expectRefusal(
+        seek + "timestamp:1000", 400, "is before the retained range, which starts at partition 0");
     expectRefusal(seek + "offset:1", 400, "partition 1: offset ");
     expectRefusal(seek + "offset:281474976710655", 400, "is beyond the end of partition 0");
-    expectRefusal(seek + "beginning&partition=2", 404, "the topic has 0 to 1");
-    expectRefusal(seek + "id:0007000000000001", 404, "the topic has 0 to 1");
+    expectRefusal(seek + "beginning&partition=2", 404, "the topic has partitions 0 to 1");
+    expectRefusal(seek + "id:0007000000000001", 404, "the topic has partitions 0 to 1");
     expectRefusal(
         "/channel/create?topic=" + topic + "&channel=d&from=timestamp:1000",
         400,
-        "is before history");
+        "is before the retained range");
     assertThat(http.get("/stats?format=json&topic=" + topic).text()).doesNotContain("\"d\"");
     try (NsqConnection c = subscribed(topic, "c")) {
       consume(c, 400);
     }
     done("/topic/create?topic=passing%23ephemeral");
     expectRefusal(
-        "/channel/seek?topic=passing%23ephemeral&channel=c&to=end", 400, "have no history");
+        "/channel/seek?topic=passing%23ephemeral&channel=c&to=end",
+        400, "have no retained messages");
   }
 
   @Test
-  void youzansBodiesMoveTheChannelToo() throws Exception {
+  void youzanRequestBodiesAlsoMoveTheChannel() throws Exception {
     done("/topic/create?topic=" + topic + "&partition_num=1");
     done("/channel/create?topic=" + topic + "&channel=c");
     List<byte[]> bodies = bodies(300);

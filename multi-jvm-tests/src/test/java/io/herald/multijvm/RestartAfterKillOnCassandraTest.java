@@ -3,7 +3,7 @@ package io.herald.multijvm;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A node that keeps everything in Cassandra and was killed. */
+/** A node with the Cassandra store that was killed. */
 @Tag("long")
 @HeraldOnly("has no such store")
 class RestartAfterKillOnCassandraTest extends RestartScenario {

@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * What a node still knows when it is started again on its data directory. One node is filled and
- * ended once; the tests then look at its successor.
+ * Tests the state that survives a restart on the same data directory. One node is filled and
+ * stopped once, and the tests then inspect its successor.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class RestartScenario {
@@ -28,7 +28,7 @@ abstract class RestartScenario {
   private long deferredAt;
   private ReceivedMessage keptBefore;
 
-  /** Ends the first node. */
+  /** Stops the first node. */
   abstract void end(BrokerProcess first) throws Exception;
 
   /** How both nodes are started. */
@@ -97,7 +97,7 @@ abstract class RestartScenario {
   }
 
   @Test
-  void unfinishedMessagesComeAgainWithTheirIdTimeAndNextAttempt() throws Exception {
+  void unfinishedMessagesAreRedeliveredWithTheirIdTimeAndNextAttempt() throws Exception {
     try (NsqConnection connection = subscribed(broker, "kept", "channel")) {
       connection.rdy(10);
       ReceivedMessage one = connection.delivery();
@@ -129,7 +129,7 @@ abstract class RestartScenario {
   }
 
   @Test
-  void pausesLast() throws Exception {
+  void pausesPersist() throws Exception {
     HttpProbe http = new HttpProbe(broker.http());
     JsonNode topic = http.topicStats("paused-topic");
     assertThat(topic.path("paused").asBoolean()).isTrue();
@@ -151,7 +151,7 @@ abstract class RestartScenario {
 
   @Test
   @HeraldOnly("forgets delays and delivers at once")
-  void deferredMessagesStillWaitForTheirTime() throws Exception {
+  void deferredMessagesStayDeferred() throws Exception {
     try (NsqConnection connection = subscribed(broker, "deferred", "channel")) {
       connection.rdy(10);
       ReceivedMessage one = connection.delivery();

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Retention per topic over Cassandra: rows go. */
+/** Per-topic retention with the Cassandra store: rows are deleted. */
 @Tag("long")
 @HeraldOnly("has no such store")
 class RetentionOnCassandraTest extends RetentionScenario {
@@ -20,7 +20,7 @@ class RetentionOnCassandraTest extends RetentionScenario {
     return node;
   }
 
-  /** How many rows segments have, messages and all. */
+  /** The number of segment rows, including messages. */
   @Override
   long size(Path dataPath) {
     try (CqlSession session = CASSANDRA.process().session()) {

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * What a topic keeps, refuses and drops on a node in its own process, on whatever store. Each test
- * has a topic of its own.
+ * Tests which messages a topic retains, rejects and drops, on a node in a separate process with any
+ * store. Each test uses a separate topic.
  */
 @Timeout(900)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -40,7 +40,7 @@ abstract class RetentionScenario {
   /** How nodes with this store are started. */
   abstract LaunchOptions store() throws Exception;
 
-  /** How much the store has of the messages, in whatever it counts. */
+  /** The size of the stored messages, in a store-specific unit. */
   abstract long size(Path dataPath) throws Exception;
 
   @BeforeAll
@@ -71,12 +71,12 @@ abstract class RetentionScenario {
   }
 
   private void done(String path) throws Exception {
-    HttpProbe.Answer answer = http.post(path);
+    HttpProbe.Response answer = http.post(path);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
   }
 
   private JsonNode describe() throws Exception {
-    HttpProbe.Answer answer = http.get("/topic/describe?topic=" + topic);
+    HttpProbe.Response answer = http.get("/topic/describe?topic=" + topic);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     return answer.json();
   }
@@ -111,13 +111,13 @@ abstract class RetentionScenario {
   }
 
   private static <T> void await(
-      String what, Await.Look<T, Exception> look, Predicate<? super T> isExpected)
+      String what, Await.Probe<T, Exception> look, Predicate<? super T> isExpected)
       throws Exception {
     Await.until(what, LIMIT, look, isExpected);
   }
 
   @Test
-  void spaceIsGivenBackWhenTheAgeIsChangedAndMessagesAreFinished() throws Exception {
+  void spaceIsReclaimedWhenTheAgeIsChangedAndMessagesAreFinished() throws Exception {
     done("/topic/create?topic=" + topic);
     done("/channel/create?topic=" + topic + "&channel=c");
     long others = size(dataPath);
@@ -185,13 +185,13 @@ abstract class RetentionScenario {
     await("space", () -> describe().path("bytes").asLong(), seen -> seen < 3 << 20);
   }
 
-  /** Whether the channel's cursor is stored; the books have to balance. */
+  /** Whether the channel's cursor is stored. The counts must be consistent. */
   private String cursor() throws Exception {
-    JsonNode books = http.get("/verify?topic=" + topic).json();
-    if (books.path("topics").isEmpty()) {
+    JsonNode counts = http.get("/verify?topic=" + topic).json();
+    if (counts.path("topics").isEmpty()) {
       return "being recovered";
     }
-    assertThat(books.path("balanced").asBoolean()).as("%s", books).isTrue();
-    return books.at("/topics/0/partitions/0/channels/0/cursor").asText();
+    assertThat(counts.path("consistent").asBoolean()).as("%s", counts).isTrue();
+    return counts.at("/topics/0/partitions/0/channels/0/cursor").asText();
   }
 }

@@ -11,7 +11,7 @@ class RetentionTest extends RetentionScenario {
     return LaunchOptions.defaults().withHerald("--durability", "process");
   }
 
-  /** Bytes of all files of segments. */
+  /** The total size of all segment files. */
   @Override
   long size(Path dataPath) {
     return LiveFiles.below(dataPath.resolve("journal"))

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
 
-/** A client like any other: publishes now and then, and measures the time to each OK. */
+/** An ordinary client that publishes occasionally and measures the latency of each OK. */
 final class RoundTrips implements Callable<RoundTrips.Times> {
   private static final Duration PAUSE = Duration.ofMillis(2);
   private static final String TOPIC = "normal#ephemeral";
@@ -42,13 +42,13 @@ final class RoundTrips implements Callable<RoundTrips.Times> {
     stopped = true;
   }
 
-  /** Measures until it is told to stop. */
+  /** Measures until stopped. */
   @Override
   public Times call() throws IOException {
     return measure(Integer.MAX_VALUE);
   }
 
-  /** Measures so many, or until it is told to stop. */
+  /** Measures {@code count} round trips, or until stopped. */
   Times measure(int count) throws IOException {
     List<Long> nanos = new ArrayList<>();
     try (NsqConnection connection = NsqConnection.open(address)) {

@@ -23,7 +23,7 @@ class ScaleTest {
   private static final int TOPICS = 100;
   private static final int HEAP_MEBIBYTES = 512;
 
-  /** What a JVM takes beside its heap: code, metaspace, threads, direct buffers. */
+  /** Non-heap JVM memory: code, metaspace, threads and direct buffers. */
   private static final int OUTSIDE_HEAP_MEBIBYTES = 300;
 
   private static final Duration SETTLE = Duration.ofSeconds(4);
@@ -70,7 +70,7 @@ class ScaleTest {
   @Test
   void statsListAllClients() throws Exception {
     HttpProbe http = new HttpProbe(node.http());
-    HttpProbe.Answer answer = http.get("/stats?format=json");
+    HttpProbe.Response answer = http.get("/stats?format=json");
     assertThat(answer.text().split("\"client_id\"", -1)).hasSizeGreaterThan(CONNECTIONS);
   }
 

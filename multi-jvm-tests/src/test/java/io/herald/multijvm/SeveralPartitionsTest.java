@@ -25,9 +25,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A topic of several partitions is one topic for its clients: everything arrives, a connection
- * never holds more than its ready count over all of them, and what one producer's connection wrote
- * to a partition lies there in its order.
+ * A multi-partition topic looks like a single topic to clients. Every message arrives, a
+ * connection's ready count applies across all partitions, and each partition preserves the order of
+ * each producer connection.
  */
 @Timeout(900)
 class SeveralPartitionsTest {
@@ -44,9 +44,9 @@ class SeveralPartitionsTest {
   static final SharedBroker BROKER =
       SharedBroker.with(LaunchOptions.defaults().withHerald("--default-partitions", "4"));
 
-  /** What all consumers have had. */
+  /** The messages received by all consumers. */
   private static final class Account {
-    final Map<Long, Long> offsets = new ConcurrentHashMap<>(); // message number to message id
+    final Map<Long, Long> offsets = new ConcurrentHashMap<>(); // message number to message ID
     final Map<Long, Boolean> finished = new ConcurrentHashMap<>();
     final Queue<String> violations = new ConcurrentLinkedQueue<>();
 
@@ -117,8 +117,8 @@ class SeveralPartitionsTest {
   }
 
   /**
-   * Reads all that comes before it answers anything, so that it holds as much as it may whenever
-   * there is so much; then finishes it in one go, or requeues.
+   * Reads all available messages before acknowledging any, to hold as many as the ready count
+   * allows. Then finishes or requeues them all at once.
    */
   private static void consume(String topic, int ready, Account account) throws IOException {
     try (NsqConnection consumer = BROKER.connect()) {
@@ -160,7 +160,7 @@ class SeveralPartitionsTest {
     return ByteBuffer.wrap(delivery.body()).getLong();
   }
 
-  /** Ids of one partition rise with the numbers that one producer's connection gave. */
+  /** Within a partition, IDs increase with each producer connection's sequence numbers. */
   private static void assertOrder(Account account) {
     for (int producer = 0; producer < PRODUCERS; producer++) {
       Map<String, Long> newest = new HashMap<>();

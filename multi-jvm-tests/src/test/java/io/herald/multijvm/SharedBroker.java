@@ -10,9 +10,9 @@ import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store.CloseableResource;
 
 /**
- * One broker for all test classes that ask for the same options: it starts with the first of them
- * and ends with the run. Tests keep apart by taking topic names from {@link #topic}. The broker's
- * log is printed when a test fails.
+ * A broker shared by all test classes that use the same options. It starts with the first such
+ * class and stops at the end of the run. Tests isolate themselves by taking topic names from {@link
+ * #topic}. The broker's log is printed when a test fails.
  */
 final class SharedBroker implements BeforeAllCallback, AfterTestExecutionCallback {
   private static final AtomicInteger TOPICS = new AtomicInteger();

@@ -13,16 +13,15 @@ import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store.CloseableResource;
 
 /**
- * One Cassandra for all test classes of a run: it starts when the first of them needs it. Tests
- * keep apart by taking keyspaces of their own. Whoever kills it or holds it still has one of his
- * own instead.
+ * A Cassandra shared by all test classes in a run, started on first use. Tests isolate themselves
+ * with separate keyspaces. A test that kills or pauses Cassandra must start a dedicated instance.
  */
 public final class SharedCassandra implements BeforeAllCallback, AfterTestExecutionCallback {
-  /** A keyspace for nodes that do not get as far as to keep anything in it; see {@link #common}. */
+  /** A keyspace for nodes that never get far enough to store anything; see {@link #common}. */
   static final String COMMON = "common";
 
   private static final AtomicInteger KEYSPACES = new AtomicInteger();
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private ExtensionContext.Store ofTheRun;
 
@@ -50,20 +49,20 @@ public final class SharedCassandra implements BeforeAllCallback, AfterTestExecut
     return node(process());
   }
 
-  /** The same in one keyspace for all, because making tables takes seconds. */
+  /** Options for a node in the shared keyspace, because creating tables takes seconds. */
   LaunchOptions common() throws Exception {
     applySchema(process(), COMMON);
     return onKeyspace(process(), COMMON);
   }
 
-  /** The same as {@link #node()} with a Cassandra of the test's own. */
+  /** Like {@link #node()}, but with a dedicated Cassandra. */
   static LaunchOptions node(CassandraProcess cassandra) throws Exception {
     String keyspace = newKeyspace();
     applySchema(cassandra, keyspace);
     return onKeyspace(cassandra, keyspace);
   }
 
-  /** Options of a node with this store, whatever is in the keyspace. */
+  /** Options for a node with this store, regardless of the keyspace's contents. */
   static LaunchOptions onKeyspace(CassandraProcess cassandra, String keyspace) {
     return LaunchOptions.defaults()
         .withHerald("--store", "cassandra")
@@ -76,11 +75,11 @@ public final class SharedCassandra implements BeforeAllCallback, AfterTestExecut
     return "keyspace" + KEYSPACES.incrementAndGet();
   }
 
-  /** Makes Herald's tables there, unless they are there. */
+  /** Creates Herald's tables if they do not exist. */
   public static void applySchema(CassandraProcess cassandra, String keyspace) throws Exception {
     CassandraContact contact =
         new CassandraContact(List.of(cassandra.address()), "datacenter1", keyspace, "", "");
-    try (CassandraConnection connection = CassandraConnection.open(contact, PATIENCE)) {
+    try (CassandraConnection connection = CassandraConnection.open(contact, TIMEOUT)) {
       new CassandraSchema(connection).apply(1);
     }
   }

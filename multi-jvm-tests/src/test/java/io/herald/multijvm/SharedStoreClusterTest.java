@@ -26,8 +26,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Three nodes that keep everything in one Cassandra, with TLS between them: all that crosses, what
- * becomes of a stranger, and what the console of one shows of topics that they share.
+ * Tests three nodes that share one Cassandra and use TLS between them: inter-node traffic, the
+ * rejection of an untrusted peer, and the console's view of shared topics.
  */
 @Tag("long")
 @HeraldOnly("knows no other nsqd")
@@ -60,7 +60,7 @@ class SharedStoreClusterTest {
         CASSANDRA
             .node()
             .withMaxHeapMebibytes(256)
-            .withHerald("--rebalance-interval", "1h") // what moves may be delivered again
+            .withHerald("--rebalance-interval", "1h") // moving a partition may cause redeliveries
             .withHerald("--http-auth", "token")
             .withHerald("--http-auth-file", callers.toString());
     for (int node = 0; node < NODES; node++) {
@@ -94,15 +94,15 @@ class SharedStoreClusterTest {
   // ---- the cluster
 
   @Test
-  void nodesWithCertificatesAreOneClusterAndAStrangerIsKeptOut() throws Exception {
+  void nodesWithCertificatesFormAClusterAndRejectAnUntrustedPeer() throws Exception {
     passMessagesFromEachToTheNext();
 
-    RefusedStart.expect(
+    FailedStart.expect(
         joining(options).withHerald("--cluster-join-timeout", "12s"),
-        "could not join the cluster within 12s: no answer from "
+        "could not join the cluster within 12s: no response from "
             + seed()
             + ". Check that it is running, that it has no --cluster-secret either, and that"
-            + " it is written exactly as in its own --cluster-address");
+            + " the address exactly matches its --cluster-address");
     assertThat(nodes.get(0).logged("Refused a connection to the cluster port")).isNotEmpty();
 
     expectMembers();
@@ -140,7 +140,7 @@ class SharedStoreClusterTest {
     return new HttpProbe(node.lookupHttp(), admin).get("/cluster").json();
   }
 
-  /** Only one of the three has the topic's partition, so most of them cross. */
+  /** Only one of the three nodes owns the partition, so most messages are forwarded. */
   private void passMessagesFromEachToTheNext() throws Exception {
     for (int from = 0; from < NODES; from++) {
       try (NsqConnection producer = NsqConnection.open(nodes.get(from).tcp());
@@ -159,14 +159,14 @@ class SharedStoreClusterTest {
           consumer.fin(delivery.id());
         }
         assertThat(received).containsExactlyElementsOf(sent);
-        Expect.open(consumer); // its FINs have been taken
+        Expect.open(consumer); // its FINs have been processed
       }
     }
   }
 
   // ---- the console
 
-  /** Also to a caller who may see nothing else: each node is asked in his name. */
+  /** Also for a caller with access to nothing else: each node is queried on the caller's behalf. */
   @Test
   void partitionsOnSeveralNodesAreOneTopicInTheConsole() throws Exception {
     HttpProbe http = new HttpProbe(nodes.get(0).http(), admin);

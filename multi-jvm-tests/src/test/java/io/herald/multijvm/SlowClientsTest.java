@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Clients that do not come to the point are cut off, and counted. */
+/** Clients that do not send a command in time are disconnected and counted. */
 @Tag("long")
 class SlowClientsTest {
   private static final Duration SOON = Duration.ofSeconds(5);
@@ -38,7 +38,7 @@ class SlowClientsTest {
   @HeraldOnly("waits for two heartbeats")
   @ValueSource(
       strings = {"", "  V", "  V2", "  V2NO", "  V2IDENTIFY\n\0\0\0", "  V2PUB t\n\0\0\0\4ab"})
-  void whoHasSentNoWholeCommandByTheDeadlineIsCutOff(String start) throws Exception {
+  void aClientWithoutACompleteCommandByTheDeadlineIsDisconnected(String start) throws Exception {
     try (RawClient client = new RawClient(BROKER.process().tcp())) {
       long connected = System.nanoTime();
       client.send(start.getBytes(US_ASCII));
@@ -48,14 +48,14 @@ class SlowClientsTest {
       assertThat(Duration.ofNanos(System.nanoTime() - connected))
           .isBetween(
               FIRST_COMMAND_TIMEOUT.minusMillis(200),
-              FIRST_COMMAND_TIMEOUT.plus(Await.patience(SOON)));
+              FIRST_COMMAND_TIMEOUT.plus(Await.scaled(SOON)));
     }
     assertThat(timeouts() - timeoutsBefore).isEqualTo(1);
   }
 
   @Test
   @HeraldOnly("waits for ever")
-  void aByteNowAndThenDoesNotPutOffTheDeadline() throws Exception {
+  void tricklingBytesDoesNotExtendTheDeadline() throws Exception {
     List<RawClient> clients = new ArrayList<>();
     for (int i = 0; i < 50; i++) {
       clients.add(new RawClient(BROKER.process().tcp()));
@@ -64,7 +64,7 @@ class SlowClientsTest {
     long connected = System.nanoTime();
     while (clients.stream().allMatch(client -> client.send(new byte[] {'t'}))) {
       assertThat(Duration.ofNanos(System.nanoTime() - connected))
-          .isLessThan(FIRST_COMMAND_TIMEOUT.plus(Await.patience(SOON)));
+          .isLessThan(FIRST_COMMAND_TIMEOUT.plus(Await.scaled(SOON)));
       Await.pass(Duration.ofMillis(100));
     }
     for (RawClient client : clients) {

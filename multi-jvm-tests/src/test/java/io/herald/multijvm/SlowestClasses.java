@@ -18,7 +18,7 @@ import javax.xml.stream.XMLStreamReader;
 public final class SlowestClasses {
   private static final int SHOWN = 10;
 
-  /** Of {@code MODULE/target/surefire-reports/TEST-NAME.xml} below the repository. */
+  /** The depth of {@code MODULE/target/surefire-reports/TEST-NAME.xml} in the repository. */
   private static final int REPORT_DEPTH = 4;
 
   private record Report(String name, double seconds) {}

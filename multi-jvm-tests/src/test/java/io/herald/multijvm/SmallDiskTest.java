@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Nodes with their default settings on small disks, each mounted in a user namespace of its own. No
- * rights are needed for that, but some machines forbid it.
+ * Tests nodes with default settings on small disks, each mounted in a separate user namespace. This
+ * needs no privileges, but some machines forbid it.
  */
 @HeraldOnly("nsqd keeps no history and fills the disk")
 @Timeout(900)
@@ -79,13 +79,13 @@ class SmallDiskTest {
     assertThat(http.post("/channel/create?topic=orders&channel=c").status()).isEqualTo(200);
   }
 
-  /** The topic runs on a node that has much more room than the two others. */
+  /** The topic's owner has much more disk space than the other two nodes. */
   private void startThree() throws Exception {
     List<String> seeds =
         Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
     LaunchOptions common =
         LaunchOptions.defaults()
-            .withJavaOption("-XX:TieredStopAtLevel=4") // only that has fast code for TLS
+            .withJavaOption("-XX:TieredStopAtLevel=4") // only C2 has fast TLS code
             .withHerald("--store", "replicated")
             .withHerald("--cluster-failure-after", "10s");
     for (String seed : seeds) {
@@ -95,7 +95,8 @@ class SmallDiskTest {
     for (String seed : seeds) {
       LaunchOptions options = common.withHerald("--cluster-address", seed);
       int mebibytes = starts.isEmpty() ? 2000 : COPY_MEBIBYTES;
-      var start = new FutureTask<>(() -> start(options, mebibytes)); // one alone is never ready
+      var start =
+          new FutureTask<>(() -> start(options, mebibytes)); // a single node never becomes ready
       starts.add(start);
       new Thread(start).start();
     }
@@ -156,7 +157,7 @@ class SmallDiskTest {
       CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));
       byte[] body = new byte[BODY_BYTES];
       for (int n = 0; n < 1500; n++) {
-        HttpProbe.Answer answer = http.post(PUB, body);
+        HttpProbe.Response answer = http.post(PUB, body);
         assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
         assertThat(finishing).isNotDone();
       }
@@ -168,10 +169,10 @@ class SmallDiskTest {
   }
 
   @Test
-  void unfinishedMessagesDoUntilTheyAreFinished() throws Exception {
+  void unfinishedMessagesStopPublishingUntilTheyAreFinished() throws Exception {
     startAlone();
     byte[] body = new byte[BODY_BYTES];
-    HttpProbe.Answer answer = http.post(PUB, body);
+    HttpProbe.Response answer = http.post(PUB, body);
     int stored = 0;
     while (answer.status() == 200) {
       stored++;
@@ -182,7 +183,7 @@ class SmallDiskTest {
     assertThat(answer.text()).contains("the disk is full").contains("let consumers finish");
     long before = System.nanoTime();
     assertThat(http.post(PUB, "small").text()).contains("the disk is full");
-    assertThat(Duration.ofNanos(System.nanoTime() - before)).isLessThan(Await.patience(AT_ONCE));
+    assertThat(Duration.ofNanos(System.nanoTime() - before)).isLessThan(Await.scaled(AT_ONCE));
     assertThat(http.post("/pub?topic=another", "small").text()).contains("the disk is full");
     assertThat(http.get("/ready").status()).isEqualTo(503);
     assertThat(http.get("/ready").text()).contains("the disk is full");
@@ -197,12 +198,12 @@ class SmallDiskTest {
   }
 
   @Test
-  void anOwnerDoesNotFillTheDisksOfItsCopies() throws Exception {
+  void anOwnerDoesNotFillTheDisksOfItsReplicas() throws Exception {
     startThree();
     byte[] body = new byte[BODY_BYTES];
     String pub = "/pub?topic=" + topic;
     int fillsCopy = (COPY_MEBIBYTES << 20) / BODY_BYTES;
-    HttpProbe.Answer answer = http.post(pub, body);
+    HttpProbe.Response answer = http.post(pub, body);
     for (int n = 0; n < fillsCopy && !answer.text().contains("is full"); n++) {
       assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
       answer = http.post(pub, body);
@@ -216,6 +217,6 @@ class SmallDiskTest {
       }
       assertThat(finishing).isNotDone();
     }
-    assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped keeping")).isEmpty());
+    assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped replicating")).isEmpty());
   }
 }

@@ -32,8 +32,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Clients multiply whatever has a limit of its own: partitions, channels, requests, consumers and
- * registered nsqds. A node with 384 MB of heap survives, and gets its memory back.
+ * Clients multiply everything that is only limited individually: partitions, channels, requests,
+ * consumers and registered nsqds. A node with 384 MB of heap must survive and reclaim its memory.
  */
 @Tag("long")
 @HeraldOnly("nsqd's memory has no limit")
@@ -42,8 +42,8 @@ class SmallHeapTest {
   private static final int PARTITIONS = 64;
   private static final int MESSAGES = 3 * PARTITIONS;
   private static final byte[] MEBIBYTE = "a".repeat(1 << 20).getBytes(US_ASCII);
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
-  private static final String NO_ROOM = "creates no more topics and channels";
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final String NO_ROOM = "cannot create more topics or channels";
 
   @RegisterExtension
   static final SharedBroker BROKER =
@@ -69,12 +69,12 @@ class SmallHeapTest {
       client.close();
     }
     for (String budget : List.of("clients", "deliveries", "connections")) {
-      Await.until(budget + " is free", PATIENCE, () -> used(budget), bytes -> bytes < 1 << 20);
+      Await.until(budget + " is free", TIMEOUT, () -> used(budget), bytes -> bytes < 1 << 20);
     }
     assertThat(BROKER.process().log()).doesNotContain("OutOfMemory");
   }
 
-  private static HttpProbe.Answer ok(HttpProbe.Answer answer) {
+  private static HttpProbe.Response ok(HttpProbe.Response answer) {
     assertThat(answer.status()).withFailMessage(answer::text).isEqualTo(200);
     return answer;
   }
@@ -103,7 +103,7 @@ class SmallHeapTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/message/search?", "/channel/peek?channel=peeked&"})
-  void aQueryOfManyPartitionsReturnsAPartAndSaysSo(String path) throws Exception {
+  void aQueryOfManyPartitionsReturnsAResultMarkedAsPartial(String path) throws Exception {
     JsonNode part = ok(BROKER.http().get(path + "topic=wide&limit=1000&body=full")).json();
     assertThat(part.path("messages").size()).isBetween(1, 8);
     assertThat(part.path("more").asBoolean() || !part.path("complete").asBoolean(true)).isTrue();
@@ -113,7 +113,7 @@ class SmallHeapTest {
   }
 
   @Test
-  void aReceiveFromManyPartitionsReturnsAPart() throws Exception {
+  void aReceiveFromManyPartitionsReturnsAPartialResult() throws Exception {
     Set<String> ids = new HashSet<>();
     while (ids.size() < 30) {
       JsonNode part =
@@ -128,7 +128,7 @@ class SmallHeapTest {
   }
 
   @Test
-  void manyRequestsReceiveABodyOfHtmlCharactersAtOnce() throws Exception {
+  void manyRequestsReceiveABodyOfHtmlCharactersConcurrently() throws Exception {
     ok(BROKER.http().post("/topic/create?topic=html"));
     List<Socket> receivers = new ArrayList<>();
     for (int n = 0; n < 200; n++) {
@@ -195,30 +195,30 @@ class SmallHeapTest {
     awaitAnswers();
   }
 
-  /** Only of the first clients; the others then disconnect. */
+  /** Waits only for the first clients; the others then disconnect. */
   private void awaitAnswers() throws IOException {
     for (Closeable client : clients.subList(0, 10)) {
       try (Socket socket = (Socket) client) {
-        socket.setSoTimeout((int) PATIENCE.toMillis());
+        socket.setSoTimeout((int) TIMEOUT.toMillis());
         socket.getInputStream().readNBytes(12);
       } catch (SocketException evicted) {
-        // allowed while memory is short
+        // allowed while memory is low
       }
     }
   }
 
   @Test
-  void consumersThatDoNotReadMakeRoomForOneThatDoes() throws Exception {
+  void consumersThatDoNotReadAreEvictedForOneThatDoes() throws Exception {
     for (int n = 0; n < 3; n++) {
       stall(BROKER.process().tcp(), "  V2SUB wide stalled\nRDY 2500\n");
     }
-    Await.until("they hold memory", PATIENCE, () -> used("deliveries"), bytes -> bytes > 16 << 20);
-    try (NsqConnection consumer = BROKER.connect().readTimeout(PATIENCE)) {
+    Await.until("they hold memory", TIMEOUT, () -> used("deliveries"), bytes -> bytes > 16 << 20);
+    try (NsqConnection consumer = BROKER.connect().readTimeout(TIMEOUT)) {
       consumer.sub("wide", "healthy");
       consumer.rdy(2500);
       Set<String> ids = new HashSet<>();
       while (ids.size() < MESSAGES) {
-        String id = consumer.delivery(PATIENCE).orElseThrow().id();
+        String id = consumer.delivery(TIMEOUT).orElseThrow().id();
         ids.add(id);
         consumer.fin(id);
       }
@@ -226,7 +226,7 @@ class SmallHeapTest {
   }
 
   @Test
-  void backupsThatNobodyReadsAreLimited() throws Exception {
+  void unreadBackupsAreLimited() throws Exception {
     List<String> statuses = new ArrayList<>();
     for (int n = 0; n < 200; n++) {
       Socket client =
@@ -244,10 +244,10 @@ class SmallHeapTest {
         "a backup succeeds", () -> BROKER.http().get("/backup?topic=small").status() == 200);
   }
 
-  /** The first answer never ends; the others are short as text and long as a tree. */
+  /** The first response never ends; the others are small as text but large when parsed. */
   @ParameterizedTest
   @ValueSource(strings = {"", "{},", "0,"})
-  void theAnswerOfARegisteredNsqdIsLimited(String element) throws Exception {
+  void theResponseOfARegisteredNsqdIsLimited(String element) throws Exception {
     byte[] json = ("{\"topics\":[" + element.repeat(2_500_000) + "0]}").getBytes(US_ASCII);
     HttpServer nsqd =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -277,9 +277,9 @@ class SmallHeapTest {
         "it is listed", () -> BROKER.lookup().get("/nodes").text().contains(":" + port + ","));
 
     ok(new HttpProbe(BROKER.process().console()).get("/view/overview"));
-    HttpProbe.Answer stats = BROKER.http().get("/stats?format=json&topic=small&cluster=true");
+    HttpProbe.Response stats = BROKER.http().get("/stats?format=json&topic=small&cluster=true");
     assertThat(stats.status()).isEqualTo(207);
-    assertThat(stats.text()).containsAnyOf("its answer is longer than", "short of memory");
+    assertThat(stats.text()).containsAnyOf("the response is larger than", "low on memory");
   }
 
   @Test
@@ -308,7 +308,7 @@ class SmallHeapTest {
         "its channels are known",
         () ->
             BROKER.lookup().get("/channels?topic=inherited").json().path("channels").size() == 10);
-    HttpProbe.Answer refused =
+    HttpProbe.Response refused =
         BROKER.http().post("/topic/create?topic=inherited&partition_num=1024");
     assertThat(refused.status()).isEqualTo(503);
     assertThat(refused.text()).contains(NO_ROOM);

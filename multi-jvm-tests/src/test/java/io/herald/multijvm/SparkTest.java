@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A real Apache Spark copies a topic, is killed twice, and has every message once in the end. */
+/**
+ * A real Apache Spark job copies a topic and is killed twice. Every message must be copied exactly
+ * once.
+ */
 @Tag("long")
 class SparkTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -28,7 +31,7 @@ class SparkTest {
   private static final int MESSAGES = 100_000;
   private static final Duration LIMIT = Duration.ofMinutes(3);
 
-  /** What spark-submit opens, too. */
+  /** The packages that spark-submit also opens. */
   private static final List<String> OPEN =
       List.of(
           "java.lang",
@@ -66,7 +69,7 @@ class SparkTest {
   }
 
   private static int copied(String topic) throws Exception {
-    Await.pass(Duration.ofMillis(100)); // it needs the processor
+    Await.pass(Duration.ofMillis(100)); // leave it the CPU
     return BROKER.http().topicStats(topic).path("message_count").asInt();
   }
 

@@ -64,14 +64,14 @@ import org.springframework.messaging.handler.annotation.Headers;
 class SpringTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
-  /** As nsqd says it, too. */
+  /** The same value as in nsqd. */
   private static final int CLOSING = 4;
 
   private static final int ORDER_LENGTH = "{\"number\":17,\"customer\":\"Ada\"}".length();
 
   private record Order(int number, String customer) {}
 
-  /** An application, as users write it. */
+  /** A typical application. */
   @ImportAutoConfiguration({
     NsqAutoConfiguration.class,
     MetricsAutoConfiguration.class,
@@ -119,7 +119,7 @@ class SpringTest {
     }
   }
 
-  /** Nobody but the starter asks for it. */
+  /** Only the starter requests this bean. */
   static final class Accounting {
     private final BlockingQueue<Object> handled;
 
@@ -135,7 +135,7 @@ class SpringTest {
     }
   }
 
-  /** An application for Spring Boot 4, in a JVM of its own. */
+  /** A Spring Boot 4 application in a separate JVM. */
   @EnableAutoConfiguration
   static class NewShop {
     private record Parcel(int number, Instant sent) {}
@@ -155,7 +155,7 @@ class SpringTest {
       return options -> nsq.publish(topic, new Parcel(17, Instant.EPOCH));
     }
 
-    /** The class of the health entry is another one than in Spring Boot 3. */
+    /** The health indicator class differs from the one in Spring Boot 3. */
     @NsqListener(topic = "${topic}", channel = "parcels")
     void read(Parcel parcel) {
       Object health = context.getBean("nsqHealthIndicator");
@@ -212,7 +212,7 @@ class SpringTest {
   }
 
   @Test
-  void aListenerTakesWhatItNeedsOfAMessageOrABatch() throws Exception {
+  void aListenerCanTakeAnyPartOfAMessageOrBatch() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic + "-more");
     BROKER.http().post("/topic/create?topic=" + topic + "-other");
@@ -233,9 +233,9 @@ class SpringTest {
     }
   }
 
-  /** It would come again and again. */
+  /** Otherwise, it would be redelivered repeatedly. */
   @Test
-  void aBodyThatCannotBeReadIsADeadLetter() throws Exception {
+  void anUnreadableBodyIsDeadLettered() throws Exception {
     String topic = BROKER.topic();
     try (AnnotationConfigApplicationContext context = start(topic)) {
       context.getBean(NsqTemplate.class).publish(topic, "no JSON");
@@ -274,7 +274,7 @@ class SpringTest {
 
   @Test
   @HeraldOnly("topics have no settings")
-  void topicsAreAsTheApplicationDeclaresThem() throws Exception {
+  void topicsMatchTheApplicationsDeclarations() throws Exception {
     String topic = BROKER.topic();
     String start = "nsq.topics." + topic + ".";
     Map<String, String> properties =
@@ -322,16 +322,16 @@ class SpringTest {
         .hasMessageContaining("is not ordered");
   }
 
-  /** As Spring Boot says it when it cannot start. */
+  /** Uses Spring Boot's startup failure report. */
   @Test
-  void aWrongPropertyIsNamedInASentence() {
+  void anInvalidPropertyIsReportedClearly() {
     Throwable failure =
         catchThrowable(() -> start(BROKER.topic(), Map.of("nsq.settings.max-in-flight", "many")));
     List<FailureAnalyzer> analyzers =
         SpringFactoriesLoader.forDefaultResourceLocation()
             .load(
                 FailureAnalyzer.class,
-                (type, name, others) -> {}); // some need more of an application
+                (type, name, others) -> {}); // some need a fuller application context
     assertThat(analyzers.stream().map(each -> each.analyze(failure)).filter(Objects::nonNull))
         .singleElement()
         .extracting(FailureAnalysis::getDescription, STRING)
@@ -346,7 +346,7 @@ class SpringTest {
   }
 
   @Test
-  void whatABeanPublishesWhileItIsMadeReachesAllListeners() throws Exception {
+  void messagesPublishedDuringBeanCreationReachAllListeners() throws Exception {
     String topic = BROKER.topic();
     String lookup = "127.0.0.1:" + BROKER.process().lookupHttp().getPort();
     try (AnnotationConfigApplicationContext context =
@@ -379,7 +379,7 @@ class SpringTest {
     return meters.get("nsq.consumer.finished").tag("channel", channel).functionCounter().count();
   }
 
-  /** The connection is open, but whoever publishes waits. */
+  /** The connection is open, but publishes hang. */
   @Test
   void healthIsDownWhileNothingIsConfirmed() throws Exception {
     String topic = BROKER.topic();
@@ -403,7 +403,7 @@ class SpringTest {
   }
 
   @Test
-  void whatIsBeingHandledIsFinishedBeforeTheApplicationEnds() throws Exception {
+  void runningHandlersCompleteBeforeTheApplicationStops() throws Exception {
     String topic = BROKER.topic();
     Shop shop;
     try (AnnotationConfigApplicationContext context = start(topic)) {

@@ -14,7 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** nsq-j, a client from Maven Central that knows nothing of Herald; ends with {@link #close}. */
+/** Wraps nsq-j, a client from Maven Central with no Herald support. Stop it with {@link #close}. */
 final class StockClient implements AutoCloseable {
   private static final int LOOKUP_SECONDS = 1;
   private static final int ATTEMPTS_MAX = 100;
@@ -29,13 +29,13 @@ final class StockClient implements AutoCloseable {
     this.node = node;
   }
 
-  /** Publishes over TCP, each message with a PUB of its own. */
+  /** Publishes over TCP, with one PUB per message. */
   StockClient publish(String topic, List<String> bodies) {
     bodies.forEach(body -> publisher().publish(topic, body.getBytes(UTF_8)));
     return this;
   }
 
-  /** Publishes for later. */
+  /** Publishes a deferred message. */
   StockClient publish(String topic, String body, Duration delay) {
     publisher()
         .publishDeferred(topic, body.getBytes(UTF_8), delay.toMillis(), TimeUnit.MILLISECONDS);
@@ -49,12 +49,12 @@ final class StockClient implements AutoCloseable {
     return publisher;
   }
 
-  /** Finds the topic by lookup and finishes whatever comes. */
+  /** Finds the topic by lookup and finishes every message. */
   StockClient consume(String topic, String channel, int inFlight) {
     return consume(topic, channel, inFlight, Message::finish);
   }
 
-  /** Finds the topic by lookup; what comes is noted and then answered. */
+  /** Finds the topic by lookup, records each message, and passes it to {@code answer}. */
   StockClient consume(String topic, String channel, int inFlight, Consumer<Message> answer) {
     Subscriber subscriber =
         new Subscriber(client, LOOKUP_SECONDS, ATTEMPTS_MAX, text(node.lookupHttp()));
@@ -69,7 +69,7 @@ final class StockClient implements AutoCloseable {
     return this;
   }
 
-  /** The bodies that came, in order. */
+  /** The received bodies, in order. */
   List<String> received() {
     return new ArrayList<>(received);
   }

@@ -10,13 +10,13 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** SIGTERM: everything is kept, clients are told, and the process ends by itself. */
+/** On SIGTERM, the node loses nothing, notifies its clients and exits. */
 @Tag("long")
 class StopTest {
   private static final Duration STOP_LIMIT = Duration.ofSeconds(10);
 
   @Test
-  void underLoadTheNodeEndsInTimeAndLosesNothing() throws Exception {
+  void underLoadTheNodeExitsInTimeAndLosesNothing() throws Exception {
     Path dataPath = WorkDirectory.create();
     LaunchOptions options = LaunchOptions.defaults().withDataPath(dataPath);
     Random random = new Random(7);
@@ -47,7 +47,7 @@ class StopTest {
 
   @Test
   @HeraldOnly("closes all sockets without a word")
-  void consumersAreToldToCloseAndProducersAreClosed() throws Exception {
+  void consumersAreNotifiedAndProducersAreDisconnected() throws Exception {
     try (BrokerProcess node = BrokerProcess.start(LaunchOptions.defaults());
         NsqConnection consumer = NsqConnection.open(node.tcp());
         NsqConnection producer = NsqConnection.open(node.tcp())) {

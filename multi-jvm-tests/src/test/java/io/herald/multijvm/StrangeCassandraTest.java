@@ -23,26 +23,26 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A Cassandra that is not run as {@code herald cassandra} runs it: it asks for a password, it
- * acknowledges before its fsync, and it is not the one that the other nodes use. Those must not
- * join its node.
+ * Tests a Cassandra that is configured differently from {@code herald cassandra}: it requires a
+ * password, acknowledges before the fsync, and is not the one that the other nodes use. Those nodes
+ * must not join the node that uses it.
  */
 @Tag("long")
 @HeraldOnly("has no such store")
 class StrangeCassandraTest {
-  /** Quotes, a backslash and what HOCON would replace. */
+  /** Contains quotes, a backslash and HOCON substitution syntax. */
   private static final String PASSWORD = "it's \"${no}\" p\\ssword";
 
   private static final String KEYSPACE = SharedCassandra.COMMON;
   private static final String MISFIT = "this node's settings differ from the cluster's: ";
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @RegisterExtension static final SharedCassandra OTHER = new SharedCassandra();
 
   private static CassandraProcess cassandra;
   private static Path files;
 
-  /** Has the password from a file. */
+  /** Reads the password from a file. */
   private static BrokerProcess node;
 
   @BeforeAll
@@ -66,7 +66,7 @@ class StrangeCassandraTest {
   }
 
   @Test
-  void theRightPasswordIsTakenFromAFileAndNeverShown() throws Exception {
+  void thePasswordIsReadFromAFileAndNeverShown() throws Exception {
     try (NsqConnection client = NsqConnection.open(node.tcp())) {
       client.sub("topic", "channel");
       client.rdy(1);
@@ -75,39 +75,39 @@ class StrangeCassandraTest {
       assertThat(node.logged("ssword")).isEmpty();
       assertThat(node.logged("warning"))
           .anyMatch(line -> line.contains("commitlog_sync is periodic: Cassandra acknowledges"))
-          .anyMatch(line -> line.contains("replication factor 1: the loss of one Cassandra node"));
+          .anyMatch(line -> line.contains("replication factor 1: losing one Cassandra node"));
     }
   }
 
   @Test
-  void aVariableHasThePasswordToo() throws Exception {
+  void thePasswordCanBeSetInAVariable() throws Exception {
     LaunchOptions options =
         options()
             .withWrapper(List.of("env", "HERALD_CASSANDRA_PASSWORD=" + PASSWORD))
             .withHerald("--cassandra-username", "herald")
             .with("--require-durable-cassandra=true");
-    RefusedStart.expect(
+    FailedStart.expect(
             options,
-            "commitlog_sync is periodic: Cassandra acknowledges before fsync, so a power cut of its"
+            "commitlog_sync is periodic: Cassandra acknowledges before fsync, so a power failure on its"
                 + " nodes loses acknowledged messages; set it to batch or group"
                 + " (--require-durable-cassandra)")
         .doesNotContain("ssword");
   }
 
   @Test
-  void whoeverIsRefusedSaysSoAtOnce() throws Exception {
+  void anAuthenticationFailureIsReportedImmediately() throws Exception {
     String where = cassandra.address();
-    String refusal = "Cassandra at " + where + " refuses the user: ";
+    String refusal = "Cassandra at " + where + " rejected the credentials: ";
     String wrong =
         refusal
             + "Authentication error on node /"
             + where
             + ": server replied with 'Provided username herald and/or password are incorrect'"
             + " to AuthResponse request";
-    RefusedStart.expect(
+    FailedStart.expect(
             options().withHerald("--config", config("herald", "wrong").toString()), wrong)
         .doesNotContain("waiting for Cassandra");
-    RefusedStart.expect(
+    FailedStart.expect(
         options(),
         refusal
             + "Authentication error on node /"
@@ -126,43 +126,43 @@ class StrangeCassandraTest {
         .isEqualTo(new HeraldTool.Result(1, "herald: " + wrong + "\n"));
   }
 
-  /** Everywhere 127.0.0.1:9042 is the default, and everywhere it is another one. */
+  /** 127.0.0.1:9042 is the default on every node, but refers to a different Cassandra on each. */
   @Test
-  void nodesWithACassandraEachAreNoCluster() throws Exception {
-    RefusedStart.expect(joining(OTHER.common()), MISFIT + "cassandra-schema-id is ");
+  void nodesWithDifferentCassandrasDoNotFormACluster() throws Exception {
+    FailedStart.expect(joining(OTHER.common()), MISFIT + "cassandra-schema-id is ");
     assertThat(
             node.logged(
-                "Refused a node that tried to join the cluster, because its settings differ:"
+                "Rejected a node that tried to join the cluster because its settings differ:"
                     + " cassandra-schema-id is "))
         .hasSize(1);
     expectUndisturbed();
   }
 
   @Test
-  void aNodeWithAStoreOfItsOwnIsRefused() throws Exception {
-    RefusedStart.expect(
+  void aNodeWithAnEmbeddedStoreIsRejected() throws Exception {
+    FailedStart.expect(
         joining(LaunchOptions.defaults()), MISFIT + "store is embedded here and cassandra there");
     expectUndisturbed();
   }
 
   @Test
-  void aNodeWithAnotherKeyspaceIsRefused() throws Exception {
+  void aNodeWithAnotherKeyspaceIsRejected() throws Exception {
     LaunchOptions other = OTHER.node();
     List<String> flags = other.heraldFlags();
     String keyspace = flags.get(flags.indexOf("--cassandra-keyspace") + 1);
-    RefusedStart.expect(
+    FailedStart.expect(
         joining(other), MISFIT + "cassandra-keyspace is " + keyspace + " here and common there");
     expectUndisturbed();
   }
 
-  /** It would be a second cluster, and the two would take the partitions from each other. */
+  /** It would form a second cluster, and the two would compete for the partitions. */
   @Test
   void aNodeWithoutSeedsStartsNoSecondClusterInTheSameKeyspace() throws Exception {
     LaunchOptions options =
         options()
             .withHerald("--config", config("herald", PASSWORD).toString())
             .withHerald("--cluster-join-timeout", "18s");
-    RefusedStart.expect(
+    FailedStart.expect(
         options,
         "could not join the cluster within 18s: other nodes use the same Cassandra keyspace: "
             + cluster().get("self").asText()
@@ -178,7 +178,7 @@ class StrangeCassandraTest {
     assertThat(cluster().get("members")).hasSize(1);
     assertThat(node.loggedFailures()).isEmpty();
     try (NsqConnection client = NsqConnection.open(node.tcp())) {
-      client.pub("undisturbed", "goes on");
+      client.pub("undisturbed", "message");
     }
   }
 
@@ -197,14 +197,14 @@ class StrangeCassandraTest {
         "herald { cassandra-username = " + user + ", cassandra-password = \"" + quoted + "\" }\n");
   }
 
-  /** The server makes its first user soon after it answers. */
+  /** The server creates its default user shortly after it starts responding. */
   private static CassandraConnection openAsFirstUser() throws Exception {
     CassandraContact contact =
         new CassandraContact(
             List.of(cassandra.address()), "datacenter1", KEYSPACE, "cassandra", "cassandra");
     return Await.until(
             "the first user can log in",
-            PATIENCE,
+            TIMEOUT,
             () -> openIfPossible(contact),
             Optional::isPresent)
         .orElseThrow();
@@ -212,7 +212,7 @@ class StrangeCassandraTest {
 
   private static Optional<CassandraConnection> openIfPossible(CassandraContact contact) {
     try {
-      return Optional.of(CassandraConnection.open(contact, PATIENCE));
+      return Optional.of(CassandraConnection.open(contact, TIMEOUT));
     } catch (CassandraException notYet) {
       return Optional.empty();
     }

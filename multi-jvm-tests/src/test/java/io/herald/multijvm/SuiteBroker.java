@@ -77,7 +77,7 @@ final class SuiteBroker
   /** Three nodes with the replicated store. */
   static SuiteBroker replicated() {
     return new SuiteBroker(
-        () -> Nodes.of(TestCluster.start(ClusterShape.THREE_COPIES.with(FLAGS))));
+        () -> Nodes.of(TestCluster.start(ClusterShape.THREE_REPLICATED.with(FLAGS))));
   }
 
   /** Two nodes with the Cassandra store. */
@@ -107,7 +107,7 @@ final class SuiteBroker
   }
 
   /**
-   * Waits until neighbouring placements have different owners. Before that, a new cluster still
+   * Waits until neighboring placements have different owners. Before that, a new cluster still
    * moves partitions to their preferred nodes, and in-flight messages would be redelivered.
    */
   private void findOwner() throws Exception {
@@ -185,7 +185,7 @@ final class SuiteBroker
     return name("", 0);
   }
 
-  /** The same for an ephemeral topic. */
+  /** A unique name for an ephemeral topic. */
   String ephemeralTopic() {
     return name("#ephemeral", 0);
   }

@@ -21,8 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Clients from Maven Central, which know nothing of Herald: what one publishes, another consumes,
- * found through the lookup address.
+ * Tests clients from Maven Central that have no Herald support. One publishes, and another
+ * discovers the topic by lookup and consumes it.
  */
 class ThirdPartyClientsTest {
   private static final int SINGLE = 2000;

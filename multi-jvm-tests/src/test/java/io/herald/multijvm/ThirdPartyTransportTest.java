@@ -33,11 +33,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Clients from Maven Central, which know nothing of Herald, make a round trip over what they can
- * negotiate: nsq-j everything, nsq-client (on Netty) TLS.
+ * Tests a round trip with clients from Maven Central over each transport that they can negotiate:
+ * all of them for nsq-j, and TLS for nsq-client (on Netty).
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Timeout(300) // what cannot connect tries for ever
+@Timeout(300) // a client that cannot connect retries forever
 @Tag("long")
 class ThirdPartyTransportTest {
   private static final int MESSAGES = 500;
@@ -103,7 +103,7 @@ class ThirdPartyTransportTest {
     client.stop();
   }
 
-  /** Its compression takes the frame decoder out and so reads one frame of each buffer only. */
+  /** Its compression support removes the frame decoder, so it reads only one frame per buffer. */
   @Test
   void nsqClientMakesARoundTripOverTls() throws Exception {
     String topic = create("nsq-client", TransportMode.TLS_1_3);
@@ -137,7 +137,7 @@ class ThirdPartyTransportTest {
     config.setSslContext(
         SslContextBuilder.forClient()
             .trustManager(authority.certificate())
-            .endpointIdentificationAlgorithm(null) // it tells Netty no name to compare with
+            .endpointIdentificationAlgorithm(null) // it gives Netty no hostname to verify
             .build());
     return config;
   }
@@ -160,7 +160,7 @@ class ThirdPartyTransportTest {
     return topic;
   }
 
-  /** All that was sent has come, over what was asked for. */
+  /** Waits until all messages have arrived over the requested transport. */
   private void awaitAll(String topic, TransportMode mode) throws Exception {
     Await.until("all messages have come", LIMIT, received::size, count -> count == MESSAGES);
     Await.until(

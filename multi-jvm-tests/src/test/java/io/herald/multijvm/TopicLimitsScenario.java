@@ -58,19 +58,19 @@ abstract class TopicLimitsScenario extends ClientScenario {
   }
 
   @Test
-  void aFullTopicRefusesUntilItMayBeLarger() throws Exception {
+  void aFullTopicRejectsPublishesUntilItsLimitIsRaised() throws Exception {
     configure("limit-bytes=1MiB");
     String full =
         "topic " + topic + " is full: partition 0 has [0-9]+ bytes, its limit-bytes is 1048576";
     assertThatThrownBy(() -> publish(500)).hasMessageMatching("E_MPUB_FAILED " + full);
-    HttpProbe.Answer refused = broker.http().post("/pub?topic=" + topic, "one more");
+    HttpProbe.Response refused = broker.http().post("/pub?topic=" + topic, "one more");
     assertThat(refused.status()).isEqualTo(503);
     assertThat(refused.json().path("message").asText()).matches(".*" + full);
     configure("limit-bytes=1GiB");
     publish(BATCH);
   }
 
-  /** Publishes are repeated, because space is freed only after the FINs have been stored. */
+  /** Publishes are retried, because space is freed only after the FINs have been stored. */
   @Test
   void aDeferredMessageDoesNotKeepATopicFull() throws Exception {
     configure("limit-bytes=2MiB");
@@ -109,9 +109,9 @@ abstract class TopicLimitsScenario extends ClientScenario {
 
   /** With frame headers and due times, its messages take 30 MB. */
   @Test
-  void aDeferredMpubOfManyShortMessagesIsStored() throws Exception {
+  void aDeferredMpubOfManySmallMessagesIsStored() throws Exception {
     int count = 560_000;
-    HttpProbe.Answer answer =
+    HttpProbe.Response answer =
         broker.http().post("/mpub?defer=1&topic=" + topic, "abc\n".repeat(count));
     assertThat(answer.text()).isEqualTo("OK");
     try (NsqConnection consumer = broker.connect()) {

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 /**
- * One trace from a program's request through topics to the last handler, as OpenTelemetry sees it.
+ * Follows one OpenTelemetry trace from an application request through topics to the last handler.
  */
 @HeraldOnly("has no headers")
 @Tag("long")
@@ -135,7 +135,7 @@ class TracingTest {
   }
 
   @Test
-  void failuresAreInTheirSpansAndAMessageKeepsTheTraceItHas() throws Exception {
+  void spansRecordFailuresAndAMessageKeepsItsExistingTrace() throws Exception {
     String topic = BROKER.topic();
     try (Producer producer = producer(settings);
         Consumer consumer =
@@ -199,7 +199,7 @@ class TracingTest {
   /** As if there were no OpenTelemetry. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void withoutOpenTelemetryHandlersPassTheTraceOn(boolean areBatches) throws Exception {
+  void withoutOpenTelemetryHandlersPropagateTheTrace(boolean areBatches) throws Exception {
     ClientSettings plain = DEFAULTS.with(OPEN_TELEMETRY, Optional.of(OpenTelemetry.noop()));
     String first = BROKER.topic();
     String second = BROKER.topic();

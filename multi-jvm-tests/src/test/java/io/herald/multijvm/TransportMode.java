@@ -12,7 +12,7 @@ import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 
-/** What a client may put between its commands and the socket. */
+/** The TLS and compression layers that a client can negotiate. */
 enum TransportMode {
   PLAIN("", Compression.NONE),
   TLS_1_2("TLSv1.2", Compression.NONE),
@@ -52,12 +52,12 @@ enum TransportMode {
     return compression == Compression.DEFLATE;
   }
 
-  /** TLS as Java names it, such as {@code TLSv1.3}; empty without. */
+  /** The Java name of the TLS protocol, such as {@code TLSv1.3}; empty without TLS. */
   String protocol() {
     return protocol;
   }
 
-  /** An IDENTIFY body that asks for this, and for {@code client_id} to be its name. */
+  /** An IDENTIFY body that requests this mode, with the mode's name as {@code client_id}. */
   String identify() {
     return "{\"feature_negotiation\":true,\"client_id\":\""
         + this

@@ -36,10 +36,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Everything NSQ can negotiate carries messages of mixed sizes in and out, byte for byte, as the
- * client writes it and cut at random. The client's layers are not the broker's: the JDK's engine,
- * snappy-java and java.util.zip here, Netty there. The seed is printed; {@code -Dseed=N} repeats
- * it.
+ * Every transport that NSQ can negotiate must carry messages of mixed sizes byte for byte, with
+ * both whole and randomly split writes. The client uses the JDK's engine, snappy-java and
+ * java.util.zip, whereas the broker uses Netty. The seed is printed; {@code -Dseed=N} reproduces a
+ * run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
@@ -122,10 +122,10 @@ class TransportTest {
     assertThat(broker.loggedFailures()).isEmpty();
   }
 
-  /** As clients written in Go and OpenSSL do it; Java's own refuse such a name themselves. */
+  /** Go and OpenSSL clients send such names; Java clients reject them locally. */
   @ParameterizedTest
   @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-  void aClientMayAskForAHostWithAnUnderscore(String protocol) throws Exception {
+  void aClientMayRequestAHostWithAnUnderscore(String protocol) throws Exception {
     SSLEngine engine = authority.clientContext().createSSLEngine();
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setProtocols(new String[] {protocol});
@@ -141,7 +141,7 @@ class TransportTest {
 
   @ParameterizedTest
   @EnumSource
-  void statsShowWhatAConnectionIsWrappedIn(TransportMode mode) throws Exception {
+  void statsShowAConnectionsTlsAndCompression(TransportMode mode) throws Exception {
     BrokerProcess broker = mode == TransportMode.MUTUAL_TLS ? strictNode : node;
     String topic = "shown-" + mode;
     try (NsqConnection connection = mode.open(broker.tcp(), authority.clientContext(client))) {

@@ -6,7 +6,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A machine that does not let a node load its library for io_uring, like one with a noexec /tmp.
+ * Simulates a machine on which a node cannot load its io_uring library, such as one with a noexec
+ * /tmp.
  */
 @HeraldOnly("has one way to use sockets")
 @Tag("long")
@@ -15,7 +16,7 @@ class WithoutIoUringTest {
       LaunchOptions.defaults().withJavaOption("-Dio.netty.native.workdir=/proc");
 
   @Test
-  void aNodeStartsAllTheSame() throws Exception {
+  void aNodeStillStarts() throws Exception {
     try (BrokerProcess node = BrokerProcess.start(NO_LIBRARY)) {
       assertThat(node.logged("transport")).singleElement().asString().endsWith(" nio");
       assertThat(node.logged("WARN", "ERROR")).isEmpty();
@@ -23,9 +24,9 @@ class WithoutIoUringTest {
   }
 
   @Test
-  void aNodeThatMustUseItSaysWhyItCannot() {
-    RefusedStart.expect(
+  void aNodeThatRequiresIoUringReportsWhyItIsUnavailable() {
+    FailedStart.expect(
         NO_LIBRARY.withHerald("--transport", "io_uring"),
-        "--transport=io_uring does not work here: ");
+        "--transport=io_uring is not available on this machine: ");
   }
 }

@@ -7,7 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Where the nodes of a test run keep their data and logs: below {@code target/nodes}. */
+/** The directory for the data and logs of a test run's nodes, under {@code target/nodes}. */
 public final class WorkDirectory {
   private WorkDirectory() {}
 
@@ -31,7 +31,7 @@ public final class WorkDirectory {
     }
   }
 
-  /** What Maven builds of this module goes there; {@code clean} deletes it. */
+  /** This module's Maven build directory, which {@code clean} deletes. */
   static Path target() {
     return Path.of("target").toAbsolutePath();
   }

@@ -1,10 +1,10 @@
 /**
- * Tests of whole nodes. {@link io.herald.multijvm.BrokerProcess} starts one in its own process,
- * {@link io.herald.multijvm.SharedBroker} keeps one for many tests, {@link
- * io.herald.testkit.NsqConnection} and {@link io.herald.multijvm.HttpProbe} talk to it.
+ * Tests of whole nodes. {@link io.herald.multijvm.BrokerProcess} starts a node in a separate
+ * process, and {@link io.herald.multijvm.SharedBroker} shares one among tests. {@link
+ * io.herald.testkit.NsqConnection} and {@link io.herald.multijvm.HttpProbe} are the clients.
  *
- * <p>With {@code -Dherald.nsqd=/path/to/nsqd} the same tests run against a real nsqd (with the
- * nsqlookupd that lies beside it), except those marked {@link io.herald.multijvm.HeraldOnly}. That
- * is how the tests themselves are checked; the build does not do it.
+ * <p>With {@code -Dherald.nsqd=/path/to/nsqd}, all tests not marked {@link
+ * io.herald.multijvm.HeraldOnly} run against a real nsqd and the nsqlookupd in the same directory.
+ * This validates the tests themselves, and is not part of the build.
  */
 package io.herald.multijvm;

@@ -15,8 +15,8 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Finds segments that are listed in a manifest, but have no log. A finished segment at the
- * beginning of a partition may be missing, because its deletion was interrupted.
+ * Finds segments that are listed in a manifest but have no log. A finished segment at the start of
+ * a partition may legitimately be missing if its deletion was interrupted.
  */
 public final class MissingSegments implements StoreCheck.Contents {
   private static final String MANIFEST = "manifest|";

@@ -2,15 +2,15 @@ package io.herald.persistence;
 
 /**
  * Configuration paths of the store's plugins, such as {@code herald.journal}. An empty path means
- * Akka Persistence's default plugin.
+ * the default Akka Persistence plugin.
  *
- * @param journal where events are written
- * @param snapshot where snapshots are written
- * @param query where events are read without the actor that wrote them
+ * @param journal the plugin that writes events
+ * @param snapshot the plugin that writes snapshots
+ * @param query the plugin that reads events outside the persistent actor
  * @param eventBytesMax the largest write that the journal accepts, in bytes
  */
 public record PersistencePlugins(String journal, String snapshot, String query, int eventBytesMax) {
-  /** The plugins that {@code akka.persistence} names as defaults. */
+  /** The default plugins configured in {@code akka.persistence}. */
   public static final PersistencePlugins DEFAULTS = new PersistencePlugins("", "", "");
 
   /** Plugins without a known size limit. */

@@ -43,13 +43,14 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Serializes all events and snapshots except the messages themselves, which have {@link
- * io.herald.persistence.partition.SegmentState.MessagesAppended.Serializer}. The bytes follow from
- * the records ({@link RecordCodecs}); the manifest is the record's simple name.
+ * Serializes all events and snapshots except messages, which use {@link
+ * io.herald.persistence.partition.SegmentState.MessagesAppended.Serializer}. The encoding is
+ * derived from the record declaration ({@link RecordCodecs}); the manifest is the record's simple
+ * name.
  *
- * <p>Every release must be able to read what earlier ones have written. A record that has been
- * released may therefore gain components at its end, but not change in any other way; what does not
- * fit becomes a new event. The golden files in the tests fail when bytes change.
+ * <p>Every release must be able to read data written by earlier releases. The only change allowed
+ * to a released record is therefore to append components; any other change needs a new event. The
+ * golden-file tests fail if the encoding changes.
  */
 public final class RecordSerializer extends SerializerWithStringManifest {
   /** Stored with every record in the journal: never change it. */
@@ -126,7 +127,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
     Codec<Object> codec = BY_MANIFEST.get(manifest);
     if (codec == null) {
       throw new NotSerializableException(
-          "cannot read " + manifest + ": this release does not know it");
+          "cannot read " + manifest + ": this release does not support the record type");
     }
     try {
       VarintReader in = new VarintReader(bytes);
@@ -142,8 +143,8 @@ public final class RecordSerializer extends SerializerWithStringManifest {
   }
 
   /**
-   * Derives the bytes of a record from its components, so that a field is named once: where it is
-   * declared.
+   * Derives a record's encoding from its components, so each field is named only in its
+   * declaration.
    *
    * <pre>
    *   record          presence { component }    bit n of presence: component n follows
@@ -155,8 +156,8 @@ public final class RecordSerializer extends SerializerWithStringManifest {
    *   Map, SortedMap  count { key  value }
    * </pre>
    *
-   * <p>A component that is 0, false or empty is not written. So a record may gain components at its
-   * end: in what was written before, they are 0, false or empty.
+   * <p>A component that is 0, false or empty is not written. Components can therefore be appended
+   * to a record: in older data they read as 0, false or empty.
    */
   public static final class RecordCodecs {
     private static final int COMPONENTS_MAX = 63;
@@ -186,11 +187,11 @@ public final class RecordSerializer extends SerializerWithStringManifest {
     }
 
     /**
-     * The codec of a type.
+     * Returns the codec for a type.
      *
-     * @throws IllegalArgumentException if the type, or that of a component, has none
+     * @throws IllegalArgumentException if there is no codec for the type or one of its components
      */
-    @SuppressWarnings("unchecked") // byType maps each type to a codec of it
+    @SuppressWarnings("unchecked") // byType maps each type to its own codec
     public Codec<Object> of(Type type) {
       Codec<?> known = byType.get(type);
       if (known == null) {
@@ -253,7 +254,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
       private static MethodHandle accessor(RecordComponent component) {
         try {
           Method accessor = component.getAccessor();
-          accessor.setAccessible(true); // of a record that is not public
+          accessor.setAccessible(true); // the record may not be public
           return MethodHandles.lookup()
               .unreflect(accessor)
               .asType(MethodType.methodType(Object.class, Object.class));
@@ -277,7 +278,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
       }
 
-      /** The record of which nothing is written, if its constructor allows it. */
+      /** The record with all components absent, if its constructor allows that. */
       Object absent() {
         Object[] values = Arrays.stream(codecs).map(Codec::absent).toArray();
         if (Arrays.asList(values).contains(null)) {
@@ -309,7 +310,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         long presence = in.unsigned();
         if (presence >>> codecs.length != 0) {
           throw new IllegalArgumentException(
-              name + " has components that this release does not know");
+              name + " has components that this release does not support");
         }
         Object[] values = new Object[codecs.length];
         for (int n = 0; n < values.length; n++) {

@@ -36,12 +36,12 @@ class RecordCodecsTest {
       Map<String, Point> places,
       SortedMap<String, String> words) {}
 
-  /** A record as one release has it, and as a later one does. */
+  /** The same record in an older and a newer release. */
   private record Before(long a, String b) {}
 
   private record After(long a, String b, List<Point> c, Point d) {}
 
-  /** A record that may not be empty, and a later release that adds one of these. */
+  /** A record that must not be empty, and a later release that adds a component of this type. */
   record Named(String name) {
     Named {
       if (name.isEmpty()) {
@@ -68,7 +68,7 @@ class RecordCodecsTest {
   }
 
   @Test
-  void everyKindOfComponentComesBack() {
+  void everyComponentTypeRoundTrips() {
     Everything all =
         new Everything(
             -1,
@@ -85,13 +85,13 @@ class RecordCodecsTest {
   }
 
   @Test
-  void whatIsEmptyTakesNoBytes() {
+  void emptyComponentsUseNoBytes() {
     assertThat(write(new Before(0, ""))).containsExactly(0);
     assertThat(write(new Before(0, "x"))).containsExactly(0b10, 1, 'x');
   }
 
   @Test
-  void aRecordMayGainComponentsAtItsEnd() {
+  void componentsCanBeAppendedToARecord() {
     assertThat(read(After.class, write(new Before(7, "x"))))
         .isEqualTo(new After(7, "x", List.of(), new Point(0, 0)));
   }
@@ -104,17 +104,17 @@ class RecordCodecsTest {
   }
 
   @Test
-  void whatALaterReleaseHasAddedIsNotDroppedSilently() {
+  void componentsFromALaterReleaseAreNotDroppedSilently() {
     byte[] later = write(new After(7, "x", List.of(new Point(1, 1)), new Point(0, 0)));
     assertThatThrownBy(() -> read(Before.class, later))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessage("Before has components that this release does not know");
+        .hasMessage("Before has components that this release does not support");
   }
 
   private record WithInstant(Instant at) {}
 
   @Test
-  void aTypeWithoutACodecIsRefusedAtStart() {
+  void aTypeWithoutACodecIsRejectedAtStartup() {
     assertThatThrownBy(() -> codecs.of(WithInstant.class))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("no codec for class java.time.Instant");

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * The commands of NSQ protocol V2 as a client writes them. Nothing is validated: tests send wrong
- * ones on purpose.
+ * Encodes NSQ protocol V2 commands. Nothing is validated, because tests send invalid commands on
+ * purpose.
  */
 public final class CommandBytes {
   /** The four bytes that open a connection. */
@@ -15,7 +15,7 @@ public final class CommandBytes {
 
   private CommandBytes() {}
 
-  /** A line of its own: {@code text} and LF. */
+  /** A single line: {@code text} followed by LF. */
   public static byte[] line(String text) {
     return (text + "\n").getBytes(UTF_8);
   }
@@ -56,7 +56,10 @@ public final class CommandBytes {
     return withBody("MPUB " + topic, batch(bodies));
   }
 
-  /** What MPUB and {@code POST /mpub?binary=true} carry: int32 count, then int32 size and bytes. */
+  /**
+   * The body of MPUB and {@code POST /mpub?binary=true}: an int32 count, then an int32 size and the
+   * bytes of each message.
+   */
   public static byte[] batch(List<byte[]> bodies) {
     int size = 4 + bodies.stream().mapToInt(body -> 4 + body.length).sum();
     ByteBuffer batch = ByteBuffer.allocate(size).putInt(bodies.size());

@@ -5,8 +5,8 @@ import org.junit.platform.launcher.LauncherSessionListener;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts logging before the first tests run side by side. While one thread starts SLF4J, the others
- * get substitutes for Logback's loggers, to which no test can listen.
+ * Initializes logging before tests start running in parallel. While one thread initializes SLF4J,
+ * other threads get substitute loggers, whose output tests cannot capture.
  */
 public final class EarlyLogging implements LauncherSessionListener {
   @Override

@@ -9,14 +9,14 @@ import java.util.Arrays;
  * Format").
  *
  * @param type {@link #RESPONSE}, {@link #ERROR} or {@link #MESSAGE}
- * @param data the bytes behind the type
+ * @param data the bytes after the type
  */
 @SuppressWarnings("ArrayRecordComponent") // equals compares the bytes
 public record Frame(int type, byte[] data) {
-  /** Type of an answer to a command, and of a heartbeat. */
+  /** The frame type of command responses and heartbeats. */
   public static final int RESPONSE = 0;
 
-  /** Type of a refusal: the data is {@code CODE text}. */
+  /** The frame type of errors, whose data is {@code CODE text}. */
   public static final int ERROR = 1;
 
   public static final int MESSAGE = 2;
@@ -32,7 +32,7 @@ public record Frame(int type, byte[] data) {
     return type == ERROR ? text().split(" ", 2)[0] : "";
   }
 
-  /** True for the response that a client must answer with any command. */
+  /** Whether this is a heartbeat, to which a client must reply with any command. */
   public boolean isHeartbeat() {
     return type == RESPONSE && text().equals(HEARTBEAT);
   }

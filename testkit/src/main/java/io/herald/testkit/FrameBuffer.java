@@ -3,9 +3,9 @@ package io.herald.testkit;
 import java.nio.ByteBuffer;
 
 /**
- * Cuts frames out of what has arrived, without copying them: {@link #advance} moves to the next
- * whole frame, the accessors look at it until {@link #room} is asked for again. It knows no socket;
- * whoever has one reads into {@link #room}.
+ * Splits received bytes into frames without copying. {@link #advance} moves to the next complete
+ * frame, which the accessors expose until {@link #room} is called again. This class does no I/O;
+ * the caller reads into {@link #room}.
  *
  * <pre>
  *   | used frames | whole frames ... | part of one | room ...  |
@@ -24,16 +24,18 @@ public final class FrameBuffer {
   private int length;
 
   /**
-   * Starts with an empty buffer and doubles it, on or off the heap as it was, for larger frames.
+   * Starts with the given empty buffer and doubles it for larger frames, keeping it on or off the
+   * heap.
    */
   public FrameBuffer(ByteBuffer start) {
     buffer = start;
   }
 
-  /** Where bytes that arrive are to be put; at least one fits. */
+  /** The buffer to read into; it has space for at least one byte. */
   public ByteBuffer room() {
     if (unread > 0) {
-      // What is left is less than a frame, so this copies little, and nothing while a frame grows.
+      // The remainder is less than a frame, so this copies little, and nothing while a frame is
+      // growing.
       buffer.flip().position(unread);
       buffer.compact();
       unread = 0;
@@ -47,7 +49,7 @@ public final class FrameBuffer {
     return buffer;
   }
 
-  /** Moves to the next frame; false if none is whole. */
+  /** Moves to the next frame; returns false if there is no complete frame. */
   public boolean advance() {
     if (!hasWholeFrame()) {
       return false;
@@ -65,7 +67,7 @@ public final class FrameBuffer {
     return available >= HEADER && available - Integer.BYTES >= buffer.getInt(unread);
   }
 
-  /** How many bytes have arrived that no {@link #advance} has used. */
+  /** The number of received bytes that {@link #advance} has not consumed. */
   public int unread() {
     return buffer.position() - unread;
   }
@@ -79,7 +81,7 @@ public final class FrameBuffer {
     return offset;
   }
 
-  /** How many bytes of data the current frame has. */
+  /** The data length of the current frame, in bytes. */
   public int length() {
     return length;
   }
@@ -93,7 +95,7 @@ public final class FrameBuffer {
     return new Frame(type, copy(offset, length));
   }
 
-  /** A copy of all that is unread. */
+  /** A copy of the unread bytes. */
   byte[] rest() {
     return copy(unread, unread());
   }

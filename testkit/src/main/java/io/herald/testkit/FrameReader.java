@@ -8,7 +8,7 @@ import java.io.InputStream;
 import java.io.SequenceInputStream;
 import java.nio.ByteBuffer;
 
-/** Reads frames from a stream. A read that times out in mid-frame loses nothing. */
+/** Reads frames from a stream. A timeout in the middle of a frame loses no data. */
 public final class FrameReader {
   private static final int START_CAPACITY = 64 * 1024;
 
@@ -20,8 +20,8 @@ public final class FrameReader {
   }
 
   /**
-   * Waits for the next whole frame, which the result holds until the next call. Throws EOFException
-   * when the broker closed the stream.
+   * Waits for the next complete frame, which is valid until the next call. Throws EOFException if
+   * the broker closed the stream.
    */
   public FrameBuffer advance() throws IOException {
     while (!frames.advance()) {
@@ -35,7 +35,7 @@ public final class FrameReader {
     return frames.hasWholeFrame();
   }
 
-  /** What {@link #advance} has not used yet, then the stream: where a new layer begins. */
+  /** The unconsumed bytes followed by the rest of the stream, as input for a new layer. */
   InputStream rest() {
     if (frames.unread() == 0) {
       return in;

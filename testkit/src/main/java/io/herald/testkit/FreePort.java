@@ -8,21 +8,23 @@ import java.net.ServerSocket;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Ports of 127.0.0.1 for servers whose address must be known before they start, and stay theirs
- * while they are down: below those that the kernel gives to clients, and handed out once. All other
- * servers bind to port 0 and are asked which it is.
+ * Allocates loopback ports for servers whose address must be known before startup and stay reserved
+ * while they are down. The ports are below the ephemeral range, and each is handed out once. All
+ * other servers bind to port 0 and report their port.
  */
 public final class FreePort {
   private static final int FIRST = 20_000;
   private static final int COUNT = 12_000;
 
-  /** Test runs side by side begin at different ports. */
+  /**
+   * The next port to try. Concurrent test runs start at different ports.
+   */
   private static final AtomicInteger NEXT =
       new AtomicInteger((int) (ProcessHandle.current().pid() * 97 % COUNT));
 
   private FreePort() {}
 
-  /** An address that nobody listens at. */
+  /** An unused address. */
   public static InetSocketAddress onLoopback() {
     InetAddress loopback = InetAddress.getLoopbackAddress();
     for (int tried = 0; tried < COUNT; tried++) {
@@ -30,13 +32,13 @@ public final class FreePort {
       try (ServerSocket probe = new ServerSocket(port, 1, loopback)) {
         return new InetSocketAddress(loopback, probe.getLocalPort());
       } catch (IOException taken) {
-        // The next one.
+        // Try the next port.
       }
     }
     throw new UncheckedIOException(new IOException("no free port from " + FIRST));
   }
 
-  /** An address that nobody listens at, nor at the port after it. */
+  /** An unused address whose next port is also unused. */
   public static InetSocketAddress pairOnLoopback() {
     InetSocketAddress first = onLoopback();
     InetSocketAddress second = onLoopback();
@@ -47,7 +49,7 @@ public final class FreePort {
     return first;
   }
 
-  /** The same as text, such as {@code 127.0.0.1:20001}. */
+  /** An unused address as a string, such as {@code 127.0.0.1:20001}. */
   public static String address() {
     return "127.0.0.1:" + onLoopback().getPort();
   }

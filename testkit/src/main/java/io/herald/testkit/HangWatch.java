@@ -17,9 +17,10 @@ import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
 /**
- * Ends a JVM in which no test has begun or ended for {@code -Dherald.hang-seconds}, and writes the
- * running tests and all threads to {@code target/hang.txt}. JUnit's own timeouts only interrupt,
- * which ends no deadlock. There is no limit by default, because some tests may run for hours.
+ * Terminates the JVM if no test has started or finished for {@code -Dherald.hang-seconds}, and
+ * writes the running tests and a thread dump to {@code target/hang.txt}. JUnit timeouts only
+ * interrupt, which does not break a deadlock. There is no default limit, because some tests may run
+ * for hours.
  */
 public final class HangWatch implements TestExecutionListener {
   private static final long LIMIT_SECONDS = Long.getLong("herald.hang-seconds", 0);
@@ -58,7 +59,7 @@ public final class HangWatch implements TestExecutionListener {
 
   private synchronized void giveUp() {
     List<String> lines = new ArrayList<>();
-    running.forEach(test -> lines.add("Hangs for " + LIMIT_SECONDS + " s: " + test));
+    running.forEach(test -> lines.add("Hung for " + LIMIT_SECONDS + " s: " + test));
     Thread.getAllStackTraces()
         .forEach((thread, stack) -> lines.add(thread.getName() + " " + Arrays.toString(stack)));
     try {

@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The command line of a Java program that a test starts in a process of its own. */
+/** Builds the command line of a Java program that a test starts in a separate process. */
 public final class JavaCommand {
   /**
-   * Options for a process that ends within minutes: before an optimised compilation would have
-   * paid. A node's warm-up would take a third of its start, and a tenth each are saved by memory in
-   * large pages, which only Java for Linux knows, and an archive of classes that is not moved.
+   * Options for a process that exits within minutes, before optimizing compilation pays off.
+   * Skipping the warm-up saves a third of a node's startup time. Large pages (Linux only) and a
+   * class archive that is not relocated each save another tenth.
    */
   public static final List<String> SHORT_LIVED =
       List.of(
@@ -34,17 +34,17 @@ public final class JavaCommand {
 
   private JavaCommand() {}
 
-  /** The java command of this JVM with {@link #SHORT_LIVED}; the caller adds to it. */
+  /** This JVM's java command with {@link #SHORT_LIVED}; the caller appends to it. */
   public static List<String> shortLived() {
     return of(OWN_HOME);
   }
 
-  /** The same from {@link #HERALD_HOME}, for a node or one of Herald's tools. */
+  /** The java command from {@link #HERALD_HOME}, for a node or a Herald tool. */
   public static List<String> forHerald() {
     return of(HERALD_HOME);
   }
 
-  /** The feature version of the JDK in a directory, such as 17; 0 if it does not say. */
+  /** The feature version of the JDK in a directory, such as 17; 0 if unknown. */
   public static int featureVersion(Path home) {
     try {
       Matcher version = VERSION.matcher(Files.readString(home.resolve("release")));
@@ -59,7 +59,8 @@ public final class JavaCommand {
     command.add(home.resolve("bin/java").toString());
     command.addAll(SHORT_LIVED);
     if (featureVersion(home) >= 24) {
-      // These versions warn about what libraries do, and tests read what a program prints.
+      // These versions print warnings about libraries, which would break tests that check the
+      // output.
       command.add("--sun-misc-unsafe-memory-access=allow");
       command.add("--enable-native-access=ALL-UNNAMED");
     }

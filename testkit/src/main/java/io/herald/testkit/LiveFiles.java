@@ -5,13 +5,13 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 
 /**
- * The files of a store that is running. {@code Files.walk} would throw if one of them is deleted or
- * renamed meanwhile.
+ * Lists the files of a running store. {@code Files.walk} would throw if a file were deleted or
+ * renamed concurrently.
  */
 public final class LiveFiles {
   private LiveFiles() {}
 
-  /** All files below a directory, without directories. */
+  /** All files under a directory, excluding directories. */
   public static Stream<Path> below(Path directory) {
     File[] entries = directory.toFile().listFiles();
     return Stream.of(entries == null ? new File[0] : entries)

@@ -29,11 +29,11 @@ import org.xerial.snappy.SnappyFramedOutputStream;
 
 /**
  * A blocking connection to a broker, with one method per command and, for tests, methods that send
- * arbitrary bytes. Every wait ends: a read without a frame within the read timeout throws {@link
- * SocketTimeoutException}. Not thread-safe, but one thread may send while another reads.
+ * arbitrary bytes. A read throws {@link SocketTimeoutException} if no frame arrives within the read
+ * timeout. Not thread-safe, but one thread may send while another reads.
  *
- * <p>After an {@link #identify} that was granted TLS or compression, the matching {@code upgrade}
- * methods put these layers over the socket, TLS first, and wait for the {@code OK} inside each:
+ * <p>After {@link #identify} has negotiated TLS or compression, the matching {@code upgrade}
+ * methods add these layers to the socket, TLS first, and wait for the {@code OK} sent through each:
  *
  * <pre>
  *   commands ─► snappy or deflate ─► TLS ─► socket
@@ -66,7 +66,7 @@ public final class NsqConnection implements Closeable {
 
   /**
    * Like {@code open}, but everything written to the socket, beneath TLS and compression, passes
-   * through the caller's stream, which may for example cut it into pieces.
+   * through the caller's stream, which may fragment it, for example.
    */
   public static NsqConnection open(InetSocketAddress address, UnaryOperator<OutputStream> wire)
       throws IOException {
@@ -80,13 +80,13 @@ public final class NsqConnection implements Closeable {
     return new NsqConnection(address, UnaryOperator.identity());
   }
 
-  /** How long {@link #read} waits, with {@link Await#patience}; 10 s unless set. */
+  /** How long {@link #read} waits, scaled by {@link Await#scaled}; 10 s by default. */
   public NsqConnection readTimeout(Duration timeout) {
     readTimeout = timeout;
     return this;
   }
 
-  /** Writes bytes as they are, in one write, through all layers and flushed to the socket. */
+  /** Writes raw bytes through all layers in a single write, and flushes them. */
   public synchronized void send(byte[] bytes) throws IOException {
     out.write(bytes);
     out.flush();
@@ -105,13 +105,16 @@ public final class NsqConnection implements Closeable {
 
   /** The next frame of any type. Throws EOFException if the broker closes instead. */
   public Frame read() throws IOException {
-    return poll(Await.patience(readTimeout))
+    return poll(Await.scaled(readTimeout))
         .orElseThrow(() -> new SocketTimeoutException("no frame within " + readTimeout));
   }
 
-  /** The frames themselves, for loops that must not copy. Reading throws after the read timeout. */
+  /**
+   * The underlying frame reader, for loops that must avoid copying. Reads throw after the read
+   * timeout.
+   */
   public FrameReader frames() throws IOException {
-    socket.setSoTimeout((int) Await.patience(readTimeout).toMillis());
+    socket.setSoTimeout((int) Await.scaled(readTimeout).toMillis());
     return reader;
   }
 
@@ -131,7 +134,7 @@ public final class NsqConnection implements Closeable {
   }
 
   /**
-   * The next response or error. Heartbeats are answered, messages are kept for {@link #delivery}.
+   * The next response or error. Replies to heartbeats and buffers messages for {@link #delivery}.
    */
   public Frame reply() throws IOException {
     while (true) {
@@ -146,9 +149,12 @@ public final class NsqConnection implements Closeable {
     }
   }
 
-  /** The next message. Heartbeats are answered; any other frame is a {@link RefusedException}. */
+  /**
+   * The next message. Replies to heartbeats and throws {@link BrokerRejectedException} for any
+   * other frame.
+   */
   public ReceivedMessage delivery() throws IOException {
-    return delivery(Await.patience(readTimeout))
+    return delivery(Await.scaled(readTimeout))
         .orElseThrow(() -> new SocketTimeoutException("no message within " + readTimeout));
   }
 
@@ -165,23 +171,23 @@ public final class NsqConnection implements Closeable {
       } else if (frame.get().isHeartbeat()) {
         nop();
       } else {
-        throw new RefusedException(frame.get());
+        throw new BrokerRejectedException(frame.get());
       }
     }
     return Optional.of(arrived.remove());
   }
 
-  /** Sends IDENTIFY and returns the answer: OK, a JSON object, or throws. */
+  /** Sends IDENTIFY and returns the response (OK or a JSON object). Throws on an error. */
   public String identify(String json) throws IOException {
     send(CommandBytes.identify(json));
     return accepted();
   }
 
   /**
-   * Shakes hands and waits for the OK inside: what follows an {@link #identify} that was granted
-   * {@code tls_v1}. The certificate must be for the address that was connected to, unless the
-   * context trusts everything. Throws SSLException if one side does not accept the other; under TLS
-   * 1.3 the broker's refusal may also show as the end of the connection.
+   * Performs the TLS handshake and waits for the encrypted OK, after {@link #identify} has
+   * negotiated {@code tls_v1}. The certificate must match the remote address unless the context
+   * trusts all certificates. Throws SSLException if either side rejects the other; with TLS 1.3,
+   * the broker's rejection may also appear as a closed connection.
    */
   public void upgradeTls(SSLContext context) throws IOException {
     InetSocketAddress remote = (InetSocketAddress) socket.getRemoteSocketAddress();
@@ -192,23 +198,23 @@ public final class NsqConnection implements Closeable {
     upgradeTls(engine);
   }
 
-  /** As above with an engine of the caller's, who may have chosen protocols and ciphers. */
+  /** Upgrades to TLS with the caller's engine, which may specify protocols and ciphers. */
   public void upgradeTls(SSLEngine engine) throws IOException {
     engine.setUseClientMode(true);
     TlsStreams layer = new TlsStreams(engine, reader.rest(), out);
-    socket.setSoTimeout((int) Await.patience(readTimeout).toMillis());
+    socket.setSoTimeout((int) Await.scaled(readTimeout).toMillis());
     layer.handshake();
     upgrade(layer.input(), layer.output());
   }
 
-  /** Compresses with snappy from here on, and waits for the OK inside. */
+  /** Switches to snappy compression and waits for the compressed OK. */
   public void upgradeSnappy() throws IOException {
     OutputStream packing = new SnappyFramedOutputStream(out);
-    socket.setSoTimeout((int) Await.patience(readTimeout).toMillis()); // for the stream's header
+    socket.setSoTimeout((int) Await.scaled(readTimeout).toMillis()); // for the stream's header
     upgrade(new SnappyFramedInputStream(new WholeChunks(reader.rest()), true), packing);
   }
 
-  /** Compresses with raw deflate of a level from 1 to 9, and waits for the OK inside. */
+  /** Switches to raw deflate at a level from 1 to 9 and waits for the compressed OK. */
   public void upgradeDeflate(int level) throws IOException {
     upgrade(
         new InflaterInputStream(reader.rest(), new Inflater(true), DEFLATE_BUFFER),
@@ -224,7 +230,7 @@ public final class NsqConnection implements Closeable {
     }
   }
 
-  /** Sends AUTH and returns the answer, a JSON object, or throws. */
+  /** Sends AUTH and returns the response, a JSON object. Throws on an error. */
   public String auth(String secret) throws IOException {
     send(CommandBytes.auth(secret));
     return accepted();
@@ -242,12 +248,12 @@ public final class NsqConnection implements Closeable {
     accepted();
   }
 
-  /** Publishes one text and waits for OK. */
+  /** Publishes one string and waits for OK. */
   public void pub(String topic, String body) throws IOException {
     pub(topic, body.getBytes(UTF_8));
   }
 
-  /** Publishes a batch and waits for its one OK. */
+  /** Publishes a batch and waits for OK. */
   public void mpub(String topic, List<byte[]> bodies) throws IOException {
     send(CommandBytes.mpub(topic, bodies));
     accepted();
@@ -259,27 +265,27 @@ public final class NsqConnection implements Closeable {
     accepted();
   }
 
-  /** Sets the ready count; has no answer. */
+  /** Sets the ready count; there is no response. */
   public void rdy(int count) throws IOException {
     send(CommandBytes.rdy(count));
   }
 
-  /** Finishes a message; has no answer unless it fails. */
+  /** Finishes a message; the broker responds only on failure. */
   public void fin(String id) throws IOException {
     send(CommandBytes.fin(id));
   }
 
-  /** Requeues a message; has no answer unless it fails. */
+  /** Requeues a message; the broker responds only on failure. */
   public void req(String id, Duration delay) throws IOException {
     send(CommandBytes.req(id, delay.toMillis()));
   }
 
-  /** Renews a message's deadline; has no answer unless it fails. */
+  /** Resets a message's timeout; the broker responds only on failure. */
   public void touch(String id) throws IOException {
     send(CommandBytes.touch(id));
   }
 
-  /** Asks for no more messages and waits for CLOSE_WAIT; the connection stays open. */
+  /** Stops deliveries and waits for CLOSE_WAIT; the connection stays open. */
   public void cls() throws IOException {
     send(CommandBytes.cls());
     accepted();
@@ -289,7 +295,7 @@ public final class NsqConnection implements Closeable {
     send(CommandBytes.nop());
   }
 
-  /** Says that nothing more will be sent; the broker's frames can still be read. */
+  /** Half-closes the connection; the broker's frames can still be read. */
   public void shutdownOutput() throws IOException {
     socket.shutdownOutput();
   }
@@ -299,7 +305,7 @@ public final class NsqConnection implements Closeable {
     return (InetSocketAddress) socket.getLocalSocketAddress();
   }
 
-  /** Ends the connection with RST instead of FIN. */
+  /** Closes the connection with RST instead of FIN. */
   public void reset() throws IOException {
     socket.setSoLinger(true, 0);
     socket.close();
@@ -314,14 +320,14 @@ public final class NsqConnection implements Closeable {
   private String accepted() throws IOException {
     Frame frame = reply();
     if (frame.type() == Frame.ERROR) {
-      throw new RefusedException(frame);
+      throw new BrokerRejectedException(frame);
     }
     return frame.text();
   }
 
   /**
-   * Hands a snappy framed stream on in whole chunks, so that a decoder above it never sees a read
-   * time out in mid-chunk, which it would not survive (snappy framing format, "Chunks").
+   * Passes on a snappy framed stream in complete chunks, because the decoder cannot recover from a
+   * read timeout in the middle of a chunk (snappy framing format, "Chunks").
    *
    * <pre>
    *   0          1               4

@@ -10,11 +10,14 @@ import java.time.Duration;
 import java.util.stream.Stream;
 
 /**
- * CPU, memory and files of a process, read from Linux's {@code /proc/PID}, so that the figures are
- * comparable between a JVM and a Go program.
+ * The CPU, memory and file usage of a process, read from {@code /proc/PID} on Linux so that JVMs
+ * and Go programs are comparable.
  */
 public record ProcessUsage(long pid) {
-  /** Linux reports CPU time in hundredths of a second on every platform Java runs on. */
+  /**
+   * The length of a CPU tick. Linux reports CPU time in hundredths of a second on every platform
+   * that Java runs on.
+   */
   private static final long TICK_MILLIS = 10;
 
   private static final String OPEN_FILES = "Max open files";
@@ -33,7 +36,7 @@ public record ProcessUsage(long pid) {
     return status("VmRSS:") * 1024;
   }
 
-  /** The peak of resident memory in bytes. */
+  /** Peak resident memory in bytes. */
   public long residentBytesPeak() {
     return status("VmHWM:") * 1024;
   }
@@ -61,7 +64,7 @@ public record ProcessUsage(long pid) {
     }
   }
 
-  /** How many files, sockets and pipes may be open at once: the soft limit. */
+  /** The soft limit on open files, sockets and pipes. */
   public long openFilesMax() {
     return contents("limits")
         .lines()

@@ -15,11 +15,11 @@ import java.util.Arrays;
  *   | ns     | attempt | id           | body
  * </pre>
  *
- * @param timestamp when it was published, in nanoseconds since 1970
- * @param attempt how often it was delivered on this channel, from 1 to 65535
- * @param id what FIN, REQ and TOUCH take: 16 ASCII hex digits
+ * @param timestamp the publish time, in nanoseconds since the Unix epoch
+ * @param attempt the number of deliveries on this channel, from 1 to 65535
+ * @param id the ID for FIN, REQ and TOUCH: 16 ASCII hex digits
  */
-@SuppressWarnings("ArrayRecordComponent") // two messages are never compared
+@SuppressWarnings("ArrayRecordComponent") // messages are never compared
 public record ReceivedMessage(long timestamp, int attempt, String id, byte[] body) {
   private static final int ID_AT = 10;
   private static final int BODY_AT = 26;

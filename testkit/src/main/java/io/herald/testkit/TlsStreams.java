@@ -12,9 +12,9 @@ import javax.net.ssl.SSLEngineResult.Status;
 import javax.net.ssl.SSLException;
 
 /**
- * TLS over a pair of streams by the JDK's engine, as the client. An SSLSocket would do, but for two
- * things: a read that times out in mid-record must lose nothing, and tests put streams of their own
- * beneath. One thread may write while another reads.
+ * Client-side TLS over a pair of streams, using the JDK's SSLEngine. An SSLSocket is unsuitable
+ * because a timeout in the middle of a record must not lose data, and tests insert custom streams
+ * underneath. One thread may write while another reads.
  */
 final class TlsStreams {
   private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
@@ -36,7 +36,7 @@ final class TlsStreams {
     this.plain = ByteBuffer.allocate(engine.getSession().getApplicationBufferSize()).limit(0);
   }
 
-  /** Shakes hands. Throws SSLException if either side does not like the other. */
+  /** Performs the handshake. Throws SSLException if either side rejects the other. */
   void handshake() throws IOException {
     engine.beginHandshake();
     try {
@@ -119,7 +119,7 @@ final class TlsStreams {
     return status;
   }
 
-  /** So that the other side learns why. */
+  /** Sends the pending alert, which gives the peer the reason for the failure. */
   private void sendAlert() {
     try {
       while (engine.getHandshakeStatus() == HandshakeStatus.NEED_WRAP) {
@@ -128,7 +128,7 @@ final class TlsStreams {
         }
       }
     } catch (IOException e) {
-      // It has gone: nobody is left to be told.
+      // The peer has already disconnected.
     }
   }
 

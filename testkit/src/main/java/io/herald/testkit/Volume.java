@@ -1,8 +1,8 @@
 package io.herald.testkit;
 
 /**
- * How often tests repeat random cases: enough for each build, whose seeds differ, or many times
- * more with {@code -Dfaults.profile=long}.
+ * The number of iterations for randomized tests: moderate in a normal build, where seeds differ
+ * each time, and much higher with {@code -Dfaults.profile=long}.
  */
 public final class Volume {
   private static final String PROFILE = System.getProperty("faults.profile", "short");
@@ -13,7 +13,7 @@ public final class Volume {
     return PROFILE.equals("long");
   }
 
-  /** The steps of a model test; {@code make fast} takes fewer. */
+  /** The number of steps in a model test; {@code make fast} runs fewer. */
   public static int steps() {
     return of("fast".equals(System.getProperty("groups")) ? 50_000 : 300_000, 1_000_000);
   }

@@ -1,5 +1,5 @@
 /**
- * For tests and load generators: a bare NSQ connection that also sends nonsense, and waiting for
- * conditions.
+ * Utilities for tests and load generators: a low-level NSQ connection that can send invalid input,
+ * and polling helpers.
  */
 package io.herald.testkit;

@@ -26,7 +26,7 @@ import org.xerial.snappy.SnappyFramedOutputStream;
 class CompressedConnectionTest {
   private static final String LONG_TEXT = "a message of the client ".repeat(20_000);
 
-  /** What is put over the socket, on both sides. */
+  /** The compression layer used on both sides. */
   private enum Compression {
     SNAPPY,
     DEFLATE;
@@ -71,7 +71,7 @@ class CompressedConnectionTest {
 
   @ParameterizedTest
   @EnumSource
-  void theOkInsideTheLayerMayArriveWithTheAnswerToIdentify(Compression compression)
+  void theOkInsideTheLayerMayArriveWithTheIdentifyResponse(Compression compression)
       throws IOException {
     ByteArrayOutputStream packet = new ByteArrayOutputStream();
     FakeBroker.respond(packet, "{\"granted\":true}");
@@ -86,7 +86,7 @@ class CompressedConnectionTest {
 
   @ParameterizedTest
   @EnumSource
-  void everySendIsFlushedAndEveryAnswerRead(Compression compression) throws IOException {
+  void everySendIsFlushedAndEveryResponseRead(Compression compression) throws IOException {
     OutputStream answers = upgraded(compression);
     InputStream commands = null;
     for (String body : new String[] {"short", LONG_TEXT, "short again"}) {
@@ -136,14 +136,15 @@ class CompressedConnectionTest {
 
   @ParameterizedTest
   @EnumSource
-  void anotherAnswerThanOkInsideTheLayerIsAnError(Compression compression) throws IOException {
+  void aResponseOtherThanOkInsideTheLayerIsAnError(Compression compression) throws IOException {
     OutputStream layer = compression.over(socket.getOutputStream());
     layer.write(FakeBroker.frame(Frame.ERROR, "E_IDENTIFY_FAILED no"));
     layer.flush();
 
     assertThatThrownBy(() -> compression.upgrade(connection))
         .isInstanceOfSatisfying(
-            RefusedException.class, e -> assertThat(e.code()).isEqualTo("E_IDENTIFY_FAILED"));
+            BrokerRejectedException.class,
+            e -> assertThat(e.code()).isEqualTo("E_IDENTIFY_FAILED"));
   }
 
   private OutputStream upgraded(Compression compression) throws IOException {

@@ -14,7 +14,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 
-/** A listener and its first connection, played by the test: just enough to answer one client. */
+/** A minimal test-driven broker that serves a single connection. */
 final class FakeBroker implements Closeable {
   private final ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
   private Socket socket;
@@ -25,7 +25,7 @@ final class FakeBroker implements Closeable {
     return (InetSocketAddress) listener.getLocalSocketAddress();
   }
 
-  /** Takes the connection and reads the magic. */
+  /** Accepts the connection and reads the magic. */
   Socket accept() throws IOException {
     socket = listener.accept();
     socket.setTcpNoDelay(true);
@@ -34,7 +34,7 @@ final class FakeBroker implements Closeable {
     return socket;
   }
 
-  /** Reads a command with a body: its line and its body, with a space between. */
+  /** Reads a command with a body, and returns the line and the body separated by a space. */
   static String command(InputStream in) throws IOException {
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     for (int next = in.read(); next != '\n'; next = in.read()) {

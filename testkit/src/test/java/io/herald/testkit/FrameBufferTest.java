@@ -17,7 +17,7 @@ class FrameBufferTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void framesComeOutAsTheyWentInHoweverTheyAreCut(boolean direct) {
+  void framesAreReassembledHoweverTheyAreSplit(boolean direct) {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     List<String> sent = new ArrayList<>();

@@ -64,11 +64,11 @@ class NsqConnectionTest {
 
     assertThatThrownBy(() -> connection.pub("", "x"))
         .isInstanceOfSatisfying(
-            RefusedException.class, e -> assertThat(e.code()).isEqualTo("E_BAD_TOPIC"));
+            BrokerRejectedException.class, e -> assertThat(e.code()).isEqualTo("E_BAD_TOPIC"));
   }
 
   @Test
-  void authSendsTheSecretAndReturnsTheAnswer() throws IOException {
+  void authSendsTheSecretAndReturnsTheResponse() throws IOException {
     answer(Frame.RESPONSE, "{\"identity\":\"me\"}".getBytes(US_ASCII));
 
     assertThat(connection.auth("secret")).isEqualTo("{\"identity\":\"me\"}");

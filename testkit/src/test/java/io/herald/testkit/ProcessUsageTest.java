@@ -12,7 +12,7 @@ class ProcessUsageTest {
   private final ProcessUsage usage = new ProcessUsage(ProcessHandle.current().pid());
 
   @Test
-  void cpuTimeIsWhatTheRuntimeItselfReports() {
+  void cpuTimeMatchesWhatTheRuntimeReports() {
     Duration reported = ProcessHandle.current().info().totalCpuDuration().orElseThrow();
 
     assertThat(usage.cpu())
@@ -29,7 +29,7 @@ class ProcessUsageTest {
   }
 
   @Test
-  void thePeakIsNeverBelowWhatIsResidentNow() {
+  void thePeakIsNeverBelowCurrentResidentMemory() {
     long resident = usage.residentBytes();
 
     assertThat(usage.residentBytesPeak()).isGreaterThanOrEqualTo(resident);
@@ -70,7 +70,7 @@ class ProcessUsageTest {
   }
 
   @Test
-  void theLimitOfOpenFilesIsTheSoftOneOfTheProcess() throws Exception {
+  void theOpenFileLimitIsTheSoftLimit() throws Exception {
     Process shell = new ProcessBuilder("sh", "-c", "ulimit -Sn 123 && read line").start();
     try {
       ProcessUsage limited = new ProcessUsage(shell.pid());

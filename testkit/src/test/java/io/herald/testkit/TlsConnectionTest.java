@@ -57,7 +57,7 @@ class TlsConnectionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
-  void commandsAndAnswersOfAnySizePass(String protocol) throws Exception {
+  void commandsAndResponsesOfAnySizePass(String protocol) throws Exception {
     String large =
         new Random(1)
             .ints(300_000, 32, 127)
@@ -78,7 +78,7 @@ class TlsConnectionTest {
   }
 
   @Test
-  void aClientCertificateIsShown() throws Exception {
+  void aClientCertificateIsPresented() throws Exception {
     TestIdentity client = CA.issue("client", KeyKind.RSA_2048);
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
@@ -89,7 +89,7 @@ class TlsConnectionTest {
   }
 
   @Test
-  void anUnknownServerIsRefused() throws Exception {
+  void anUnknownServerIsRejected() throws Exception {
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
       SSLContext other = TestCertificates.create("another CA").clientContext();
@@ -102,7 +102,7 @@ class TlsConnectionTest {
   }
 
   @Test
-  void anUnknownServerIsAcceptedByThoseWhoTrustEverything() throws Exception {
+  void anUnknownServerIsAcceptedIfVerificationIsOff() throws Exception {
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
       SSLContext context = SSLContext.getInstance("TLS");
@@ -146,7 +146,7 @@ class TlsConnectionTest {
     return NsqConnection.open(broker.address()).readTimeout(Duration.ofSeconds(5));
   }
 
-  /** Upgrades, answers so many commands with themselves, and tells protocol and client. */
+  /** Upgrades, echoes this many commands, and returns the protocol and the client's identity. */
   private Callable<String> echo(int commands) {
     return () -> {
       Socket plain = broker.accept();
@@ -186,7 +186,7 @@ class TlsConnectionTest {
     return context;
   }
 
-  /** Writes one byte for each permit, once told to. */
+  /** Once enabled, writes one byte per permit. */
   private static final class Dribble extends FilterOutputStream {
     private final Semaphore permits;
     private boolean byteByByte;

@@ -46,7 +46,7 @@ final class JsonRules implements Step {
       names = "--require-json-value",
       paramLabel = "VALUE",
       defaultValue = "",
-      description = "Copy only those in which the field has this value.")
+      description = "Copy only messages in which the field has this value.")
   private String value;
 
   @Option(
@@ -55,7 +55,7 @@ final class JsonRules implements Step {
       description = "Copy only this field of JSON messages; may be given several times.")
   private final List<String> kept = new ArrayList<>();
 
-  /** Whether all messages pass as they are. */
+  /** Whether all messages pass through unchanged. */
   boolean isEmpty() {
     return field.isEmpty() && kept.isEmpty();
   }
@@ -92,7 +92,7 @@ final class JsonRules implements Step {
     }
   }
 
-  /** As Go writes it: in the order of names, 3.0 as 3. */
+  /** Serializes like Go: keys are sorted, and 3.0 becomes 3. */
   private byte[] chosen(JsonNode json) {
     ObjectNode result = JSON.createObjectNode();
     kept.stream()
@@ -123,7 +123,7 @@ final class JsonRules implements Step {
         : node;
   }
 
-  /** Go writes these so that JSON can stand in HTML. */
+  /** Go escapes these characters so that JSON can be embedded in HTML. */
   private static final class GoEscapes extends CharacterEscapes {
     private static final long serialVersionUID = 1L;
 

@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
       "STEP    filter, keep, drop, sample, limit, topic, add, decode, encode",
       "OUTPUT  stdout, file, http, topic, tar, kafka, elasticsearch, syslog, metrics, null",
       "",
-      "\"herald pipe to kafka --help\" explains the options of one of them."
+      "For the options of one of these, run for example \"herald pipe to kafka" + " --help\"."
     })
 public final class PipeCommand implements Callable<Integer> {
   private static final Duration RETRY = Duration.ofSeconds(10);
@@ -44,7 +44,7 @@ public final class PipeCommand implements Callable<Integer> {
       names = "--file",
       paramLabel = "FILE",
       description = {
-        "Run a pipe for each line: from … to …",
+        "Run one pipe per line of this file: from … to …",
         "When the file changes, new pipes start, removed ones stop, and the others keep running."
       })
   private Path file;
@@ -53,14 +53,14 @@ public final class PipeCommand implements Callable<Integer> {
       names = "--status-every",
       paramLabel = "DURATION",
       defaultValue = "0",
-      description = "How often to log the progress when there is no terminal; 0 = never (default).")
+      description = "How often to log progress when there is no terminal; 0 = never (default).")
   private Duration statusEvery;
 
   @Option(
       names = "--metrics-address",
       paramLabel = "HOST:PORT",
       description =
-          "Serve metrics for Prometheus at this address: the progress, and those of \"to"
+          "Serve Prometheus metrics at this address: the pipe's own and those of \"to"
               + " metrics\".")
   private HostPort metricsAddress;
 

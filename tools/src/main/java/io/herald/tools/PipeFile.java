@@ -26,8 +26,8 @@ import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
 /**
- * A file with a pipe in each line, in the words of {@link PipeText}. When it changes, new pipes
- * start, removed ones stop, and the others keep running. Lines that begin with {@code #} are
+ * A file with one pipe per line, in the syntax of {@link PipeText}. When it changes, new pipes
+ * start, removed ones stop, and the others keep running. Lines that start with {@code #} are
  * comments.
  */
 final class PipeFile {
@@ -37,8 +37,11 @@ final class PipeFile {
   private static final Pattern SECRET_VALUE =
       Pattern.compile("(" + SECRET_OPTION + "=|auth_secret,)(?!@).*");
 
-  /** Time for a removed pipe to end, because its successor may need its port or positions. */
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  /**
+   * How long to wait for a removed pipe to stop, because its replacement may need its port or
+   * positions file.
+   */
+  private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
   private final CommandLine command;
   private final Path path;
@@ -60,7 +63,7 @@ final class PipeFile {
     }
   }
 
-  /** {@code pause}: after which a pipe that has failed starts again. */
+  /** {@code pause} is the delay before a failed pipe is restarted. */
   PipeFile(CommandLine command, Path path, Duration pause) {
     this.command = command;
     this.path = path;
@@ -68,9 +71,9 @@ final class PipeFile {
   }
 
   /**
-   * Starts and stops pipes after a change of the file. Call it every second.
+   * Starts and stops pipes when the file changes. Call it every second.
    *
-   * @throws ParameterException if the file is invalid at the start; later, that is only logged
+   * @throws ParameterException if the file is invalid at startup; later errors are only logged
    */
   void follow(ActorSystem system) throws InterruptedException {
     boolean isFirst = lastLines == null;
@@ -96,12 +99,12 @@ final class PipeFile {
     }
     List<String> idle = idle();
     if (!idle.isEmpty()) {
-      awaitEnd(PATIENCE);
+      awaitEnd(TIMEOUT);
       idle.forEach(line -> start(system, line));
     }
   }
 
-  /** Nothing is changed if a line is wrong. */
+  /** Changes nothing if any line is invalid. */
   private void change(List<String> lines) {
     Set<String> wanted = new LinkedHashSet<>();
     for (int i = 0; i < lines.size(); i++) {
@@ -127,7 +130,7 @@ final class PipeFile {
     }
   }
 
-  /** Topics that several pipes consume by the same channel, as written in the lines. */
+  /** Topics that several pipes consume through the same channel, as written in the lines. */
   static Set<String> shared(Collection<String> lines) {
     Set<List<String>> inputs = new HashSet<>();
     return lines.stream()
@@ -154,14 +157,14 @@ final class PipeFile {
     return PipeText.parse(command, PipeText.words(line));
   }
 
-  /** Lines whose pipes are due to start, again if they have failed. */
+  /** Lines whose pipes are due to be started or restarted. */
   private synchronized List<String> idle() {
     long now = System.nanoTime();
     List<String> idle = new ArrayList<>();
     running.forEach(
         (line, each) -> {
           if (each.hasFailed()) {
-            end(each); // says why
+            end(each); // logs the reason
           }
           if (each.pipe == null && now - each.retryAt >= 0) {
             idle.add(line);
@@ -179,7 +182,7 @@ final class PipeFile {
     }
     each.retryAt = System.nanoTime() + pauseNanos;
     try {
-      PipeText text = parse(line); // parts are used once
+      PipeText text = parse(line); // parsed components cannot be reused
       Pipe pipe = Pipe.start(system, text.input(), text.steps(), text.output());
       synchronized (this) {
         each.output = text.output();
@@ -254,7 +257,7 @@ final class PipeFile {
     return sum;
   }
 
-  /** Reopens the outputs' files, after others have renamed them. */
+  /** Reopens the output files after external rotation. */
   synchronized void reopen() {
     for (Running each : running.values()) {
       if (each.output instanceof Reopening files) {
@@ -267,6 +270,6 @@ final class PipeFile {
     synchronized (this) {
       running.values().forEach(this::end);
     }
-    awaitEnd(Duration.ofDays(1)); // each has a limit of its own
+    awaitEnd(Duration.ofDays(1)); // each pipe has its own timeout
   }
 }

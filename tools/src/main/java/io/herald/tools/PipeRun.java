@@ -71,7 +71,7 @@ final class PipeRun implements AutoCloseable {
     return ActorSystem.create("herald-tools", CONFIG);
   }
 
-  /** Runs a single pipe; returns 0 if all is stored, also after SIGINT and SIGTERM. */
+  /** Runs a single pipe; returns 0 if everything was stored, even after SIGINT or SIGTERM. */
   static int run(PrintStream err, Input input, List<Step> steps, Output output)
       throws InterruptedException {
     try (PipeRun run = new PipeRun(err, Duration.ZERO)) {
@@ -93,7 +93,7 @@ final class PipeRun implements AutoCloseable {
     if (output instanceof Reopening files) {
       StopSignals.on("HUP", files::reopen);
     }
-    pipe.ended().whenComplete((done, failure) -> signals.ask());
+    pipe.ended().whenComplete((done, failure) -> signals.requestStop());
     stats = pipe::stats;
     Progress progress = new Progress(err, statusEvery, stats);
     while (!signals.await(CHECK_INTERVAL)) {
@@ -104,7 +104,7 @@ final class PipeRun implements AutoCloseable {
     return outcome(pipe);
   }
 
-  /** Explains why a pipe cannot start; Java's message may be only a file name. */
+  /** Explains why a pipe cannot start; the exception message may be only a file name. */
   static String explained(Exception problem) {
     if (problem instanceof NoSuchFileException missing) {
       return missing.getFile() + " does not exist";
@@ -148,7 +148,9 @@ final class PipeRun implements AutoCloseable {
     system.terminate();
   }
 
-  /** Shows the progress of pipes: in the last line of a terminal, or in log lines without one. */
+  /**
+   * Shows pipe progress on the last line of the terminal, or as log lines if there is no terminal.
+   */
   private static final class Progress {
     private static final String START_OF_LINE = "\r\u001b[K";
 
@@ -159,14 +161,14 @@ final class PipeRun implements AutoCloseable {
     private long lastStored;
     private long lastNanos = System.nanoTime();
 
-    /** {@code every}: time between two lines if there is no terminal; 0 = no lines. */
+    /** {@code every} is the interval between log lines if there is no terminal; 0 disables them. */
     Progress(PrintStream err, Duration every, Supplier<Pipe.Stats> stats) {
       this.err = err;
       this.everyNanos = every.toNanos();
       this.stats = stats;
     }
 
-    /** To be called every second. */
+    /** Call once per second. */
     void show() {
       if (isTerminal) {
         clearLine();
@@ -186,12 +188,12 @@ final class PipeRun implements AutoCloseable {
       }
     }
 
-    /** As bytes, because the stream escapes control characters in text. */
+    /** Writes bytes, because the stream escapes control characters in strings. */
     private void clearLine() {
       err.writeBytes(START_OF_LINE.getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** {@code 1,204,332 stored, 60,210/s, 0.3 s behind, 12 refused}. */
+    /** {@code 1,204,332 stored, 60,210/s, 0.3 s behind, 12 retries}. */
     String line() {
       Pipe.Stats now = stats.get();
       long nanos = System.nanoTime();
@@ -201,12 +203,12 @@ final class PipeRun implements AutoCloseable {
       lastNanos = nanos;
       String line = "%,d stored, %,d/s".formatted(now.stored(), rate);
       if (now.received() > 0) {
-        line += ", %.1f s behind".formatted(now.behindNanos() / 1e9);
+        line += ", %.1f s behind".formatted(now.lagNanos() / 1e9);
       }
       if (now.refused() > 0) {
-        line += ", %,d refused".formatted(now.refused());
+        line += ", %,d retries".formatted(now.refused());
       }
-      return now.impossible() == 0 ? line : line + ", %,d impossible".formatted(now.impossible());
+      return now.rejected() == 0 ? line : line + ", %,d rejected".formatted(now.rejected());
     }
   }
 
@@ -219,7 +221,7 @@ final class PipeRun implements AutoCloseable {
     private final List<Collector> registered = new ArrayList<>();
     private final HTTPServer server;
 
-    /** Serves {@code /metrics} there, or at all interfaces if {@code address} has no host. */
+    /** Serves {@code /metrics} at {@code address}, on all interfaces if it has no host. */
     Metrics(HostPort address, Supplier<Pipe.Stats> stats) throws IOException {
       this.stats = stats;
       HTTPServer.Builder builder = HTTPServer.builder().registry(REGISTRY).port(address.port());
@@ -234,19 +236,20 @@ final class PipeRun implements AutoCloseable {
       count("received", "Messages received.", Pipe.Stats::received);
       count("stored", "Messages stored by the output.", Pipe.Stats::stored);
       count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
-      count("refused", "Failed attempts to store a message; it is retried.", Pipe.Stats::refused);
       count(
-          "impossible",
-          "Messages rejected for good; they are not retried.",
-          Pipe.Stats::impossible);
+          "retries", "Failed attempts to store a message, which are retried.", Pipe.Stats::refused);
+      count(
+          "rejected",
+          "Messages rejected permanently, which are not retried.",
+          Pipe.Stats::rejected);
       show(
           "newest_timestamp_seconds",
           "Publish time of the newest stored message; 0 = none yet.",
           Pipe.Stats::newestNanos);
       show(
-          "behind_seconds",
+          "lag_seconds",
           "Age of the messages that are being stored; 0 = none are waiting.",
-          Pipe.Stats::behindNanos);
+          Pipe.Stats::lagNanos);
     }
 
     private void count(String name, String help, ToLongFunction<Pipe.Stats> value) {

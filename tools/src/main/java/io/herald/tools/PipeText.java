@@ -44,18 +44,18 @@ import picocli.CommandLine.ParameterException;
  *   from topic orders --channel=search then filter --field=level=error to stdout
  * </pre>
  *
- * <p>Several {@code from} share the steps and the output. Each input, step and output is a picocli
+ * <p>Multiple inputs share the steps and the output. Each input, step and output is a picocli
  * command with its own options and help.
  *
- * @param input behind {@code from}
- * @param steps behind each {@code then}
- * @param output behind {@code to}
+ * @param input follows {@code from}
+ * @param steps one follows each {@code then}
+ * @param output follows {@code to}
  */
 record PipeText(Input input, List<Step> steps, Output output) {
   private static final int HELP_WIDTH = 100;
   private static final Set<String> SEPARATORS = Set.of("from", "then", "to");
 
-  /** As many as nsqd sends to one connection: outputs that store large batches need them. */
+  /** The most that nsqd allows per connection; outputs that write large batches need this many. */
   private static final int PIPE_IN_FLIGHT = 2500;
 
   static final List<Supplier<Input>> INPUTS =
@@ -90,7 +90,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
           MetricsOutput::new,
           NullOutput::new);
 
-  /** Reads a pipe; a ParameterException says in a line what is wrong. */
+  /** Parses a pipe; throws ParameterException with a one-line message if it is invalid. */
   static PipeText parse(CommandLine command, List<String> words) {
     List<Input> inputs = new ArrayList<>();
     List<Step> steps = new ArrayList<>();
@@ -125,7 +125,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
 
   /**
    * Checks a new pipe before it replaces a running one. A checked pipe cannot be started; parse the
-   * same words again for that.
+   * arguments again to start it.
    *
    * @throws Exception if the pipe cannot work; the message is for the user
    */
@@ -137,7 +137,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
     output.check();
   }
 
-  /** Explains the options of the part that {@code --help} stands behind, or lists the parts. */
+  /** The help for the component that precedes {@code --help}, or the list of components. */
   static String help(List<String> words) {
     int help = words.indexOf("--help");
     int separator = help;
@@ -197,7 +197,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
     }
   }
 
-  /** Picocli would rather say that the option is missing which the user has misspelt. */
+  /** Finds a misspelled option, which picocli would report as a missing required option instead. */
   private static Optional<String> misspelt(CommandLine part, List<String> words) {
     Set<String> options = part.getCommandSpec().optionsMap().keySet();
     return words.stream()
@@ -206,7 +206,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
   }
 
   /**
-   * Splits a line as a shell does: at spaces, except within quotes or behind a backslash.
+   * Splits a line as a shell does: at spaces, except within quotes or after a backslash.
    *
    * @throws IllegalArgumentException if a quote is not closed
    */

@@ -22,21 +22,21 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald publish} and {@code to_nsq}: a message for each line of standard input. */
+/** {@code herald publish} and {@code to_nsq}: publishes one message per line of standard input. */
 @Command(
     abbreviateSynopsis = true,
     name = "publish",
     headerHeading = "Example:%n  echo hello | herald publish greetings%n%n",
     description = {
       "Publish each line of standard input, and exit when all are stored.",
-      "With several --nsqd-tcp-address, every broker gets every message."
+      "If --nsqd-tcp-address is repeated, every broker receives every message."
     })
 final class PublishCommand extends Tool {
   private static final int READ_BYTES = 64 << 10;
 
   @Mixin private final BrokerOptions to = new BrokerOptions();
 
-  @Parameters(arity = "0..1", paramLabel = "TOPIC", description = "The same as --topic.")
+  @Parameters(arity = "0..1", paramLabel = "TOPIC", description = "Same as --topic.")
   private String named;
 
   @Option(names = "--topic", paramLabel = "TOPIC", description = "The topic to publish to.")
@@ -51,7 +51,7 @@ final class PublishCommand extends Tool {
   @Option(
       names = "--header",
       paramLabel = "NAME=VALUE",
-      description = "A header for each message; repeatable. nsqd does not get it.")
+      description = "Header to add to each message; repeatable. Not sent to nsqd.")
   private final Map<String, String> headers = new LinkedHashMap<>();
 
   @Option(
@@ -98,7 +98,7 @@ final class PublishCommand extends Tool {
       log("Throttling messages rate to max:" + rate + "/second");
     }
     Thread reader = new Thread(() -> readAll(separator[0]), "herald-stdin");
-    reader.setDaemon(true); // it may wait for input for ever
+    reader.setDaemon(true); // it may block on input forever
     reader.start();
     signals.await();
     producers.parallelStream().forEach(Producer::close);
@@ -120,7 +120,7 @@ final class PublishCommand extends Tool {
     began = System.nanoTime();
     try {
       int length;
-      while (!signals.isAsked() && (length = console().in().read(buffer)) >= 0) {
+      while (!signals.isStopRequested() && (length = console().in().read(buffer)) >= 0) {
         int start = 0;
         for (int i = 0; i < length; i++) {
           if (buffer[i] == separator) {
@@ -137,12 +137,12 @@ final class PublishCommand extends Tool {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    signals.ask();
+    signals.requestStop();
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // onAnswer does not fail
   private void publish() throws InterruptedException {
-    if (line.size() == 0 || signals.isAsked()) {
+    if (line.size() == 0 || signals.isStopRequested()) {
       return;
     }
     Publication message = Publication.of(topic, line.toByteArray()).withHeaders(headers);
@@ -161,7 +161,7 @@ final class PublishCommand extends Tool {
 
   private void onAnswer(Throwable refusal) {
     if (refusal != null && failure.compareAndSet(null, refusal)) {
-      signals.ask();
+      signals.requestStop();
     }
   }
 }

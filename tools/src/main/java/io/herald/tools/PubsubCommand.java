@@ -43,12 +43,12 @@ import picocli.CommandLine.Option;
 
 /**
  * {@code herald pubsub} and {@code nsq_pubsub}: channels over HTTP, for programs that do not speak
- * NSQ's protocol. A message is finished when it is on its way to the client.
+ * the NSQ protocol. A message is finished as soon as it is sent to the client.
  *
  * <pre>
- *   GET /sub?topic=T&amp;channel=C   a line for each message, and a heartbeat every 30 s
- *                               the same over WebSocket, a frame for each
- *   GET /stats                  who is connected
+ *   GET /sub?topic=T&amp;channel=C   one line per message, and a heartbeat every 30 s
+ *                               the same over WebSocket, one frame per message
+ *   GET /stats                  the connected clients
  * </pre>
  */
 @Command(
@@ -58,7 +58,8 @@ import picocli.CommandLine.Option;
         "Example:%n  herald pubsub --http-address=127.0.0.1:8080 &%n"
             + "  curl -N 'http://127.0.0.1:8080/sub?topic=greetings&channel=web%%23ephemeral'%n%n",
     description = {
-      "Serve topics as HTTP streams, a line for each message, and over WebSocket, a frame for each."
+      "Serve topics as HTTP streams (one line per message) and over WebSocket"
+          + " (one frame per message)."
     })
 final class PubsubCommand extends Tool {
   private static final Duration HEARTBEAT = Duration.ofSeconds(30);
@@ -211,7 +212,7 @@ final class PubsubCommand extends Tool {
     return ("{\"_heartbeat_\":" + now.getEpochSecond() + "}").getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Text if it is text, so that a browser gets a string. */
+  /** Uses a text frame if the body is text, so that a browser receives a string. */
   private static Message frame(byte[] body) {
     try {
       return TextMessage.create(

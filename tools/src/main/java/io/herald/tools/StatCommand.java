@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald stat} and {@code nsq_stat}: a channel's figures, line by line. */
+/** {@code herald stat} and {@code nsq_stat}: prints a channel's statistics periodically. */
 @Command(
     abbreviateSynopsis = true,
     name = "stat",
@@ -38,18 +38,14 @@ final class StatCommand extends Tool {
       ingress  egress |   total     mem    disk inflt   def |     req     t-o         msgs clients
       """;
 
-  @Parameters(
-      index = "0",
-      arity = "0..1",
-      paramLabel = "TOPIC",
-      description = "The same as --topic.")
+  @Parameters(index = "0", arity = "0..1", paramLabel = "TOPIC", description = "Same as --topic.")
   private String namedTopic;
 
   @Parameters(
       index = "1",
       arity = "0..1",
       paramLabel = "CHANNEL",
-      description = "The same as --channel.")
+      description = "Same as --channel.")
   private String namedChannel;
 
   @Option(names = "--topic", paramLabel = "TOPIC", description = "The topic of the channel.")
@@ -96,7 +92,7 @@ final class StatCommand extends Tool {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration requestTimeout;
 
-  private String hint = ""; // for a user who has named no node
+  private String hint = ""; // shown if the user specified no node
 
   StatCommand(Console console) {
     super(console);
@@ -188,7 +184,7 @@ final class StatCommand extends Tool {
     Collection<String> addresses = addresses();
     List<JsonNode> found = new ArrayList<>();
     for (String broker : addresses) {
-      found.addAll(channels(broker, true)); // so that no partition of a cluster counts twice
+      found.addAll(channels(broker, true)); // avoids counting a cluster's partitions twice
     }
     if (found.isEmpty() && !addresses.isEmpty()) { // it may run on other nodes of that cluster
       found.addAll(channels(addresses.iterator().next(), false));
@@ -241,7 +237,7 @@ final class StatCommand extends Tool {
     }
   }
 
-  /** Java does not say who has refused the connection. */
+  /** Adds the address, which the JDK omits when a connection is refused. */
   private static IOException failure(String address, IOException e) {
     String reason = e instanceof UnknownHostException ? "unknown host" : e.getMessage();
     return new IOException(address + ": " + reason, e);

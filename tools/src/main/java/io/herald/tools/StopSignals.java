@@ -7,9 +7,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Handles SIGTERM, SIGINT and SIGHUP. A shutdown hook would not do, because the JVM then exits with
- * 143 where nsqd exits with 0. {@code sun.misc.Signal} is used by reflection, because javac warns
- * about a direct use and warnings fail the build.
+ * Handles SIGTERM, SIGINT and SIGHUP. A shutdown hook is not enough, because the JVM then exits
+ * with 143 where nsqd exits with 0. {@code sun.misc.Signal} is used through reflection, because
+ * javac warns about direct use and warnings fail the build.
  */
 public final class StopSignals {
   private enum Phase {
@@ -34,7 +34,10 @@ public final class StopSignals {
     return signals;
   }
 
-  /** Runs {@code action} whenever the process receives a signal, instead of what the JVM does. */
+  /**
+   * Runs {@code action} whenever the process receives a signal, replacing the JVM's default
+   * handler.
+   */
   static void on(String signalName, Runnable action) {
     try {
       Class<?> signal = Class.forName("sun.misc.Signal");
@@ -52,17 +55,20 @@ public final class StopSignals {
     }
   }
 
-  /** From now on, a signal requests an orderly stop; before, it ends the process at once. */
+  /**
+   * Marks startup as complete. From now on, a signal requests a graceful shutdown instead of
+   * exiting immediately.
+   */
   public void started() {
     phase.set(Phase.RUNNING);
   }
 
   /** Requests a stop, as a signal does. */
-  public void ask() {
+  public void requestStop() {
     asked.countDown();
   }
 
-  boolean isAsked() {
+  boolean isStopRequested() {
     return asked.getCount() == 0;
   }
 
@@ -71,7 +77,7 @@ public final class StopSignals {
     asked.await();
   }
 
-  /** Waits for that; returns false if none came within the limit. */
+  /** Waits for a stop request; returns false on timeout. */
   public boolean await(Duration limit) throws InterruptedException {
     return asked.await(limit.toNanos(), TimeUnit.NANOSECONDS);
   }
@@ -88,27 +94,29 @@ public final class StopSignals {
   }
 
   /**
-   * The terminal was closed. The shell repeats this signal, and {@code --supervise} adds a SIGTERM,
-   * so neither of them counts as a second signal.
+   * Handles SIGHUP from a closed terminal. The shell repeats this signal and {@code --supervise}
+   * adds a SIGTERM, so neither counts as a second signal.
    */
   private void hungUp() {
     exitIfStarting();
-    ask();
+    requestStop();
   }
 
-  /** Nothing is acknowledged yet. */
+  /**
+   * Exiting during startup is safe, because nothing has been acknowledged yet.
+   */
   private void exitIfStarting() {
     if (phase.get() == Phase.STARTING) {
       Runtime.getRuntime().halt(0);
     }
   }
 
-  /** A second signal ends the process at once. */
+  /** A second signal exits immediately. */
   private void received() {
     exitIfStarting();
     if (!phase.compareAndSet(Phase.RUNNING, Phase.STOPPING)) {
       Runtime.getRuntime().halt(ABANDONED);
     }
-    ask();
+    requestStop();
   }
 }

@@ -14,14 +14,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * {@code herald tail} and {@code nsq_tail}. It does without a pipe, and so without Akka, because a
- * user waits for the first line.
+ * {@code herald tail} and {@code nsq_tail}. Uses no pipe, and therefore no Akka, in order to start
+ * quickly.
  */
 @Command(
     abbreviateSynopsis = true,
     name = "tail",
     headerHeading = "Example:%n  herald tail greetings%n%n",
-    description = "Print the messages of topics as they arrive.")
+    description = "Print messages from one or more topics as they arrive.")
 final class TailCommand extends Tool {
   @Mixin private final StdoutOutput output = new StdoutOutput();
   @Mixin private final TopicInput input;
@@ -49,7 +49,7 @@ final class TailCommand extends Tool {
     }
     if (!isOriginal()) {
       input.from().orLocalNodes();
-      input.check(); // a mistake in the command line matters more than a node that is down
+      input.check(); // report usage errors before connection errors
       input.from().requireRunning();
     }
     signals = StopSignals.install();
@@ -63,24 +63,24 @@ final class TailCommand extends Tool {
     return 0;
   }
 
-  /** Prints messages; those beyond the limit are requeued at once. */
+  /** Prints messages; those beyond the limit are requeued immediately. */
   private synchronized void print(List<Message> messages) {
     try {
       for (Message message : messages) {
         int number = shown.merge(message.topic(), 1, Integer::sum);
-        if (signals.isAsked() || (count > 0 && number > count)) {
+        if (signals.isStopRequested() || (count > 0 && number > count)) {
           message.requeueWithoutBackoff(Duration.ZERO);
         } else {
           output.print(message.topic(), message.body());
         }
       }
       output.flush();
-    } catch (IOException e) { // as by "| head"
+    } catch (IOException e) { // for example, when piped into "head"
       messages.forEach(message -> message.requeueWithoutBackoff(Duration.ZERO));
-      signals.ask();
+      signals.requestStop();
     }
     if (count > 0 && shown.getOrDefault(messages.get(0).topic(), 0) >= count) {
-      signals.ask();
+      signals.requestStop();
     }
   }
 }

@@ -14,13 +14,13 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * A tool of NSQ. Under its old name, such as {@code nsq_tail}, it refuses what the original
- * refuses, with the same words and exit code; under its short name it uses the node on this machine
- * if no other is named.
+ * An NSQ utility. Under its original name, such as {@code nsq_tail}, it rejects the same input as
+ * the original, with the same messages and exit code. Under its short name, it defaults to the
+ * local node.
  */
 @Command
 abstract class Tool implements Callable<Integer> {
-  /** Exit code of NSQ's tools for everything that goes wrong. */
+  /** The exit code that the NSQ utilities use for all errors. */
   static final int FAILED = 1;
 
   private static final DateTimeFormatter LOG_TIME =
@@ -30,9 +30,10 @@ abstract class Tool implements Callable<Integer> {
    * The streams that a tool reads and writes.
    *
    * @param in standard input
-   * @param out standard output; messages go to the process's own, past any encoding
+   * @param out standard output; messages bypass it and are written to the process's stdout as raw
+   *     bytes
    * @param err standard error
-   * @param nsqVersion the release of NSQ whose tools these are
+   * @param nsqVersion the NSQ release that the tools are compatible with
    */
   record Console(InputStream in, PrintStream out, PrintStream err, String nsqVersion) {}
 
@@ -78,7 +79,7 @@ abstract class Tool implements Callable<Integer> {
     return name().contains("nsq");
   }
 
-  /** The same line as Go's log package writes. */
+  /** Logs a line in the format of Go's log package. */
   final void log(String line) {
     console.err().println(LocalDateTime.now(ZoneId.systemDefault()).format(LOG_TIME) + " " + line);
   }

@@ -29,7 +29,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 
-/** NSQ's tools as subcommands of {@code herald}: by short names, and by those they have in NSQ. */
+/** The NSQ utilities as {@code herald} subcommands, under both short and original names. */
 public final class Tools {
   private static final Map<String, Function<Console, Tool>> BY_NAME = new LinkedHashMap<>();
 
@@ -49,7 +49,7 @@ public final class Tools {
 
   private final Console console;
 
-  /** {@code nsqVersion}: the release of NSQ whose tools these are. */
+  /** {@code nsqVersion} is the NSQ release that the tools are compatible with. */
   public Tools(InputStream in, PrintStream out, PrintStream err, String nsqVersion) {
     console = new Console(in, out, err, nsqVersion);
   }
@@ -58,12 +58,12 @@ public final class Tools {
     return arguments.length > 0 && BY_NAME.containsKey(arguments[0]);
   }
 
-  /** Their names, the short ones first. A help page lists only these. */
+  /** The tool names shown in the help, short names first. */
   public static List<String> names() {
     return List.copyOf(BY_NAME.keySet());
   }
 
-  /** The tool with a name of those that {@link #isCalledBy} knows. */
+  /** The tool with this name, which must be one that {@link #isCalledBy} accepts. */
   public CommandLine named(String name) {
     Tool tool = BY_NAME.get(name).apply(console);
     CommandLine command =
@@ -73,9 +73,9 @@ public final class Tools {
   }
 
   /**
-   * Writes a tool's flags as picocli wants them, {@code --topic=x}. Go's programs take {@code
-   * -topic=x}, {@code --topic x} and {@code -gzip=false} as well, and a value may begin with a
-   * dash. Unknown flags stay as they are.
+   * Normalizes a tool's flags to picocli's form, {@code --topic=x}. Go programs also accept {@code
+   * -topic=x}, {@code --topic x} and {@code -gzip=false}, and a value may start with a dash.
+   * Unknown flags are left unchanged.
    */
   public static String[] spelledOut(CommandLine tool, String... arguments) {
     Map<String, OptionSpec> options = tool.getCommandSpec().optionsMap();
@@ -101,7 +101,7 @@ public final class Tools {
     return spelled.toArray(String[]::new);
   }
 
-  /** {@code nsq_to_http}: {@code herald pipe from topic … to http …} by its old name. */
+  /** {@code nsq_to_http}: {@code herald pipe from topic … to http …} under its NSQ name. */
   @Command(
       abbreviateSynopsis = true,
       name = "nsq_to_http",
@@ -109,7 +109,7 @@ public final class Tools {
           "Example:%n"
               + "  herald nsq_to_http --topic=greetings --post=http://127.0.0.1:8080/ \\%n"
               + "    --nsqd-tcp-address=127.0.0.1:4150%n%n",
-      description = "Send an HTTP request for each message of a topic.")
+      description = "Send an HTTP request for each message in a topic.")
   private static final class ToHttpCommand extends Tool {
     @Mixin private final TopicInput input = new TopicInput("nsq_to_http");
     @Mixin private final HttpOutput output;
@@ -125,14 +125,14 @@ public final class Tools {
     }
   }
 
-  /** {@code nsq_to_file}: {@code herald pipe from topic … to file …} by its old name. */
+  /** {@code nsq_to_file}: {@code herald pipe from topic … to file …} under its NSQ name. */
   @Command(
       abbreviateSynopsis = true,
       name = "nsq_to_file",
       headerHeading =
           "Example:%n  herald nsq_to_file --topic=greetings --output-dir=."
               + " --nsqd-tcp-address=127.0.0.1:4150%n%n",
-      description = "Write the messages of topics to files, a line for each.")
+      description = "Write messages from topics to files, one per line.")
   private static final class ToFileCommand extends Tool {
     private static final Set<String> LOG_LEVELS = Set.of("debug", "info", "warn", "error", "fatal");
 
@@ -143,7 +143,7 @@ public final class Tools {
         names = {"--http-client-connect-timeout", "--http-client-request-timeout"},
         paramLabel = "DURATION",
         defaultValue = "5s",
-        description = "Timeout for requests to a lookup (default: ${DEFAULT-VALUE}).")
+        description = "Timeout for lookup requests (default: ${DEFAULT-VALUE}).")
     private Duration lookupTimeout;
 
     @Option(
@@ -183,7 +183,7 @@ public final class Tools {
     }
   }
 
-  /** {@code nsq_to_nsq}: {@code herald pipe from topic … to topic …} by its old name. */
+  /** {@code nsq_to_nsq}: {@code herald pipe from topic … to topic …} under its NSQ name. */
   @Command(
       abbreviateSynopsis = true,
       name = "nsq_to_nsq",

@@ -1,4 +1,2 @@
-/**
- * The commands that move messages: {@code herald pipe}, and the tools of NSQ by their own names.
- */
+/** The commands that move messages: {@code herald pipe} and the NSQ utilities. */
 package io.herald.tools;

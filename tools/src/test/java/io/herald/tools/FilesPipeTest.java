@@ -29,19 +29,19 @@ class FilesPipeTest {
   /** Three JVMs start on a busy machine. */
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
-  /** Between two looks at all lines, because the pipe needs the processor. */
+  /** The polling interval, which leaves CPU time for the pipe. */
   private static final Duration PAUSE = Duration.ofMillis(100);
 
   @TempDir private Path directory;
 
-  private static void await(String what, Await.Look<Boolean, IOException> condition)
+  private static void await(String what, Await.Probe<Boolean, IOException> condition)
       throws IOException {
     Await.until(
         what,
         LIMIT,
         () -> {
           Await.pass(PAUSE);
-          return condition.see();
+          return condition.get();
         },
         isSo -> isSo);
   }
@@ -92,7 +92,7 @@ class FilesPipeTest {
   }
 
   @Test
-  void everyLineIsThereAfterAKillBetweenWritingAndKeepingThePosition() throws Exception {
+  void noLineIsLostAfterAKillBetweenWritingAndSavingThePosition() throws Exception {
     write(0, LINES / 2);
     Await.until("a kill comes before the position is stored", LIMIT, this::killEarly, isSo -> isSo);
 

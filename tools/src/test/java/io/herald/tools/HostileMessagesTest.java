@@ -50,8 +50,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 /**
- * Hostile messages by steps and outputs: each is stored, dropped or rejected, the pipe goes on, and
- * no step that removes a field lets it through.
+ * Sends hostile messages through steps and outputs: each is stored, dropped or rejected, the pipe
+ * keeps running, and no removed field leaks through.
  */
 class HostileMessagesTest {
   private static final String SECRET = "hunter2";
@@ -142,7 +142,7 @@ class HostileMessagesTest {
           }
 
           @Override
-          public void impossible(String reason) {
+          public void rejected(String reason) {
             outcomes.merge(id, reason, String::concat);
           }
         };
@@ -184,7 +184,7 @@ class HostileMessagesTest {
           }
 
           @Override
-          public void close(Duration patience) {}
+          public void close(Duration timeout) {}
         };
     move(input, steps, output);
     assertThat(outcomes).hasSameSizeAs(items);
@@ -335,7 +335,7 @@ class HostileMessagesTest {
     Output output =
         new Output() {
           @Override
-          public CompletionStage<List<Refusal>> write(List<Item> batch) {
+          public CompletionStage<List<Failure>> write(List<Item> batch) {
             if (batch.stream().anyMatch(item -> item.text().equals("output"))) {
               failure.run();
             }
@@ -355,7 +355,7 @@ class HostileMessagesTest {
   }
 
   @Test
-  void aTextThatEscapesMakeHugeIsRejected() throws Exception {
+  void aStringThatEscapingMakesHugeIsRejected() throws Exception {
     Item large = add("\0".repeat(6 << 20), 1);
     move(steps("add --time"), new Collected());
     assertThat(outcomes.get(large.id())).isNotEqualTo(STORED);
@@ -383,7 +383,7 @@ class HostileMessagesTest {
     Output output =
         new BlockingOutput() {
           @Override
-          protected List<Refusal> store(List<Item> batch) {
+          protected List<Failure> store(List<Item> batch) {
             if (isDown.getAndSet(false)) {
               throw new UncheckedIOException(new IOException("disk full"));
             }

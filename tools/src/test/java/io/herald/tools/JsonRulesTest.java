@@ -11,7 +11,7 @@ import picocli.CommandLine;
 
 @Tag("fast")
 class JsonRulesTest {
-  /** If the rules threw, the message would end the copying each time it is delivered. */
+  /** If the rules threw an exception, the message would stop the copy on every delivery. */
   @Test
   void aNumberThatIsTooLargeForADoubleIsCopied() {
     JsonRules rules = CommandLine.populateCommand(new JsonRules(), "--whitelist-json-field=n");

@@ -89,7 +89,7 @@ class PipeFileTest {
   }
 
   @Test
-  void aChangedLineGoesOnWhereItWas() throws Exception {
+  void aChangedPipeResumesFromItsPosition() throws Exception {
     log("error 1");
     follow(filtered("error", "a"));
     awaitStored("a", "error 1");
@@ -118,17 +118,17 @@ class PipeFileTest {
     pipes.follow(system);
     follow();
     log("error 2");
-    follow("from files x to nothing"); // after an empty file, too, it only says so
+    follow("from files x to nothing"); // even after an empty file, the error is only logged
   }
 
   @Test
-  void aFileThatCannotWorkIsRefusedAtTheStartWithItsLine() {
+  void anInvalidFileIsRejectedAtStartupWithTheLine() {
     assertThatThrownBy(() -> follow("# first", filtered("(", "a")))
         .isInstanceOf(ParameterException.class)
         .hasMessageStartingWith(file("pipes") + ":2: filter: error parsing regexp");
   }
 
-  /** The first pipe holds the file of positions, until it has ended. */
+  /** The first pipe holds the positions file until it has stopped. */
   @Test
   void aPipeThatCouldNotStartLeavesNothingBehind() throws Exception {
     Files.writeString(file("positions"), "damaged\n");

@@ -3,7 +3,7 @@ package io.herald.tools;
 import io.herald.tools.pipe.PartOptions;
 import picocli.CommandLine;
 
-/** {@code herald pipe} as a process of its own, for tests that kill it. */
+/** {@code herald pipe} as a separate process, for tests that kill it. */
 final class PipeMain {
   private PipeMain() {}
 

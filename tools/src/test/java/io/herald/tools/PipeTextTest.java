@@ -33,7 +33,7 @@ class PipeTextTest {
   }
 
   @Test
-  void whatIsWrongIsNamed() {
+  void errorsNameTheProblem() {
     assertThatThrownBy(() -> parse("from nothing to stdout"))
         .isInstanceOf(ParameterException.class)
         .hasMessageContaining("'from' must be followed by one of: topic, files, stdin, syslog");

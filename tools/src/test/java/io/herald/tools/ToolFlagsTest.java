@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** What NSQ's tools make of their flags. */
+/** How the NSQ utilities parse their flags. */
 final class ToolFlagsTest {
   @Command(name = "herald")
   private static final class Herald {}
@@ -41,7 +41,7 @@ final class ToolFlagsTest {
   }
 
   @Test
-  void flagsAreTakenAsGoTakesThem() {
+  void flagsAreParsedAsInGo() {
     assertThat(spelledOut("nsq_to_file", "-topic", "-x", "--gzip=false", "-gzip", "-work-dir=w=1"))
         .containsExactly("nsq_to_file", "--topic=-x", "--gzip", "--work-dir=w=1");
     assertThat(spelledOut("nsq_tail", "--n", "1", "--nothing"))
@@ -70,7 +70,7 @@ final class ToolFlagsTest {
   }
 
   @Test
-  void theOriginalsRefuseInTheirWords() {
+  void errorMessagesMatchTheOriginals() {
     assertThat(run("nsq_stat", "--topic=t")).isEqualTo(1);
     assertThat(run("nsq_tail", "--topic=t")).isEqualTo(1);
     assertThat(run("to_nsq", "--topic=t", "--delimiter=ab")).isEqualTo(1);
@@ -85,15 +85,16 @@ final class ToolFlagsTest {
   }
 
   @Test
-  void whoCannotBeReachedIsNamed() {
-    String nobody = FreePort.address();
+  void anUnreachableServerIsNamed() {
+    String unusedAddress = FreePort.address();
     String topic = "--topic=t";
-    assertThat(run("nsq_stat", topic, "--channel=c", "--nsqd-http-address=" + nobody)).isEqualTo(1);
-    assertThat(run("nsq_stat", topic, "--channel=c", "--lookupd-http-address=" + nobody))
+    assertThat(run("nsq_stat", topic, "--channel=c", "--nsqd-http-address=" + unusedAddress))
+        .isEqualTo(1);
+    assertThat(run("nsq_stat", topic, "--channel=c", "--lookupd-http-address=" + unusedAddress))
         .isEqualTo(1);
     assertThat(err.toString(UTF_8).lines())
         .hasSize(2)
-        .allMatch(line -> line.endsWith(" ERROR: " + nobody + ": Connection refused"));
+        .allMatch(line -> line.endsWith(" ERROR: " + unusedAddress + ": Connection refused"));
   }
 
   @Test

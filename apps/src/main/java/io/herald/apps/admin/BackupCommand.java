@@ -1,6 +1,6 @@
 package io.herald.apps.admin;
 
-import io.herald.persistence.journal.FileTrouble;
+import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.Restore;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -18,13 +18,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald backup}: saves a node or a cluster while it runs. */
+/** {@code herald backup}: backs up a running node or cluster. */
 @Command(
     name = "backup",
     description = {
-      "Save the topics of a running node, or of a cluster with --store=replicated: messages,"
-          + " channels, progress and settings.",
-      "Clients go on publishing and consuming. herald restore makes a data directory from the file."
+      "Back up the topics of a running node, or of a cluster with"
+          + " --store=replicated: messages, channels, progress and settings.",
+      "Clients can keep publishing and consuming. herald restore creates a data"
+          + " directory from the file."
     })
 public final class BackupCommand implements Callable<Integer> {
   private static final String STANDARD_OUTPUT = "-";
@@ -34,13 +35,14 @@ public final class BackupCommand implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "FILE",
-      description = "Replaced when the backup is complete; - is standard output.")
+      description =
+          "The backup file, replaced once the backup is complete; - is standard" + " output.")
   private String file;
 
   @Option(
       names = "--topic",
       paramLabel = "NAME",
-      description = "Save only this topic. Can be repeated.")
+      description = "Back up only this topic. Can be repeated.")
   private List<String> topics = List.of();
 
   @Mixin private HttpOptions node;
@@ -54,7 +56,8 @@ public final class BackupCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     Path target = Path.of(file);
     if (Files.exists(target) && !Files.isRegularFile(target)) {
-      throw new NodeException(file + " is not a file; to write to it, use - and redirect");
+      throw new NodeException(
+          file + " is not a regular file; to write to it, use - and redirect the output");
     }
     RequestTarget request = RequestTarget.of("/backup");
     for (String topic : topics) {
@@ -64,19 +67,21 @@ public final class BackupCommand implements Callable<Integer> {
       if (file.equals(STANDARD_OUTPUT)) {
         Restore.copy(backup, out, progress("saved", err, System::nanoTime));
         if (out.checkError()) {
-          throw new IOException("standard output cannot be written");
+          throw new IOException("cannot write to standard output");
         }
       } else {
         save(backup, target.toAbsolutePath());
       }
     } catch (IOException failure) {
-      throw new NodeException("there is no backup: " + FileTrouble.words(failure), failure);
+      throw new NodeException("backup failed: " + FileErrors.describe(failure), failure);
     }
     err.println("the backup is complete");
     return 0;
   }
 
-  /** Only this user can read the file. */
+  /**
+   * Saves the backup to a file that only the current user can read.
+   */
   private void save(InputStream backup, Path target) throws IOException {
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C
@@ -89,7 +94,7 @@ public final class BackupCommand implements Callable<Integer> {
     }
   }
 
-  /** Prints every few seconds how far a command is. */
+  /** Prints progress every few seconds. */
   static Restore.Progress progress(String action, PrintStream err, LongSupplier nanoTime) {
     return new Restore.Progress() {
       private long printedNanos = nanoTime.getAsLong();

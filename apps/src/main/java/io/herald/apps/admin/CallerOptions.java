@@ -29,14 +29,14 @@ final class CallerOptions {
         names = "--token",
         paramLabel = "TOKEN",
         description =
-            "An HTTP caller's token, for nodes that require one. Other users of this machine can"
+            "Access token, for nodes that require one. Other users of this machine can"
                 + " see it; prefer --token-file.")
     private String text;
 
     @Option(
         names = "--token-file",
         paramLabel = "FILE",
-        description = "A file with an HTTP caller's token.")
+        description = "A file that contains the access token.")
     private Path file;
   }
 
@@ -46,7 +46,7 @@ final class CallerOptions {
   @Option(
       names = "--tls-root-ca-file",
       paramLabel = "FILE",
-      description = "CA certificates to trust, in PEM (default: those of Java).")
+      description = "CA certificates to trust, in PEM (default: the JVM trust store).")
   private Path rootCaFile;
 
   @Option(
@@ -61,7 +61,7 @@ final class CallerOptions {
       description = "The certificate's private key, in PEM.")
   private Path key;
 
-  /** Creates a client for {@code host:port}; complaints name the option that had the address. */
+  /** Creates a client for {@code host:port}; error messages name the given option. */
   NodeClient client(String option, String address) {
     return new NodeClient(option, endpoint(option, address), context(), token());
   }
@@ -103,8 +103,8 @@ final class CallerOptions {
       return Optional.empty();
     }
     try {
-      // null is what comes with Java
-      TrustManager[] trust = rootCaFile == null ? null : KeyMaterial.authorities(rootCaFile);
+      // null selects the JVM trust store
+      TrustManager[] trust = rootCaFile == null ? null : KeyMaterial.trustedCas(rootCaFile);
       if (certificate != null) {
         return Optional.of(KeyMaterial.context(certificate, key, trust));
       }

@@ -3,8 +3,8 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.Count;
-import io.herald.http.answer.HttpAnswers.Begun;
-import io.herald.http.answer.HttpAnswers.Moved;
+import io.herald.http.response.ResponseBodies.ChannelCreated;
+import io.herald.http.response.ResponseBodies.Moved;
 import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
 import java.time.Instant;
@@ -41,13 +41,13 @@ public final class ChannelCommand extends CommandGroup {
   @Command(
       name = "create",
       description =
-          "Create a channel if it does not exist; with --from, it starts at an earlier message.")
+          "Create a channel if it does not exist. Use --from to start at an earlier" + " message.")
   void create(
       @Mixin NodeOptions node,
       @Mixin Subject.OfChannel channel,
       @Option(
               names = "--from",
-              paramLabel = "PLACE",
+              paramLabel = "POSITION",
               description = "Where to start: " + PLACES + " [the next message]")
           String from)
       throws NodeException {
@@ -56,27 +56,34 @@ public final class ChannelCommand extends CommandGroup {
       return;
     }
     Subject subject = channel.subject();
-    Answers created = node.change(subject.at("/channel/create").withPlace("from", from));
+    NodeResponses created = node.change(subject.at("/channel/create").withPlace("from", from));
     node.print(
-        out, created, Begun.class, Begun::plus, begun -> TextTable.of(begun.partitions()).lines());
+        out,
+        created,
+        ChannelCreated.class,
+        ChannelCreated::plus,
+        begun -> TextTable.of(begun.partitions()).lines());
   }
 
-  @Command(name = "seek", description = "Move a channel back or forward in its topic's history.")
+  @Command(
+      name = "seek",
+      description = "Move a channel backward or forward in the topic's retained messages.")
   void seek(
       @Mixin NodeOptions node,
       @Mixin Subject.OfChannel channel,
       @Option(
               names = "--to",
               required = true,
-              paramLabel = "PLACE",
+              paramLabel = "POSITION",
               description = "Where to continue: " + PLACES)
           String to,
       @Option(
               names = "--partition",
               paramLabel = "N",
-              description = "Move it in this partition only. [all]")
+              description = "Seek in this partition only. [all]")
           Integer partition,
-      @Option(names = "--dry-run", description = "Show the effect without moving.") boolean dryRun)
+      @Option(names = "--dry-run", description = "Show the effect without changing anything.")
+          boolean dryRun)
       throws NodeException {
     RequestTarget target =
         channel
@@ -206,7 +213,7 @@ public final class ChannelCommand extends CommandGroup {
     }
   }
 
-  /** A channel and its clients; {@code parts} is the channel on each node. */
+  /** A channel and its clients; {@code parts} holds the channel's statistics for each node. */
   private static List<String> lines(JsonNode sum, Map<String, JsonNode> parts) {
     List<ChannelRow> rows = new ArrayList<>();
     rows.add(ChannelRow.of("all", sum));

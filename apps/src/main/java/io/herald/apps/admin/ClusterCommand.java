@@ -3,10 +3,10 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.config.Endpoint;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.HttpAnswers.CopiesLeft;
-import io.herald.http.answer.MemberAnswer;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
+import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.PrintStream;
 import java.util.Comparator;
 import java.util.List;
@@ -22,9 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code herald cluster}: the commands for a running cluster. */
 @Command(
     name = "cluster",
-    description =
-        "Inspect a running cluster: herald cluster status, forget, replace, remove"
-            + " and detach.")
+    description = "Manage a cluster: status, forget, replace, remove, detach.")
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -45,25 +43,25 @@ public final class ClusterCommand extends CommandGroup {
       out.println(answer);
       return;
     }
-    ClusterAnswer cluster = client.read(answer, ClusterAnswer.class);
+    ClusterResponse cluster = client.read(answer, ClusterResponse.class);
     String leader = cluster.leader().isEmpty() ? "" : ", led by " + cluster.leader();
     out.println("cluster " + cluster.cluster() + leader);
     TextTable.of(cluster.members().stream().map(NodeRow::of).toList())
-        .only(columns(cluster.completeCopies().isPresent()))
+        .only(columns(cluster.inSyncReplicas().isPresent()))
         .lines()
         .forEach(out::println);
     printReplicas(cluster);
     cluster.stallWarnings().forEach(out::println);
-    cluster.copyWarning().ifPresent(out::println);
+    cluster.underReplicationWarning().ifPresent(out::println);
   }
 
-  record NodeRow(@JsonUnwrapped MemberAnswer member, boolean inSync) {
-    static NodeRow of(MemberAnswer member) {
+  record NodeRow(@JsonUnwrapped MemberResponse member, boolean inSync) {
+    static NodeRow of(MemberResponse member) {
       return new NodeRow(member, member.allReplicasInSync());
     }
   }
 
-  record ReplicaRow(String name, @JsonUnwrapped ReplicaAnswer replica) {}
+  record ReplicaRow(String name, @JsonUnwrapped ReplicaResponse replica) {}
 
   private static String[] columns(boolean isReplicated) {
     return Stream.of(
@@ -82,11 +80,13 @@ public final class ClusterCommand extends CommandGroup {
         .toArray(String[]::new);
   }
 
-  /** Leaves out unreachable nodes, whose last report is out of date. */
-  private void printReplicas(ClusterAnswer cluster) {
+  /**
+   * Prints the replicas, omitting unreachable nodes because their last report is out of date.
+   */
+  private void printReplicas(ClusterResponse cluster) {
     List<ReplicaRow> rows =
         cluster.members().stream()
-            .filter(MemberAnswer::reachable)
+            .filter(MemberResponse::reachable)
             .flatMap(
                 node ->
                     node.replicas().stream().map(each -> new ReplicaRow(node.displayName(), each)))
@@ -113,7 +113,7 @@ public final class ClusterCommand extends CommandGroup {
   @Command(
       name = "forget",
       description = {
-        "Remove a dead node from the lists of all nodes.",
+        "Remove a dead node from every node's member list.",
         "The node must be unreachable. If it ever returns, it is listed again."
       })
   void forget(
@@ -130,9 +130,10 @@ public final class ClusterCommand extends CommandGroup {
   @Command(
       name = "remove",
       description = {
-        "Move a node's copies to other nodes (--store=replicated), and wait until that is done.",
-        "The node keeps serving meanwhile, and can be switched off afterwards. This also works for"
-            + " a node that is gone for good. At least three nodes must remain."
+        "Move a node's replicas to other nodes (--store=replicated) and wait for" + " completion.",
+        "The node keeps serving in the meantime and can be shut down afterward."
+            + " This also works for a node that is permanently lost. At least three nodes"
+            + " must remain."
       })
   void remove(
       @Mixin LookupNodeOptions lookup,
@@ -143,47 +144,47 @@ public final class ClusterCommand extends CommandGroup {
       throws NodeException {
     NodeClient client = lookup.client();
     RequestTarget target = RequestTarget.of("/cluster/remove").with("node", node);
-    int left = client.read(client.change(target), CopiesLeft.class).copiesLeft();
+    int left = client.read(client.change(target), RemovalProgress.class).remainingReplicas();
     if (left > 0) {
       out.println(
           "Copying the data of "
               + node
-              + " to other nodes. Do not switch it off yet. You can interrupt this command; copying"
-              + " continues.");
+              + " to other nodes. Do not shut it down yet. You can interrupt this command;"
+              + " copying continues.");
     }
     while (left > 0) {
       LockSupport.parkNanos(POLL_NANOS);
-      left = client.read(client.change(target), CopiesLeft.class).copiesLeft();
+      left = client.read(client.change(target), RemovalProgress.class).remainingReplicas();
     }
-    out.println("All data is copied. " + node + " can be switched off.");
+    out.println("All data is copied. " + node + " can be shut down.");
   }
 
   @Command(
       name = "replace",
       description = {
-        "Replace a node that is gone for good with a new one (--store=replicated).",
-        "Start the new node afterwards, with an empty data directory. If it has the old node's"
-            + " address, just start it: no command is needed."
+        "Replace a permanently lost node with a new one (--store=replicated).",
+        "Start the new node afterward, with an empty data directory. If it has the"
+            + " old node's address, just start it: no command is needed."
       })
   void replace(
       @Mixin LookupNodeOptions lookup,
       @Parameters(
               paramLabel = "OLD",
-              description = "The node that is gone: its name, or its cluster address.")
+              description = "The lost node: its name, or its cluster address.")
           String old,
       @Parameters(paramLabel = "NEW", description = "The cluster address of the new node.")
           String next)
       throws NodeException {
     Endpoint address = Endpoint.parseNode(next);
     NodeClient client = lookup.client();
-    client.post(RequestTarget.of("/cluster/free").with("node", old), new byte[0]);
-    ClusterAnswer cluster =
-        client.read(client.get(RequestTarget.of("/cluster")), ClusterAnswer.class);
+    client.post(RequestTarget.of("/cluster/replace").with("node", old), new byte[0]);
+    ClusterResponse cluster =
+        client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class);
     String seeds =
         Stream.concat(
                 cluster.members().stream()
-                    .filter(MemberAnswer::reachable)
-                    .map(MemberAnswer::address),
+                    .filter(MemberResponse::reachable)
+                    .map(MemberResponse::address),
                 Stream.of(address.toString()))
             .distinct()
             .map(node -> " --cluster-seed=" + node)
@@ -191,11 +192,11 @@ public final class ClusterCommand extends CommandGroup {
     out.println(old + " has been removed. Start the new node with");
     out.println("  herald start --store=replicated" + seeds);
     out.println(
-        "with the --cluster-secret or --cluster-tls-path of the other nodes if they have one,");
-    out.println("and use the same seeds when you start the other nodes again.");
+        "plus the other nodes' --cluster-secret or --cluster-tls-path, if they have" + " one,");
+    out.println("and use the same seeds when you restart the other nodes.");
   }
 
-  /** The options of commands on the cluster: the node to call, at its lookup port. */
+  /** Options of the cluster commands: the node to call, on its lookup port. */
   private static final class LookupNodeOptions {
     private static final String ADDRESS = "--lookup-http-address";
 
@@ -203,7 +204,7 @@ public final class ClusterCommand extends CommandGroup {
         names = ADDRESS,
         paramLabel = "HOST:PORT",
         defaultValue = "127.0.0.1:4161",
-        description = "The node to ask, at its lookup HTTP port. [${DEFAULT-VALUE}]")
+        description = "Lookup HTTP address of the node to contact. [${DEFAULT-VALUE}]")
     private String address;
 
     @Mixin private CallerOptions caller;

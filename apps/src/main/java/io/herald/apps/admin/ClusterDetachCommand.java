@@ -8,7 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
-import io.herald.persistence.journal.FileTrouble;
+import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.replicated.Detachment;
 import java.io.IOException;
@@ -20,18 +20,18 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code herald cluster detach}: one of several copies becomes the store of a single node. */
+/** {@code herald cluster detach}: converts a replica into a standalone store. */
 @Command(
     name = "detach",
     description = {
-      "Turn a stopped node's copy (--store=replicated) into a store that works without the other"
-          + " nodes.",
-      "It has everything that had reached this node. Do this on one node only, and on a copy of the"
-          + " data directory if you may need the other nodes again."
+      "Convert a stopped node's replica (--store=replicated) into a standalone" + " store.",
+      "The store contains everything that was replicated to this node. Run this"
+          + " on one node only, and on a copy of the data directory if you may need the"
+          + " other nodes again."
     })
 public final class ClusterDetachCommand implements Callable<Integer> {
-  /** The subdirectory of a data directory that holds Raft's logs. */
-  public static final String COPIES = "raft";
+  /** The subdirectory of the data directory that holds the Raft logs. */
+  public static final String RAFT_DIRECTORY = "raft";
 
   private final PrintStream out;
 
@@ -45,7 +45,8 @@ public final class ClusterDetachCommand implements Callable<Integer> {
   @Option(
       names = "--accept-damage",
       description =
-          "Use damaged logs as far as they can be read, if no other node has intact ones.")
+          "Use the readable part of damaged logs. Only for when no other node has"
+              + " intact logs.")
   private boolean acceptsDamage;
 
   public ClusterDetachCommand(PrintStream out) {
@@ -54,20 +55,20 @@ public final class ClusterDetachCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException, InterruptedException {
-    Path copies = dataPath.resolve(COPIES);
+    Path copies = dataPath.resolve(RAFT_DIRECTORY);
     if (Files.notExists(copies)) {
-      throw new NodeException(dataPath + " holds no copy of a replicated store");
+      throw new NodeException(dataPath + " does not contain a replicated store");
     }
     try (DataDirectory directory = DataDirectory.open(dataPath)) {
       long changes = detach(directory, copies);
       out.println(
-          "%s is complete (%s from Raft's log). Start the node without --store=replicated."
+          ("%s is complete (%s from the Raft log). Start the node without" + " --store=replicated.")
               .formatted(dataPath, TextTable.count(changes, "change")));
       return 0;
     } catch (IllegalStateException refusal) {
       throw new NodeException(refusal.getMessage());
     } catch (IOException failure) {
-      throw new NodeException(FileTrouble.words(failure), failure);
+      throw new NodeException(FileErrors.describe(failure), failure);
     }
   }
 

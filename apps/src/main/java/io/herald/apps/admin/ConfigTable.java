@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.http.answer.HttpAnswers.Config;
+import io.herald.http.response.ResponseBodies.Config;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
@@ -11,13 +11,12 @@ import picocli.CommandLine.ParameterException;
 /** Shows the settings of a topic or channel as a table, and parses changes to them. */
 final class ConfigTable {
   static final String CHANGES =
-      "Settings to change; NAME= resets one. Without any, shows the settings.";
+      "Settings to change; NAME= resets one. If omitted, shows the current" + " settings.";
 
   private ConfigTable() {}
 
   /**
-   * Makes the changes, if there are any, and prints the settings. Nodes with their own disks may
-   * have others, and are named then.
+   * Applies any changes and prints the settings. Reports independent nodes whose settings differ.
    */
   static void print(
       PrintStream out,
@@ -26,24 +25,24 @@ final class ConfigTable {
       List<String> changes,
       CommandSpec spec)
       throws NodeException {
-    Answers answers =
+    NodeResponses responses =
         changes == null || changes.isEmpty()
             ? node.ask(target)
             : node.change(changing(target, changes, spec));
     node.print(
         out,
-        answers,
+        responses,
         Config.class,
         (first, same) -> first,
         config ->
             TextTable.of(config.settings())
                 .only("SETTING=NAME", "VALUE", "MEANING=DESCRIPTION")
                 .lines());
-    JsonNode first = answers.byNode().values().iterator().next();
-    for (Map.Entry<String, JsonNode> each : answers.byNode().entrySet()) {
+    JsonNode first = responses.byNode().values().iterator().next();
+    for (Map.Entry<String, JsonNode> each : responses.byNode().entrySet()) {
       if (!each.getValue().equals(first)) {
         throw NodeException.incomplete(
-            "%s has other settings; --this-node --http=%s shows them"
+            "%s has different settings; --this-node --http=%s shows them"
                 .formatted(each.getKey(), each.getKey()));
       }
     }

@@ -8,29 +8,32 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 
 /**
- * Asks for the name of what is to be destroyed. Without a terminal, the command needs {@code
- * --yes}.
+ * Makes the user confirm a destructive action by typing the name. Without a terminal, the command
+ * requires {@code --yes}.
  */
 public final class Confirmation {
   private final UnaryOperator<String> terminal;
 
-  /** The terminal returns what is typed, null at the end of input; it is null if there is none. */
+  /**
+   * Creates a confirmation prompt. {@code terminal} returns the typed line, or null at end of
+   * input. Pass null if there is no terminal.
+   */
   Confirmation(UnaryOperator<String> terminal) {
     this.terminal = terminal;
   }
 
-  /** Uses this process's terminal, if both input and output are one. */
+  /** Uses this process's terminal, if both input and output are attached to it. */
   public static Confirmation atConsole() {
     return new Confirmation(
         Optional.ofNullable(System.console())
             .filter(console -> Terminal.isInteractive())
-            .map(console -> (UnaryOperator<String>) question -> console.readLine("%s", question))
+            .map(console -> (UnaryOperator<String>) prompt -> console.readLine("%s", prompt))
             .orElse(null));
   }
 
   /**
-   * Returns if an action such as {@code delete} is confirmed. Throws a ParameterException if nobody
-   * can be asked, and a NodeException if something else is typed.
+   * Returns if an action such as {@code delete} is confirmed. Throws a ParameterException if there
+   * is no terminal, and a NodeException if something else is typed.
    */
   void demand(CommandSpec spec, boolean given, String action, Subject subject)
       throws NodeException {
@@ -40,8 +43,8 @@ public final class Confirmation {
     if (terminal == null) {
       throw new ParameterException(spec.commandLine(), action + " needs --yes without a terminal");
     }
-    String question = "%s %s? Type its name, %s: ".formatted(action, subject, subject.name());
-    if (!subject.name().equals(terminal.apply(question))) {
+    String prompt = "%s %s? Type its name, %s: ".formatted(action, subject, subject.name());
+    if (!subject.name().equals(terminal.apply(prompt))) {
       throw new NodeException("not confirmed; nothing was changed");
     }
   }

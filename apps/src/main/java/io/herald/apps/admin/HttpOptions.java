@@ -11,12 +11,12 @@ class HttpOptions {
       names = HTTP,
       paramLabel = "HOST:PORT",
       defaultValue = "127.0.0.1:4151",
-      description = "The node to ask, at its nsqd HTTP port. [${DEFAULT-VALUE}]")
+      description = "HTTP address (nsqd API) of the node to contact. [${DEFAULT-VALUE}]")
   private String http;
 
   @Mixin private CallerOptions caller;
 
-  /** The node itself, for what concerns no other. */
+  /** A client for requests that involve only this node. */
   final NodeClient client() {
     return caller.client(HTTP, http);
   }

@@ -18,13 +18,15 @@ import picocli.CommandLine.Parameters;
 public final class MessageCommand extends CommandGroup {
   private static final String STANDARD_INPUT = "-";
 
-  /** Larger than any node accepts by default. */
+  /**
+   * The maximum body size to read. It is larger than any node accepts by default.
+   */
   private static final int BODY_BYTES_MAX = 64 << 20;
 
   private final InputStream in;
   private final PrintStream out;
 
-  /** Reads bodies from {@code in} that are not on the command line. */
+  /** Reads the message body from {@code in} unless it is on the command line. */
   public MessageCommand(InputStream in, PrintStream out) {
     this.in = in;
     this.out = out;
@@ -41,7 +43,7 @@ public final class MessageCommand extends CommandGroup {
               paramLabel = "BODY",
               arity = "0..1",
               defaultValue = STANDARD_INPUT,
-              description = "The message; - or nothing reads it from standard input.")
+              description = "The message body; read from standard input if omitted or -.")
           String body,
       @Option(
               names = "--key",
@@ -51,7 +53,7 @@ public final class MessageCommand extends CommandGroup {
       @Option(
               names = "--defer",
               paramLabel = "DURATION",
-              description = "Delay the delivery, by 90s or 1h30m for example.")
+              description = "Delay delivery, for example by 90s or 1h30m.")
           String defer)
       throws NodeException {
     Subject subject = topic.subject();
@@ -67,11 +69,11 @@ public final class MessageCommand extends CommandGroup {
   void cancel(
       @Mixin NodeOptions node,
       @Mixin Subject.OfChannel channel,
-      @Parameters(index = "2", paramLabel = "ID", description = "The message's id, 16 hex digits.")
+      @Parameters(index = "2", paramLabel = "ID", description = "The message ID, 16 hex digits.")
           String id)
       throws NodeException {
     Subject subject = channel.subject();
-    Answers done = node.change(subject.at("/channel/cancel").with("id", id));
+    NodeResponses done = node.change(subject.at("/channel/cancel").with("id", id));
     node.print( // only one node has it
         out,
         done.byNode().values().iterator().next(),

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.TlsFiles;
 import io.herald.config.Endpoint;
-import io.herald.http.answer.HeraldJson;
+import io.herald.http.response.HeraldJson;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -21,27 +21,30 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
 /**
- * An HTTP client for one node. Java's old client takes half a second less than the new one to start
- * and to end, and that is most of what a command takes.
+ * An HTTP client for one node. Uses HttpURLConnection, which starts and stops half a second faster
+ * than HttpClient; that is most of a command's run time.
  */
 final class NodeClient {
-  /** The timeout for connecting and for questions. */
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  /** The timeout for connecting and for queries. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** The timeout for changes: a node gives up after 60 s and says so. */
-  private static final Duration PATIENCE_WITH_CHANGES = Duration.ofSeconds(65);
+  /** The timeout for changes; a node reports its own timeout after 60 s. */
+  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(65);
 
-  /** How long an answer may pause: as long as a node keeps a connection that does nothing. */
-  private static final Duration PATIENCE_WITH_STREAMS = Duration.ofMinutes(5);
+  /** The read timeout for streamed responses, equal to the node's idle connection timeout. */
+  private static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
 
-  /** What Java says of 127.0.0.1 in a container that has IPv6 only; it has no class for this. */
+  /**
+   * The JDK's message for 127.0.0.1 in an IPv6-only container; there is no specific exception
+   * class.
+   */
   private static final String NO_NETWORK = "Network is unreachable";
 
-  /** All nodes were asked, and some gave no answer. */
-  private static final int SOME_ANSWERED = 207;
+  /** The request went to all nodes, and some did not respond. */
+  private static final int MULTI_STATUS = 207;
 
   static {
-    // Java would repeat a POST if the connection broke, and a message would be published twice.
+    // By default the JDK retries a POST on a broken connection, which could publish a duplicate.
     System.setProperty("sun.net.http.retryPost", "false");
   }
 
@@ -51,7 +54,8 @@ final class NodeClient {
   private final Optional<String> token;
 
   /**
-   * {@code option} is the flag that names another node; without {@code tls}, it uses plain HTTP.
+   * Creates a client that uses plain HTTP if {@code tls} is empty. {@code option} is the flag
+   * for choosing a different node.
    */
   NodeClient(String option, Endpoint node, Optional<SSLContext> tls, Optional<String> token) {
     this.option = option;
@@ -65,69 +69,69 @@ final class NodeClient {
   }
 
   JsonNode get(RequestTarget target) throws NodeException {
-    return json(send(target, "GET", new byte[0], PATIENCE));
+    return json(send(target, "GET", new byte[0], TIMEOUT));
   }
 
   private JsonNode json(byte[] body) throws NodeException {
     try {
       return HeraldJson.MAPPER.readTree(body);
     } catch (IOException notJson) {
-      throw new NodeException(node + " is not a Herald node: its answer is not JSON", notJson);
+      throw new NodeException(node + " is not a Herald node: its response is not JSON", notJson);
     }
   }
 
-  /** Reads a JSON answer as the record it was written from. */
+  /** Deserializes a JSON response into a record. */
   <T> T read(JsonNode answer, Class<T> type) throws NodeException {
     try {
       return HeraldJson.MAPPER.treeToValue(answer, type);
     } catch (JsonProcessingException notTheSame) {
       throw new NodeException(
           node
-              + " sent an answer that this version does not understand; use the herald command of"
-              + " the node's version",
+              + " sent a response that this version does not understand; use the herald"
+              + " command that matches the node's version",
           notTheSame);
     }
   }
 
-  /** The same for a question that several nodes answer, or that may take as long as a change. */
+  /** Sends a query that involves several nodes or may take as long as a change. */
   JsonNode search(RequestTarget target) throws NodeException {
-    return json(send(target, "GET", new byte[0], PATIENCE_WITH_CHANGES));
+    return json(send(target, "GET", new byte[0], CHANGE_TIMEOUT));
   }
 
-  /** Sends a POST and returns the JSON answer. */
+  /** Sends a POST and returns the JSON response. */
   JsonNode change(RequestTarget target) throws NodeException {
     return change(target, new byte[0]);
   }
 
   JsonNode change(RequestTarget target, byte[] body) throws NodeException {
-    return json(send(target, "POST", body, PATIENCE_WITH_CHANGES));
+    return json(send(target, "POST", body, CHANGE_TIMEOUT));
   }
 
   void post(RequestTarget target, byte[] body) throws NodeException {
-    send(target, "POST", body, PATIENCE_WITH_CHANGES);
+    send(target, "POST", body, CHANGE_TIMEOUT);
   }
 
-  /** Opens an answer of any length; reading it throws an IOException if it is truncated. */
+  /** Opens a streamed response; reading throws an IOException if it is truncated. */
   InputStream open(RequestTarget target) throws NodeException {
-    return request(target, "GET", new byte[0], PATIENCE_WITH_STREAMS);
+    return request(target, "GET", new byte[0], STREAM_TIMEOUT);
   }
 
-  private byte[] send(RequestTarget target, String method, byte[] body, Duration patience)
+  private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
       throws NodeException {
     try {
-      return answer(request(target, method, body, patience));
+      return answer(request(target, method, body, timeout));
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
   }
 
-  private InputStream request(RequestTarget target, String method, byte[] body, Duration patience)
+  private InputStream request(RequestTarget target, String method, byte[] body, Duration timeout)
       throws NodeException {
     try {
       HttpURLConnection request = connection(target);
       request.setRequestMethod(method);
-      request.setConnectTimeout((int) PATIENCE.toMillis());
-      request.setReadTimeout((int) patience.toMillis());
+      request.setConnectTimeout((int) TIMEOUT.toMillis());
+      request.setReadTimeout((int) timeout.toMillis());
       request.setInstanceFollowRedirects(false);
       token.ifPresent(secret -> request.setRequestProperty("Authorization", "Bearer " + secret));
       if (method.equals("POST")) {
@@ -141,7 +145,7 @@ final class NodeClient {
       if (status < 0) {
         throw new NodeException(node + " is not a Herald node");
       }
-      if (status != HttpURLConnection.HTTP_OK && status != SOME_ANSWERED) {
+      if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
         throw new NodeException(refusal(target, status, answer(request.getErrorStream())));
       }
       return request.getInputStream();
@@ -171,7 +175,7 @@ final class NodeClient {
 
   private String problem(Throwable failure) {
     if (failure instanceof SocketTimeoutException) {
-      return node + " did not answer in time";
+      return node + " did not respond in time";
     }
     if (failure instanceof ConnectException
         || failure instanceof NoRouteToHostException
@@ -186,14 +190,14 @@ final class NodeClient {
 
   private String refusal(RequestTarget target, int status, byte[] answer) {
     String path = target.toString().replaceAll("\\?.*", "");
-    String refusal = "%s answers %d to %s".formatted(node, status, path);
+    String refusal = "%s returned %d for %s".formatted(node, status, path);
     try {
       JsonNode json = HeraldJson.MAPPER.readTree(answer);
       String message = json.path("message").asText();
       int httpsPort = json.path("https_port").asInt();
       return refusal
           + (message.isEmpty() ? "" : ": " + message)
-          + (httpsPort == 0 ? "" : " (HTTPS is at port " + httpsPort + ")");
+          + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")");
     } catch (IOException notJson) {
       return refusal;
     }

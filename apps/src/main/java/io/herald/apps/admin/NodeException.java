@@ -5,7 +5,7 @@ import java.util.stream.Collectors;
 
 /** A request to a node failed; the message is printed as one line. */
 public final class NodeException extends Exception {
-  /** The exit code if some nodes did not answer. */
+  /** The exit code if some nodes did not respond. */
   static final int INCOMPLETE = 3;
 
   private static final int FAILED = 1;
@@ -26,12 +26,15 @@ public final class NodeException extends Exception {
     this.exitCode = exitCode;
   }
 
-  /** What other nodes answered has been printed, or was done there. */
+  /**
+   * A partial failure: the nodes that responded have applied the request, and their results were
+   * printed.
+   */
   static NodeException incomplete(String problems) {
     return new NodeException("incomplete: " + problems, null, INCOMPLETE);
   }
 
-  /** Several as one line; incomplete only if all are. */
+  /** Combines failures into one line; the result is incomplete only if all of them are. */
   static NodeException of(List<NodeException> failures) {
     String problems =
         failures.stream().map(Throwable::getMessage).distinct().collect(Collectors.joining("; "));

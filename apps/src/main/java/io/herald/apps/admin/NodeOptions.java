@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.http.answer.HeraldJson;
+import io.herald.http.response.HeraldJson;
 import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.util.Collection;
@@ -15,30 +15,30 @@ import picocli.CommandLine.Option;
 final class NodeOptions extends HttpOptions {
   @Option(
       names = "--this-node",
-      description = "Ask only this node, and not also the others that have the topic.")
+      description = "Contact only this node, not the other nodes that have the topic.")
   private boolean thisNode;
 
   @Option(names = "--json", description = "Print JSON.")
   private boolean json;
 
-  /** Asks all nodes that the request concerns, unless only this one is wanted. */
-  Answers ask(RequestTarget target) throws NodeException {
+  /** Queries all affected nodes, or only this one with {@code --this-node}. */
+  NodeResponses ask(RequestTarget target) throws NodeException {
     NodeClient client = client();
-    return new Answers(client, client.search(forAll(target)));
+    return new NodeResponses(client, client.search(forAll(target)));
   }
 
-  /** Makes a change on all nodes that it concerns, unless only this one is wanted. */
-  Answers change(RequestTarget target) throws NodeException {
+  /** Applies a change on all affected nodes, or only on this one with {@code --this-node}. */
+  NodeResponses change(RequestTarget target) throws NodeException {
     return change(target, new byte[0]);
   }
 
-  Answers change(RequestTarget target, byte[] body) throws NodeException {
+  NodeResponses change(RequestTarget target, byte[] body) throws NodeException {
     NodeClient client = client();
-    return new Answers(client, client.change(forAll(target), body));
+    return new NodeResponses(client, client.change(forAll(target), body));
   }
 
-  /** Makes a change on one of the nodes that have answered before. */
-  Answers change(RequestTarget target, String name) throws NodeException {
+  /** Applies a change on one of the nodes that responded earlier. */
+  NodeResponses change(RequestTarget target, String name) throws NodeException {
     return change(thisNode ? target : target.with("node", name));
   }
 
@@ -46,7 +46,7 @@ final class NodeOptions extends HttpOptions {
     return thisNode ? target : target.with("cluster", "true");
   }
 
-  /** Prints JSON, or else lines. */
+  /** Prints either JSON or text lines. */
   void print(PrintStream out, JsonNode answer, List<String> lines) {
     if (json) {
       out.println(answer);
@@ -55,33 +55,33 @@ final class NodeOptions extends HttpOptions {
     }
   }
 
-  /** Prints the sum of what nodes have answered, and then fails if some gave no answer. */
+  /** Prints the merged responses, then fails if any node did not respond. */
   <T> void print(
       PrintStream out,
-      Answers answers,
+      NodeResponses responses,
       Class<T> type,
       BinaryOperator<T> sum,
       Function<T, List<String>> lines)
       throws NodeException {
-    T whole = answers.read(type).stream().reduce(sum).orElseThrow();
+    T whole = responses.read(type).stream().reduce(sum).orElseThrow();
     if (json) {
       out.println(HeraldJson.text(whole));
     } else {
       lines.apply(whole).forEach(out::println);
     }
-    answers.requireAll();
+    responses.requireAll();
   }
 
-  /** Prints names as a JSON array in this field, or else one per line. */
+  /** Prints names either as a JSON array in this field or one per line. */
   void printNames(PrintStream out, String field, Collection<String> names) {
     print(out, HeraldJson.MAPPER.valueToTree(Map.of(field, names)), List.copyOf(names));
   }
 
-  /** Makes a change and prints what was done, on all nodes that it concerned. */
+  /** Applies a change on all affected nodes and prints the result. */
   void act(PrintStream out, Subject subject, String path, String action) throws NodeException {
-    Answers answers = change(subject.at(path));
-    out.println(subject.done(action, List.copyOf(answers.byNode().keySet()), json));
-    answers.requireAll();
+    NodeResponses responses = change(subject.at(path));
+    out.println(subject.done(action, List.copyOf(responses.byNode().keySet()), json));
+    responses.requireAll();
   }
 
   boolean isJson() {

@@ -12,23 +12,23 @@ import java.util.stream.Stream;
 
 /** Topics, or a topic's channels, from the {@code /stats} of the nodes. */
 final class NodeStats {
-  private final Answers answers;
+  private final NodeResponses responses;
   private final Map<String, JsonNode> parts = new LinkedHashMap<>();
 
-  private NodeStats(Answers answers) {
-    this.answers = answers;
+  private NodeStats(NodeResponses responses) {
+    this.responses = responses;
   }
 
   static NodeStats ofAll(NodeOptions node) throws NodeException {
     NodeStats stats = new NodeStats(ask(node, RequestTarget.of("/stats")));
-    stats.parts.putAll(stats.answers.byNode());
+    stats.parts.putAll(stats.responses.byNode());
     return stats;
   }
 
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
     NodeStats stats = new NodeStats(ask(node, subject.at("/stats")));
     String place = subject.channel().isEmpty() ? "/topics/0" : "/topics/0/channels/0";
-    stats.answers.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
+    stats.responses.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
     stats.parts.values().removeIf(JsonNode::isMissingNode);
     if (stats.parts.isEmpty()) {
       stats.requireAll();
@@ -37,7 +37,7 @@ final class NodeStats {
     return stats;
   }
 
-  private static Answers ask(NodeOptions node, RequestTarget target) throws NodeException {
+  private static NodeResponses ask(NodeOptions node, RequestTarget target) throws NodeException {
     boolean isOfChannel = target.toString().contains("channel=");
     return node.ask(
         target
@@ -66,20 +66,24 @@ final class NodeStats {
     return names;
   }
 
-  /** The channel over all nodes: counters are sums, and the lists of clients are joined. */
+  /**
+   * The channel aggregated over all nodes: counters are summed and client lists are concatenated.
+   */
   JsonNode sum() {
     ObjectNode sum = parts.values().iterator().next().deepCopy();
     parts.values().stream().skip(1).forEach(part -> add(sum, part));
     return sum;
   }
 
-  /** Leaves out what cannot be added up. */
+  /**
+   * Adds one node's statistics to the sum, skipping fields that cannot be summed.
+   */
   private static void add(ObjectNode sum, JsonNode part) {
     for (Map.Entry<String, JsonNode> field : part.properties()) {
       String name = field.getKey();
       JsonNode value = field.getValue();
       if (name.matches(".*(_count|depth|_bytes)")) {
-        sum.put(name, count(name).together(sum.path(name).asLong(), value.asLong()));
+        sum.put(name, count(name).combine(sum.path(name).asLong(), value.asLong()));
       } else if (value.isBoolean()) {
         sum.put(name, sum.path(name).asBoolean() || value.asBoolean());
       } else if (sum.path(name) instanceof ArrayNode all && value instanceof ArrayNode more) {
@@ -90,7 +94,10 @@ final class NodeStats {
     }
   }
 
-  /** Fields that are no counts, such as {@code client_count}, add up as the depth does. */
+  /**
+   * The counter for a field. Fields that are not counters, such as {@code client_count}, are
+   * summed like the depth.
+   */
   private static Count count(String field) {
     return Stream.of(Count.values())
         .filter(count -> count.field().equals(field))
@@ -98,8 +105,8 @@ final class NodeStats {
         .orElse(Count.DEPTH);
   }
 
-  /** Ends the command with a line about the nodes that gave no answer, if there are any. */
+  /** Fails the command with a one-line message if any node did not respond. */
   void requireAll() throws NodeException {
-    answers.requireAll();
+    responses.requireAll();
   }
 }

@@ -1,8 +1,8 @@
 package io.herald.apps.admin;
 
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpAnswers.Redriven;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.ResponseBodies.Redriven;
 import io.herald.protocol.name.TopicName;
 import java.io.PrintStream;
 import java.util.concurrent.Callable;
@@ -13,15 +13,15 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code herald redrive}: sends dead letters back to the channel in which they died. */
+/** {@code herald redrive}: returns dead letters to their original channel. */
 @Command(
     name = "redrive",
     description = {
-      "Send a channel's dead letters back: each is published to the topic again, for this channel"
-          + " only, and its attempts start over."
+      "Redrive a channel's dead letters: republish each one to the topic, for"
+          + " this channel only, with its attempt count reset."
     })
 public final class RedriveCommand implements Callable<Integer> {
-  /** The most that a node redrives per request. */
+  /** The maximum number of messages that a node redrives per request. */
   private static final int ROUND_MAX = 1000;
 
   private final PrintStream out;
@@ -32,7 +32,10 @@ public final class RedriveCommand implements Callable<Integer> {
 
   @Mixin private NodeOptions node;
 
-  @Option(names = "--limit", paramLabel = "N", description = "Maximum messages to send back. [all]")
+  @Option(
+      names = "--limit",
+      paramLabel = "N",
+      description = "Maximum number of messages to redrive. [all]")
   private Long limit;
 
   @Option(
@@ -44,23 +47,23 @@ public final class RedriveCommand implements Callable<Integer> {
   @Option(
       names = "--id",
       paramLabel = "ID",
-      description = "Only the message with this id, its own or its dead letter's.")
+      description = "Only the message with this ID (the original ID or the dead letter's).")
   private String id;
 
-  @Option(names = "--dry-run", description = "Count the messages without sending them.")
+  @Option(names = "--dry-run", description = "Count the messages without redriving them.")
   private boolean dryRun;
 
   public RedriveCommand(PrintStream out) {
     this.out = out;
   }
 
-  /** Repeats the request until no dead letters are left, on one node after the other. */
+  /** Repeats the request until no dead letters are left, one node at a time. */
   @Override
   public Integer call() throws NodeException {
     if (limit != null && limit < 1) {
       throw new ParameterException(spec.commandLine(), "--limit=" + limit + ": must be 1 or more");
     }
-    Answers holders = node.ask(channel.subject().at("/channel/config"));
+    NodeResponses holders = node.ask(channel.subject().at("/channel/config"));
     long wanted = limit == null ? Long.MAX_VALUE : limit;
     long redriven = 0;
     long left = 0;
@@ -83,7 +86,7 @@ public final class RedriveCommand implements Callable<Integer> {
     return 0;
   }
 
-  /** One request; only one for a dry run, because repeating it would find the same messages. */
+  /** Builds one request. A dry run sends only one, because another would find the same messages. */
   private RequestTarget round(long wanted) {
     long most = Math.min(wanted, dryRun ? 10 * ROUND_MAX : ROUND_MAX);
     return channel
@@ -103,7 +106,7 @@ public final class RedriveCommand implements Callable<Integer> {
     }
     out.printf(
         "%s %s from %s to %s/%s%n",
-        dryRun ? "would send back" : "sent back",
+        dryRun ? "would redrive" : "redrove",
         dryRun && outcome.more()
             ? outcome.redriven() + " or more messages"
             : TextTable.count(outcome.redriven(), "message"),

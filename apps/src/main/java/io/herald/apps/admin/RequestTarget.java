@@ -28,8 +28,8 @@ record RequestTarget(String text) {
   }
 
   /**
-   * Adds a place in a topic's history, if there is one. Times are meant as on this machine, whose
-   * zone a node may not have.
+   * Adds a position in the topic's log, if given. Times are resolved in this machine's time zone,
+   * which may differ from the node's.
    */
   RequestTarget withPlace(String name, String place) {
     if (place == null) {
@@ -39,7 +39,7 @@ record RequestTarget(String text) {
       ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
       return with(name, TimeText.parse(place.replaceFirst("^timestamp:", ""), now).toString());
     } catch (IllegalArgumentException otherPlace) {
-      return with(name, place); // which the node knows, or refuses
+      return with(name, place); // the node validates it
     }
   }
 

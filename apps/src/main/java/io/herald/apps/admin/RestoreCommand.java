@@ -1,6 +1,6 @@
 package io.herald.apps.admin;
 
-import io.herald.persistence.journal.FileTrouble;
+import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.Restore;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -14,11 +14,11 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald restore}: makes the data directory of a new node from a backup. */
+/** {@code herald restore}: creates the data directory of a new node from a backup. */
 @Command(
     name = "restore",
     description = {
-      "Make a data directory from a file of herald backup. Then start a node with it.",
+      "Create a data directory from a herald backup file. You can then start a" + " node on it.",
       "To restore a cluster, start one node with --store=replicated and this directory, and the"
           + " others with empty ones."
     })
@@ -49,8 +49,8 @@ public final class RestoreCommand implements Callable<Integer> {
           dataPath,
           BackupCommand.progress("restored", err, System::nanoTime));
     } catch (IOException failure) {
-      throw new NodeException("nothing was restored: " + FileTrouble.words(failure), failure);
-    } catch (IllegalStateException | UncheckedIOException refusal) { // of the directory
+      throw new NodeException("nothing was restored: " + FileErrors.describe(failure), failure);
+    } catch (IllegalStateException | UncheckedIOException refusal) { // the directory is unusable
       throw new NodeException(refusal.getMessage(), refusal);
     }
     err.println(dataPath + " is complete");

@@ -2,8 +2,8 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
-import io.herald.broker.request.PartitionAnswers.Row;
-import io.herald.http.answer.HttpAnswers.Found;
+import io.herald.broker.request.PartitionResults.Row;
+import io.herald.http.response.ResponseBodies.Found;
 import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -27,16 +27,12 @@ public final class SearchCommand implements Callable<Integer> {
   @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic to search.")
   private String topic;
 
-  @Parameters(
-      index = "1",
-      arity = "0..1",
-      paramLabel = "TEXT",
-      description = "The same as --contains.")
+  @Parameters(index = "1", arity = "0..1", paramLabel = "TEXT", description = "Same as --contains.")
   private String text;
 
   @Option(
       names = "--from",
-      paramLabel = "PLACE",
+      paramLabel = "POSITION",
       description = "Where to start: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
   private String from;
 
@@ -70,13 +66,13 @@ public final class SearchCommand implements Callable<Integer> {
   @Option(
       names = "--limit",
       paramLabel = "N",
-      description = "Maximum messages from each partition, 1 to 1000. [100]")
+      description = "Maximum number of messages per partition, 1 to 1000. [100]")
   private String limit;
 
   @Option(
       names = "--scan",
       paramLabel = "BYTES",
-      description = "How much of each partition to read. [as much as the node allows]")
+      description = "Maximum bytes to scan per partition. [the node's limit]")
   private String scan;
 
   @Mixin private NodeOptions node;
@@ -106,7 +102,7 @@ public final class SearchCommand implements Callable<Integer> {
         .with("value", condition[1]);
   }
 
-  /** A searched range, and how to continue behind it. */
+  /** A searched range, and how to continue after it. */
   private record RangeRow(@JsonUnwrapped Row<SearchedRange> row, String then) {
     static RangeRow of(Row<SearchedRange> row, boolean isOneOfSeveral) {
       SearchedRange range = row.answer();
@@ -114,7 +110,7 @@ public final class SearchCommand implements Callable<Integer> {
           row,
           range.isComplete()
               ? "to the end"
-              : "go on with --partition=%d --from=offset:%d%s"
+              : "continue with --partition=%d --from=offset:%d%s"
                   .formatted(
                       row.partition(),
                       range.nextOffset(),

@@ -4,7 +4,7 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.herald.http.answer.HeraldJson;
+import io.herald.http.response.HeraldJson;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -14,7 +14,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The topic that a command is about, or one of its channels if that is not empty. */
+/** The target of a command: a topic, or one of its channels if {@code channel} is not empty. */
 record Subject(String topic, String channel) {
   private static final String RULE =
       " is 1 to 64 letters, digits, '.', '_' or '-', and may end in #ephemeral";
@@ -53,7 +53,7 @@ record Subject(String topic, String channel) {
       String done,
       @JsonInclude(NON_EMPTY) List<String> nodes) {}
 
-  /** A topic; a ParameterException if its name breaks the rules. */
+  /** A topic; throws ParameterException if the name is invalid. */
   static Subject topic(CommandSpec spec, String topic) {
     if (!TopicName.isValid(topic)) {
       throw new ParameterException(spec.commandLine(), "TOPIC " + topic + ": a name" + RULE);
@@ -67,7 +67,7 @@ record Subject(String topic, String channel) {
     return channel.isEmpty() ? ofTopic : ofTopic.with("channel", channel);
   }
 
-  /** Its own name: the channel's, or else the topic's. */
+  /** The channel name if there is one, otherwise the topic name. */
   String name() {
     return channel.isEmpty() ? topic : channel;
   }

@@ -18,15 +18,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Prints records as a table. Each component is a column, {@code lagBytes} as LAG BYTES; empty and
- * unknown values are dashes. The column NODE is shown only if the rows differ in it.
+ * Prints records as a table. Each component becomes a column; for example, {@code lagBytes}
+ * becomes LAG BYTES. Empty and unknown values are shown as dashes. The NODE column is shown only
+ * if its values differ.
  */
 public final class TextTable {
   private static final String GAP = "  ";
   private static final String NOTHING = "-";
   private static final String NODE = "NODE";
 
-  /** Stands in the column NODE of a sum. */
+  /** The NODE value of a totals row. */
   static final String ALL_NODES = "all";
 
   private final List<Map<String, String>> rows;
@@ -35,7 +36,7 @@ public final class TextTable {
     this.rows = rows;
   }
 
-  /** A number of things: "1 partition", "2 partitions". */
+  /** Formats a count: "1 partition", "2 partitions". */
   static String count(long number, String thing) {
     return number + " " + thing + (number == 1 ? "" : "s");
   }
@@ -77,7 +78,7 @@ public final class TextTable {
 
   private static Object value(RecordComponent component, Object row) {
     try {
-      component.getAccessor().setAccessible(true); // rows may be records of one class only
+      component.getAccessor().setAccessible(true); // row records may be private
       return component.getAccessor().invoke(row);
     } catch (ReflectiveOperationException impossible) {
       throw new IllegalStateException(impossible);
@@ -99,7 +100,7 @@ public final class TextTable {
     } else if (value instanceof Collection<?> all) {
       return Integer.toString(all.size());
     }
-    return Printable.of(value.toString()); // a line feed would tear the table apart
+    return Printable.of(value.toString()); // a line feed would break the table
   }
 
   /**
@@ -145,7 +146,7 @@ public final class TextTable {
     return lines(all);
   }
 
-  /** Aligns rows of equally many cells. */
+  /** Aligns rows that have the same number of cells. */
   public static List<String> lines(List<List<String>> rows) {
     return rows.stream().map(row -> line(rows, row)).toList();
   }

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
-import io.herald.broker.request.PartitionAnswers.Row;
+import io.herald.broker.request.PartitionResults.Row;
 import io.herald.config.TopicSettings.WhenFull;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpAnswers.Declared;
-import io.herald.http.answer.HttpAnswers.TopicDescription;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.ResponseBodies.Declared;
+import io.herald.http.response.ResponseBodies.TopicDescription;
 import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,7 +53,7 @@ public final class TopicCommand extends CommandGroup {
     stats.requireAll();
   }
 
-  @Command(name = "create", description = "Create a topic unless it exists.")
+  @Command(name = "create", description = "Create a topic if it does not exist.")
   void create(
       @Mixin NodeOptions node,
       @Mixin Subject.OfTopic topic,
@@ -87,12 +87,12 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "apply",
       description = {
-        "Create the topics of a file with their channels, and change settings that differ.",
-        "Topics, channels and settings that the file does not name stay as they are. Example:",
+        "Create the topics and channels declared in a file, and update settings" + " that differ.",
+        "Topics, channels and settings that are not in the file are left unchanged." + " Example:",
         "",
         "  orders:",
-        "    partitions: 4          # at least; [the node's --default-partitions]",
-        "    ordered: true          # only possible from the beginning",
+        "    partitions: 4          # minimum [the node's --default-partitions]",
+        "    ordered: true          # only when the topic is created",
         "    retention-age: 168h    # any setting of herald topic config",
         "    channels:",
         "      billing:",
@@ -113,7 +113,7 @@ public final class TopicCommand extends CommandGroup {
     for (Map.Entry<Subject, JsonNode> wanted : topics.entrySet()) {
       try {
         apply(node, wanted.getKey(), wanted.getValue().toString().getBytes(StandardCharsets.UTF_8));
-      } catch (NodeException failure) { // each topic stands for itself
+      } catch (NodeException failure) { // one failure does not affect other topics
         failures.add(failure);
       }
     }
@@ -123,15 +123,15 @@ public final class TopicCommand extends CommandGroup {
   }
 
   private void apply(NodeOptions node, Subject subject, byte[] body) throws NodeException {
-    Answers answers;
+    NodeResponses responses;
     try {
-      answers = node.change(subject.at("/topic/apply"), body);
+      responses = node.change(subject.at("/topic/apply"), body);
     } catch (NodeException refusal) {
       throw new NodeException(subject + ": " + refusal.getMessage(), refusal);
     }
     node.print(
         out,
-        answers,
+        responses,
         Declared.class,
         Declared::plus,
         done -> {
@@ -142,13 +142,14 @@ public final class TopicCommand extends CommandGroup {
 
   private JsonNode declarations(String file) {
     LoaderOptions options = new LoaderOptions();
-    options.setAllowDuplicateKeys(false); // else the last one would win
+    options.setAllowDuplicateKeys(false); // otherwise the last one would win
     try (InputStream in = file.equals("-") ? System.in : Files.newInputStream(Path.of(file))) {
       Object read = new Yaml(new SafeConstructor(options)).load(in);
       if (read instanceof Map) {
         return HeraldJson.MAPPER.valueToTree(read);
       }
-      throw new ParameterException(spec.commandLine(), file + ": must have topics by name");
+      throw new ParameterException(
+          spec.commandLine(), file + ": must be a map of topic names to settings");
     } catch (IOException unreadable) {
       throw new ParameterException(spec.commandLine(), file + ": cannot be read", unreadable);
     } catch (MarkedYAMLException broken) {
@@ -156,7 +157,7 @@ public final class TopicCommand extends CommandGroup {
       throw new ParameterException(
           spec.commandLine(), file + ", line " + line + ": " + broken.getProblem(), broken);
     } catch (YAMLException broken) {
-      throw new ParameterException(spec.commandLine(), file + ": is no YAML", broken);
+      throw new ParameterException(spec.commandLine(), file + ": is not valid YAML", broken);
     } catch (StackOverflowError endless) {
       throw new ParameterException(spec.commandLine(), file + ": an alias contains itself");
     }
@@ -184,7 +185,7 @@ public final class TopicCommand extends CommandGroup {
       name = "describe",
       description = "Show what a topic has stored and how far its channels lag.")
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    Answers described = node.ask(topic.subject().at("/topic/describe"));
+    NodeResponses described = node.ask(topic.subject().at("/topic/describe"));
     node.print(out, described, TopicDescription.class, TopicDescription::plus, TopicCommand::lines);
   }
 
@@ -229,7 +230,9 @@ public final class TopicCommand extends CommandGroup {
     node.act(out, topic.subject(), "/topic/delete", "deleted");
   }
 
-  /** Prints the answer of {@code GET /topic/describe}: the topic, its partitions, its channels. */
+  /**
+   * Prints the response of {@code GET /topic/describe}: the topic, its partitions, its channels.
+   */
   private static List<String> lines(TopicDescription topic) {
     AppliedSettings settings = topic.settings();
     long nodes = topic.partitions().stream().map(Row::node).distinct().count();
@@ -249,7 +252,7 @@ public final class TopicCommand extends CommandGroup {
                 duration(settings.retentionAgeMs()),
                 settings.retentionBytes() == 0
                     ? ""
-                    : " and up to " + settings.retentionBytes() + " bytes a partition",
+                    : " and up to " + settings.retentionBytes() + " bytes per partition",
                 limit(settings),
                 settings.ttlMs() == 0
                     ? ""
@@ -291,11 +294,11 @@ public final class TopicCommand extends CommandGroup {
   private static String limit(AppliedSettings settings) {
     String action =
         settings.whenFull().equals(WhenFull.REJECT.toString())
-            ? "publishes are refused"
+            ? "publishes are rejected"
             : "the oldest messages are dropped";
     return settings.limitBytes() == 0
         ? "a partition may grow without limit"
-        : "at " + settings.limitBytes() + " bytes a partition " + action;
+        : "at " + settings.limitBytes() + " bytes per partition " + action;
   }
 
   private record ChannelRow(String node, String partition, @JsonUnwrapped ChannelLag lag) {}

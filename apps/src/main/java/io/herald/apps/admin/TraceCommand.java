@@ -2,11 +2,11 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.node.TextNode;
-import io.herald.http.answer.HttpAnswers.Trace;
-import io.herald.http.answer.MessageAnswer;
-import io.herald.http.answer.MessageAnswer.ChannelPlace;
-import io.herald.http.answer.MessageAnswer.Place;
-import io.herald.http.answer.MessageAnswer.TimelineEvent;
+import io.herald.http.response.MessageResponse;
+import io.herald.http.response.MessageResponse.ChannelPlace;
+import io.herald.http.response.MessageResponse.Place;
+import io.herald.http.response.MessageResponse.TimelineEvent;
+import io.herald.http.response.ResponseBodies.Trace;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.ChannelName;
 import java.io.PrintStream;
@@ -29,7 +29,7 @@ public final class TraceCommand implements Callable<Integer> {
   @Parameters(paramLabel = "TOPIC", description = "The message's topic.")
   private String topic;
 
-  @Parameters(paramLabel = "ID", description = "The message's id, 16 hex digits.")
+  @Parameters(paramLabel = "ID", description = "The message ID, 16 hex digits.")
   private String id;
 
   @Mixin private NodeOptions node;
@@ -41,8 +41,8 @@ public final class TraceCommand implements Callable<Integer> {
   @Override
   public Integer call() throws NodeException {
     RequestTarget target = Subject.topic(spec, topic).at("/message/trace").with("id", id);
-    Answers found = node.ask(target);
-    node.print( // ids of nodes with their own disks begin at different times, so one has it
+    NodeResponses found = node.ask(target);
+    node.print( // the IDs of independent nodes start at different times, so only one node has it
         out, found, Trace.class, (trace, same) -> trace, TraceCommand::lines);
     return 0;
   }
@@ -56,7 +56,7 @@ public final class TraceCommand implements Callable<Integer> {
   private record Happened(ChannelName channel, @JsonUnwrapped TimelineEvent event) {}
 
   private static List<String> lines(Trace trace) {
-    MessageAnswer message = trace.message();
+    MessageResponse message = trace.message();
     List<String> lines = new ArrayList<>();
     lines.add(
         "message %s of %s: partition %d, offset %d, published %s by %s, %d bytes"
@@ -79,7 +79,7 @@ public final class TraceCommand implements Callable<Integer> {
         "body, %s%s: %s"
             .formatted(
                 message.bodyEncoding(),
-                message.bodyTruncated() ? " (its beginning)" : "",
+                message.bodyTruncated() ? " (truncated)" : "",
                 TextNode.valueOf(message.body()))); // as JSON: no control characters
     lines.addAll(TextTable.of(trace.channels().stream().map(Placed::of).toList()).filled().lines());
     List<Happened> timeline =

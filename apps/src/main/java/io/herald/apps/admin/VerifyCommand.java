@@ -2,14 +2,14 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.broker.CopyReport;
-import io.herald.broker.inspect.CheckBooks.BookDifference;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
-import io.herald.broker.request.PartitionAnswers.Row;
-import io.herald.http.answer.HeraldJson;
-import io.herald.http.answer.HttpAnswers.Books;
-import io.herald.http.answer.HttpAnswers.OfTopic;
+import io.herald.broker.ReplicaReport;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.Discrepancy;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
+import io.herald.broker.request.PartitionResults.Row;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.ResponseBodies.ConsistencyReport;
+import io.herald.http.response.ResponseBodies.OfTopic;
 import io.herald.persistence.MissingSegments;
 import io.herald.persistence.journal.DataDirectoryException;
 import io.herald.persistence.journal.RepairReport;
@@ -31,21 +31,25 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code herald verify}: checks a node's books, the copies of a store, or a data directory. */
+/**
+ * {@code herald verify}: checks a node's message counts, the replicas of a store, or a data
+ * directory.
+ */
 @Command(
     name = "verify",
     description = {
-      "Check that each channel has all of its messages: published = finished + dropped + ready +"
-          + " in flight + deferred + dead-lettered + expired.",
-      "With --copies, compare what the nodes of a replicated store have on their disks.",
+      "Check that each channel accounts for all of its messages: published ="
+          + " finished + dropped + ready + in flight + deferred + dead-lettered +"
+          + " expired.",
+      "With --replicas, compare the data on all replicas of a replicated store.",
       "With --data-path, check every checksum in the data directory of a stopped node."
     },
     exitCodeListHeading = "%nExit status:%n",
     exitCodeList = {
-      "0:The books balance; nothing is damaged.",
-      "1:There are differences or damage, which are listed.",
-      "2:The check failed; standard error says why.",
-      "3:Some nodes did not answer; the others have no differences."
+      "0:No differences or damage were found.",
+      "1:Differences or damage were found and are listed.",
+      "2:The check could not be run; see standard error.",
+      "3:Some nodes did not respond; the others have no differences."
     })
 public final class VerifyCommand implements Callable<Integer> {
   private static final int CLEAN = 0;
@@ -70,13 +74,13 @@ public final class VerifyCommand implements Callable<Integer> {
   private Path dataPath;
 
   @Option(
-      names = "--copies",
+      names = "--replicas",
       description =
-          "Compare all events on the nodes that keep copies, and wait for the end. Takes at most"
-              + " half of the time of a processor and a disk.")
-  private boolean copies;
+          "Compare all events across replicas and wait for the result. Uses at most"
+              + " half of one CPU and half of the disk's time.")
+  private boolean replicas;
 
-  /** Prints findings to {@code out}, and to {@code err} why it cannot check. */
+  /** Prints findings to {@code out} and errors to {@code err}. */
   public VerifyCommand(PrintStream out, PrintStream err) {
     this.out = out;
     this.err = err;
@@ -85,32 +89,34 @@ public final class VerifyCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     try {
-      if (copies) {
-        return verifyCopies();
+      if (replicas) {
+        return verifyReplicas();
       }
-      return dataPath == null ? verifyBooks() : verifyStore();
+      return dataPath == null ? verifyCounts() : verifyStore();
     } catch (NodeException | DataDirectoryException refusal) {
       err.println("herald: " + refusal.getMessage());
       return NOT_ASKED;
     } catch (IOException unreadable) {
-      err.println("herald: cannot read " + unreadable.getMessage()); // which begins with the path
+      err.println(
+          "herald: cannot read " + unreadable.getMessage()); // the message starts with the path
       return NOT_ASKED;
     }
   }
 
-  private int verifyBooks() throws NodeException {
+  private int verifyCounts() throws NodeException {
     RequestTarget target =
         topic == null ? RequestTarget.of("/verify") : Subject.topic(spec, topic).at("/verify");
-    Answers books = node.ask(target);
+    NodeResponses counts = node.ask(target);
     boolean isBalanced = true;
-    for (JsonNode each : books.byNode().values()) {
-      if (!each.path("balanced").isBoolean()) {
+    for (JsonNode each : counts.byNode().values()) {
+      if (!each.path("consistent").isBoolean()) {
         throw new NodeException(node.client().node() + " is not a Herald node");
       }
-      isBalanced &= each.path("balanced").asBoolean();
+      isBalanced &= each.path("consistent").asBoolean();
     }
     try {
-      node.print(out, books, Books.class, Books::plus, VerifyCommand::lines);
+      node.print(
+          out, counts, ConsistencyReport.class, ConsistencyReport::plus, VerifyCommand::lines);
     } catch (NodeException incomplete) {
       err.println("herald: " + incomplete.getMessage());
       return isBalanced ? incomplete.exitCode() : DIFFERENT;
@@ -118,26 +124,26 @@ public final class VerifyCommand implements Callable<Integer> {
     return isBalanced ? CLEAN : DIFFERENT;
   }
 
-  private record BooksRow(
-      String node, TopicName topic, int partition, @JsonUnwrapped ChannelBooks books) {}
+  private record CountsRow(
+      String node, TopicName topic, int partition, @JsonUnwrapped ChannelMessageCounts counts) {}
 
-  private static List<String> lines(Books books) {
-    List<BooksRow> rows = new ArrayList<>();
-    for (OfTopic<PartitionBooks> topic : books.topics()) {
-      for (Row<PartitionBooks> partition : topic.partitions()) {
-        for (ChannelBooks channel : partition.answer().channels()) {
-          rows.add(new BooksRow(partition.node(), topic.topic(), partition.partition(), channel));
+  private static List<String> lines(ConsistencyReport counts) {
+    List<CountsRow> rows = new ArrayList<>();
+    for (OfTopic<PartitionMessageCounts> topic : counts.topics()) {
+      for (Row<PartitionMessageCounts> partition : topic.partitions()) {
+        for (ChannelMessageCounts channel : partition.answer().channels()) {
+          rows.add(new CountsRow(partition.node(), topic.topic(), partition.partition(), channel));
         }
       }
     }
     List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
     int differences = 0;
-    for (BooksRow row : rows) {
-      for (BookDifference difference : row.books().differences()) {
+    for (CountsRow row : rows) {
+      for (Discrepancy difference : row.counts().differences()) {
         differences++;
         lines.add(
             "difference in %s/%d %s: %s"
-                .formatted(row.topic(), row.partition(), row.books().channel(), text(difference)));
+                .formatted(row.topic(), row.partition(), row.counts().channel(), text(difference)));
       }
     }
     lines.add(
@@ -147,7 +153,7 @@ public final class VerifyCommand implements Callable<Integer> {
     return lines;
   }
 
-  private static String text(BookDifference difference) {
+  private static String text(Discrepancy difference) {
     return difference.offsets().isEmpty()
         ? difference.what()
         : "%s: %d messages at %s"
@@ -155,26 +161,26 @@ public final class VerifyCommand implements Callable<Integer> {
                 difference.what(), difference.messages(), String.join(", ", difference.offsets()));
   }
 
-  private int verifyCopies() throws NodeException {
-    refuseTopic("--copies");
-    RequestTarget target = RequestTarget.of("/verify/copies");
-    Answers answers = node.ask(target.with("begin", "true"));
-    while (!answers.read(CopyReport.class).stream().allMatch(CopyReport::isComplete)) {
+  private int verifyReplicas() throws NodeException {
+    refuseTopic("--replicas");
+    RequestTarget target = RequestTarget.of("/verify/replicas");
+    NodeResponses responses = node.ask(target.with("start", "true"));
+    while (!responses.read(ReplicaReport.class).stream().allMatch(ReplicaReport::isComplete)) {
       LockSupport.parkNanos(POLL_NANOS);
-      answers = node.ask(target);
+      responses = node.ask(target);
     }
-    CopyReport found =
-        answers.read(CopyReport.class).stream().reduce(CopyReport::plus).orElseThrow();
-    node.print(out, answers, CopyReport.class, CopyReport::plus, VerifyCommand::lines);
+    ReplicaReport found =
+        responses.read(ReplicaReport.class).stream().reduce(ReplicaReport::plus).orElseThrow();
+    node.print(out, responses, ReplicaReport.class, ReplicaReport::plus, VerifyCommand::lines);
     if (!found.differences().isEmpty()) {
       return DIFFERENT;
     }
-    return found.silent().isEmpty() ? CLEAN : NodeException.INCOMPLETE;
+    return found.unreachable().isEmpty() ? CLEAN : NodeException.INCOMPLETE;
   }
 
-  private static List<String> lines(CopyReport found) {
+  private static List<String> lines(ReplicaReport found) {
     List<String> lines = new ArrayList<>();
-    for (CopyReport.Difference each : found.differences()) {
+    for (ReplicaReport.Difference each : found.differences()) {
       String messages =
           each.fromOffset() < 0
               ? ""
@@ -192,18 +198,19 @@ public final class VerifyCommand implements Callable<Integer> {
                   each.log(),
                   each.what()));
     }
-    found.silent().forEach(silent -> lines.add("not compared: " + silent + " does not answer"));
+    found
+        .unreachable()
+        .forEach(silent -> lines.add("not compared: " + silent + " is not responding"));
     lines.add(
         found.differences().isEmpty()
-            ? "no differences between the copies"
-            : TextTable.count(found.differences().size(), "difference") + " between the copies");
+            ? "no differences between replicas"
+            : TextTable.count(found.differences().size(), "difference") + " between replicas");
     return lines;
   }
 
   private void refuseTopic(String option) {
     if (topic != null) {
-      throw new ParameterException(
-          spec.commandLine(), option + " checks all topics; leave out TOPIC");
+      throw new ParameterException(spec.commandLine(), option + " checks all topics; omit TOPIC");
     }
   }
 
@@ -216,7 +223,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
   /** Prints the findings of a {@link StoreCheck}: damage as it is found, then a summary. */
   private static final class StoreReport {
-    /** The most damaged places in the JSON output; more are only counted. */
+    /** The maximum number of damaged locations in the JSON output; the rest are only counted. */
     private static final int LISTED_MAX = 1000;
 
     private final PrintStream out;
@@ -256,7 +263,8 @@ public final class VerifyCommand implements Callable<Integer> {
                   seen.records(), seen.files(), seen.logs(), seen.bytes(), seen.snapshots()));
       if (seen.waitingBatches() > 0) {
         out.println(
-            "%d batches in the commit log are written to their logs by the next start, which may repair"
+            ("%d batches in the commit log will be written to their logs at the next"
+                        + " start, which may repair")
                     .formatted(seen.waitingBatches())
                 + " damage at the ends of logs");
       }

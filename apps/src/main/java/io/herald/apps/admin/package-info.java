@@ -4,7 +4,7 @@
  * <pre>
  * TopicCommand │ ChannelCommand │ MessageCommand │ Status
  *      │ NodeOptions, CallerOptions: the node's address, credentials
- *      └─► NodeClient ─► RequestTarget ─► the node; a failure is a NodeException of one line
+ *      └─► NodeClient ─► RequestTarget ─► the node; a failure is a one-line NodeException
  * </pre>
  */
 package io.herald.apps.admin;

@@ -15,7 +15,7 @@ public final class CassandraJava {
 
   private CassandraJava() {}
 
-  /** The java command of a Java 17; an IOException lists the places searched. */
+  /** The path of a Java 17 {@code java} command; the IOException lists the locations searched. */
   public static Path find(Map<String, String> environment) throws IOException {
     return find(homes(environment));
   }
@@ -52,7 +52,7 @@ public final class CassandraJava {
     try (Reader file = Files.newBufferedReader(home.resolve("release"))) {
       release.load(file);
     } catch (IOException | IllegalArgumentException unreadable) {
-      return "no Java home";
+      return "not a Java home";
     }
     return release.getProperty("JAVA_VERSION", "unknown").replace("\"", "");
   }

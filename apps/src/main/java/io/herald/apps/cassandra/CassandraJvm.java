@@ -10,7 +10,10 @@ import java.util.stream.Stream;
 
 /** The command line of a Cassandra server, which runs on its own Java and class path. */
 public final class CassandraJvm {
-  /** Property with the directory of the jars; {@code ./herald} and the tests set it. */
+  /**
+   * The system property that holds the directory of the jars; {@code ./herald} and the tests set
+   * it.
+   */
   private static final String LIBRARY_PROPERTY = "herald.cassandra.lib";
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
@@ -46,7 +49,10 @@ public final class CassandraJvm {
 
   private CassandraJvm() {}
 
-  /** Writes the configuration and returns the command; an IOException has a line for the user. */
+  /**
+   * Writes the configuration and returns the command; an IOException has a one-line message for the
+   * user.
+   */
   public static List<String> command(CassandraOptions options, Path java) throws IOException {
     Path library = library();
     ConfigFiles files = ConfigFiles.write(options);
@@ -82,8 +88,8 @@ public final class CassandraJvm {
     Path library = Path.of(named).toAbsolutePath().normalize();
     if (named.isEmpty() || !Files.isDirectory(library)) {
       throw new IOException(
-          "the jars of Cassandra are missing; start it with ./herald cassandra, which downloads"
-              + " them");
+          "the Cassandra jars are missing; start it with ./herald cassandra, which"
+              + " downloads them");
     }
     try (Stream<Path> jars = Files.list(library)) {
       if (jars.noneMatch(jar -> jar.getFileName().toString().startsWith("cassandra-all-"))) {
@@ -116,7 +122,7 @@ public final class CassandraJvm {
         hints_directory: "%3$s/hints"
         saved_caches_directory: "%3$s/saved_caches"
         cdc_raw_directory: "%3$s/cdc_raw"
-        # The largest mutation is half a segment, and one event of Herald may be a few MiB.
+        # The largest mutation is half a segment, and a Herald event may be a few MiB.
         commitlog_segment_size: 16MiB
         commitlog_disk_access_mode: legacy
         %4$s
@@ -125,7 +131,7 @@ public final class CassandraJvm {
         counter_cache_size: 0MiB
         memtable_heap_space: 64MiB
         memtable_offheap_space: 64MiB
-        # A server that cannot store must not acknowledge, and there is no other to take over.
+        # Never acknowledge writes after a disk failure; there is no other server to fail over to.
         disk_failure_policy: die
         commit_failure_policy: die
         # A busy laptop needs longer than the defaults.

@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * The options of a single-node Cassandra server on 127.0.0.1. The storage port, which is for other
- * servers, must stay the same for a data directory.
+ * servers, cannot change once the data directory exists.
  */
 public record CassandraOptions(
     Path dataPath,
@@ -27,11 +27,18 @@ public record CassandraOptions(
 
   /** When Cassandra acknowledges a write. */
   public enum CommitLogSync {
-    /** After an fsync. */
+    /**
+     * Acknowledges after an fsync.
+     */
     BATCH("commitlog_sync: batch"),
-    /** After an fsync that waits 5 ms for further writes. */
+    /**
+     * Acknowledges after an fsync that is delayed by 5 ms to include further writes.
+     */
     GROUP("commitlog_sync: group\ncommitlog_sync_group_window: 5ms"),
-    /** Before the fsync, which follows within a second: a power cut loses acknowledged writes. */
+    /**
+     * Acknowledges before the fsync, which follows within a second. A power failure can lose
+     * acknowledged writes.
+     */
     PERIODIC("commitlog_sync: periodic\ncommitlog_sync_period: 1000ms");
 
     private final String yaml;

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Restricts the server on Linux, by a command in front of its own. Cassandra locks all its memory
- * if it is allowed to, which doubles its footprint, so the privilege is dropped; and the server is
+ * Restricts the server on Linux, by prefixing its command line. Cassandra locks all its memory if
+ * it is allowed to, which doubles its footprint, so the privilege is dropped; and the server is
  * killed when its parent dies.
  */
 public final class Confinement {

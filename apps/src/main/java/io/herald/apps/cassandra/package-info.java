@@ -1,4 +1,4 @@
 /**
- * {@code herald cassandra}: a Cassandra server of one node, for trying Herald out and for tests.
+ * {@code herald cassandra}: a single-node Cassandra server, for trying Herald out and for tests.
  */
 package io.herald.apps.cassandra;

@@ -6,16 +6,17 @@ import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
- * Silences Akka's log while the node joins its cluster and opens its ports. Akka reports a port in
- * use or a missing seed repeatedly and with stack traces; the start command reports it in one line.
+ * Silences Akka logging while the node joins its cluster and opens its ports. Akka reports a port
+ * in use or a missing seed repeatedly and with stack traces; the start command reports it in one
+ * line.
  */
 public final class AkkaStartupLog {
   private static final List<String> LOGGERS =
       List.of("akka.cluster", "akka.stream.Materializer", "akka.remote.artery");
 
   /**
-   * What Herald reports in fewer words: connections and members ({@link Peers}, {@link MemberLog}),
-   * topics that cannot be used ({@code TopicGateway}), and a stop that takes too long.
+   * Loggers for events that Herald reports more concisely: connections and members ({@link Peers},
+   * {@link MemberLog}), unavailable topics ({@code TopicGateway}), and slow shutdowns.
    */
   private static final List<String> REPORTED_BY_HERALD =
       List.of(
@@ -38,18 +39,18 @@ public final class AkkaStartupLog {
     set(Level.OFF, PORTS);
   }
 
-  /** Turns the log of ports on again, once all are open. */
+  /** Re-enables logging for ports once all are open. */
   public static void restorePorts() {
     set(null, PORTS);
   }
 
-  /** Turns the rest of the log on again, once the node has joined. */
+  /** Re-enables the remaining loggers once the node has joined. */
   public static void restore() {
     set(null, REPORTED_BY_HERALD);
     set(null, LOGGERS); // inherits the level again
   }
 
-  /** The same, but only errors of what Herald itself reports. */
+  /** Like {@link #restore}, but loggers for events that Herald reports itself log only errors. */
   static void restoreErrors() {
     restore();
     set(Level.ERROR, REPORTED_BY_HERALD);

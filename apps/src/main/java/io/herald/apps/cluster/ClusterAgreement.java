@@ -28,10 +28,10 @@ import scala.collection.immutable.Seq;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Compares the settings that must be the same on all nodes when a node joins. Akka asks a member of
- * the cluster first, and the joining node only if the member accepts. Both compare the same values,
- * so the member merely logs a difference and leaves the refusal to the joining node, whose operator
- * then learns the reason.
+ * When a node joins, compares the settings that must be the same on all nodes. Akka runs the check
+ * on a cluster member first, and on the joining node only if the member accepts. Both compare the
+ * same values, so the member only logs a mismatch and lets the joining node fail, where the
+ * operator will see the reason.
  */
 public final class ClusterAgreement extends JoinConfigCompatChecker {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterAgreement.class);
@@ -50,20 +50,29 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
           "max-body-size",
           "default-partitions");
 
-  /** Identifies the tables themselves: two Cassandras may each have a keyspace of the same name. */
+  /**
+   * The key of the schema ID, which identifies the tables themselves. Two Cassandra clusters may
+   * each have a keyspace with the same name.
+   */
   private static final String SCHEMA_ID = "cassandra-schema-id";
 
-  /** Refusals by node. Akka creates checkers by class name, so they find their node in this map. */
+  /**
+   * Rejection callbacks by node. Akka creates checkers by class name, so they find their node in
+   * this map.
+   */
   private static final Map<String, Consumer<String>> JOINING = new ConcurrentHashMap<>();
 
   private static final Duration SAME_AGAIN_AFTER = Duration.ofMinutes(1);
   private static final AtomicReference<Refusal> LAST_LOGGED = new AtomicReference<>();
 
-  /** This node does not fit the cluster. Akka shuts it down as well, but names no setting. */
-  public static final class MisfitException extends IllegalStateException {
+  /**
+   * This node's settings do not match the cluster's. Akka would also shut it down, but without
+   * naming the setting.
+   */
+  public static final class SettingsMismatchException extends IllegalStateException {
     private static final long serialVersionUID = 1;
 
-    MisfitException(String reason) {
+    SettingsMismatchException(String reason) {
       super(reason);
     }
   }
@@ -83,11 +92,14 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return values;
   }
 
-  /** Values that matter because nodes share partitions, which they do only with a shared store. */
+  /**
+   * The settings that must match because nodes share partitions, which is the case only with a
+   * shared store.
+   */
   private static Map<String, String> shared(Settings settings) {
     Map<String, String> points = new LinkedHashMap<>();
     points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());
-    // Each node judges by its own setting whether another node's lease has expired.
+    // Each node uses its own setting to decide whether another node's lease has expired.
     points.put("lease-duration", GoDuration.format(settings.leaseDuration()));
     // A message accepted by one node may be delivered by another.
     points.put("max-msg-size", Integer.toString(settings.broker().maxMsgSize()));
@@ -98,12 +110,15 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return points;
   }
 
-  /** Nodes also compare the id of Cassandra's tables, drawn at random when they are created. */
+  /**
+   * Nodes also compare the schema ID, which is generated randomly when the Cassandra tables are
+   * created.
+   */
   public static Config ofCassandra(String schemaId) {
     return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
   }
 
-  /** This node's values, to be sent to nodes that do not join a common cluster. */
+  /** This node's values, for independent nodes, which do not join an Akka cluster. */
   static Map<String, String> values(Config own) {
     return POINTS.stream()
         .collect(Collectors.toMap(point -> point, point -> own.getString(PATH + point)));
@@ -122,7 +137,7 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return parts.length < 2 ? version : parts[0] + "." + parts[1];
   }
 
-  /** Nodes of one series understand each other, and those of the next one. */
+  /** A release series is compatible with itself and with the next one. */
   private static boolean isNear(String series, String other) {
     String[] one = series.split("\\.", -1);
     String[] two = other.split("\\.", -1);
@@ -134,7 +149,7 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
             && Math.abs(Integer.parseInt(one[1]) - Integer.parseInt(two[1])) <= 1);
   }
 
-  /** Registers a joining node; {@code refused} receives the reason if the cluster does not fit. */
+  /** Registers a joining node; {@code refused} receives the reason if the settings do not match. */
   static void joining(Config node, Consumer<String> refused) {
     JOINING.put(node.getString(NODE), refused);
   }
@@ -173,7 +188,10 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return invalid(differences);
   }
 
-  /** A joining node asks several times a second until it has read the answer. */
+  /**
+   * Suppresses duplicates: a joining node retries several times a second until it reads the
+   * response.
+   */
   private static void logRefusal(String differences) {
     Refusal refusal = new Refusal(differences, System.nanoTime());
     Refusal last = LAST_LOGGED.get();
@@ -182,7 +200,8 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
         || refusal.nanos - last.nanos > SAME_AGAIN_AFTER.toNanos()) {
       LAST_LOGGED.set(refusal);
       LOG.warn(
-          "Refused a node that tried to join the cluster, because its settings differ: {} there",
+          "Rejected a node that tried to join the cluster because its settings"
+              + " differ: {} there",
           differences);
     }
   }
@@ -196,7 +215,7 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
         .collect(Collectors.joining(", "));
   }
 
-  /** What only one side knows is new in its version. */
+  /** A value that only one side has was added in a newer version. */
   private static boolean agree(String point, Config theirs, Config own) {
     String there = valueOf(VERSION, theirs).orElse("");
     String here = valueOf(VERSION, own).orElse("");

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Akka's configuration for remoting, cluster and shutdown, as far as it depends on the node's
- * settings; herald-node.conf has the rest.
+ * The Akka remoting, cluster and shutdown configuration that depends on the node's settings;
+ * herald-node.conf has the rest.
  */
 public final class ClusterConfig {
   /** The role of nodes that run partitions; currently all nodes have it. */
@@ -20,31 +20,35 @@ public final class ClusterConfig {
   private static final Duration HEARTBEAT_INTERVAL_MAX = Duration.ofSeconds(1);
 
   /**
-   * How long the set of unreachable nodes must stay the same if they keep copies of the store: the
-   * side with Raft's quorum is known at once.
+   * How long the set of unreachable nodes must be stable with the replicated store. It can be
+   * short, because the side with the Raft quorum is known immediately.
    */
-  private static final Duration COPIES_STABLE_AFTER = Duration.ofSeconds(1);
+  private static final Duration REPLICATED_STABLE_AFTER = Duration.ofSeconds(1);
 
-  /** Heartbeat intervals until a silent node counts as unreachable. */
+  /**
+   * The number of missed heartbeats after which a node is considered unreachable.
+   */
   private static final int HEARTBEATS_PER_FAILURE = 3;
 
-  /** Extra time for a busy Cassandra to answer questions about the lease. */
-  private static final Duration LEASE_ANSWER = Duration.ofSeconds(3);
+  /** Extra time for a busy Cassandra to respond to lease queries. */
+  private static final Duration LEASE_RESPONSE_TIMEOUT = Duration.ofSeconds(3);
 
   /**
    * How long a node waits for the other seeds before it starts a cluster. Short, because it has
-   * looked for other nodes in the store before (see {@link ClusterMembership}).
+   * already checked the store for other nodes (see {@link ClusterMembership}).
    */
-  private static final Duration SEED_ANSWER = Duration.ofSeconds(2);
+  private static final Duration SEED_TIMEOUT = Duration.ofSeconds(2);
 
   private ClusterConfig() {}
 
-  /** Values by their path in Akka's configuration. */
+  /**
+   * The configuration values, keyed by their Akka configuration path.
+   */
   public static Map<String, Object> of(Settings settings) {
     ClusterSettings cluster = settings.cluster();
     Map<String, Object> values = new HashMap<>(ClusterAgreement.config(settings));
-    values.put("akka.remote.artery.canonical.hostname", cluster.announcedAddress().host());
-    values.put("akka.remote.artery.canonical.port", cluster.announcedAddress().port());
+    values.put("akka.remote.artery.canonical.hostname", cluster.advertisedAddress().host());
+    values.put("akka.remote.artery.canonical.port", cluster.advertisedAddress().port());
     values.put("akka.remote.artery.bind.hostname", cluster.listenAddress().host());
     values.put("akka.remote.artery.bind.port", cluster.listenAddress().port());
     values.put("akka.cluster.roles", List.of(BROKER_ROLE));
@@ -53,7 +57,7 @@ public final class ClusterConfig {
     values.put("akka.cluster.failure-detector.heartbeat-interval", millis(heartbeat));
     values.put(
         "akka.cluster.failure-detector.implementation-class",
-        PatientFailureDetector.class.getName());
+        AdaptiveFailureDetector.class.getName());
     values.put(
         "akka.cluster.failure-detector.acceptable-heartbeat-pause",
         millis(cluster.clusterFailureAfter()));
@@ -61,7 +65,8 @@ public final class ClusterConfig {
     if (settings.store().store().isShared()) {
       putLeaseMajority(settings, values);
     } else {
-      values.put("akka.actor.provider", isAlone(settings) ? "local" : "remote"); // OwnDisksCluster
+      values.put(
+          "akka.actor.provider", isAlone(settings) ? "local" : "remote"); // see IndependentNodesCluster
     }
     values.put("akka.cluster.sharding.rebalance-interval", millis(cluster.rebalanceInterval()));
     values.put(
@@ -71,8 +76,8 @@ public final class ClusterConfig {
   }
 
   /**
-   * Whether the node neither joins others nor lets them join, so that it does without remoting:
-   * that would take a sixth of its start.
+   * Whether the node neither joins others nor accepts joins. It then skips remoting, which would
+   * take a sixth of its startup time.
    */
   public static boolean isAlone(Settings settings) {
     return settings.store().store() == StoreSettings.Kind.EMBEDDED
@@ -82,27 +87,27 @@ public final class ClusterConfig {
   }
 
   /**
-   * Of two sides of a network partition, the one that takes a lease in the store survives. It keeps
-   * the lease until the other side must have noticed.
+   * Configures the split brain resolver. In a network partition, the side that acquires a lease
+   * in the store survives. It holds the lease until the other side is certain to have noticed.
    */
   private static void putLeaseMajority(Settings settings, Map<String, Object> values) {
     String resolver = "akka.cluster.split-brain-resolver.";
-    Duration patience = settings.leaseDuration().multipliedBy(2).plus(LEASE_ANSWER);
+    Duration timeout = settings.leaseDuration().multipliedBy(2).plus(LEASE_RESPONSE_TIMEOUT);
     Duration noticed = settings.cluster().clusterFailureAfter().plus(stableAfter(settings));
-    String kept = millis(patience.plus(noticed).multipliedBy(2));
-    values.put("akka.cluster.seed-node-timeout", millis(SEED_ANSWER));
+    String kept = millis(timeout.plus(noticed).multipliedBy(2));
+    values.put("akka.cluster.seed-node-timeout", millis(SEED_TIMEOUT));
     values.put(resolver + "active-strategy", "lease-majority");
     values.put(resolver + "lease-majority.lease-implementation", ClusterLease.PATH);
     values.put(resolver + "lease-majority.release-after", kept);
     values.put(resolver + "lease-majority.lease-name", ClusterLease.NAME);
     values.put(ClusterLease.PATH + ".kept", kept);
     values.put(ClusterLease.PATH + ".lease-class", ClusterLease.class.getName());
-    values.put(ClusterLease.PATH + ".acquire-timeout", millis(patience));
+    values.put(ClusterLease.PATH + ".acquire-timeout", millis(timeout));
   }
 
   static Duration stableAfter(Settings settings) {
     return settings.store().store() == StoreSettings.Kind.REPLICATED
-        ? COPIES_STABLE_AFTER
+        ? REPLICATED_STABLE_AFTER
         : settings.cluster().clusterStableAfter();
   }
 

@@ -54,7 +54,7 @@ public final class ClusterLease extends Lease {
   private final ActorSystem system;
   private final LeaseSettings settings;
   private final TableLeases leases;
-  private final Duration patience;
+  private final Duration timeout;
   private final Duration kept;
   private volatile Optional<Ownership> held = Optional.empty();
   private volatile long takenNanos;
@@ -64,7 +64,7 @@ public final class ClusterLease extends Lease {
     this.system = system;
     this.settings = settings;
     this.leases = Leases.of(system).leases;
-    this.patience = settings.leaseConfig().getDuration("acquire-timeout");
+    this.timeout = settings.leaseConfig().getDuration("acquire-timeout");
     this.kept = settings.leaseConfig().getDuration("kept");
   }
 
@@ -74,7 +74,8 @@ public final class ClusterLease extends Lease {
     private final CompletionStage<?> formerEnded;
 
     /**
-     * {@code formerEnded} completes when this node's previous run no longer counts as another node.
+     * {@code formerEnded} completes when the lease session of this node's previous process has
+     * ended.
      */
     public Leases(TableLeases leases, CompletionStage<?> formerEnded) {
       this.leases = leases;
@@ -114,7 +115,7 @@ public final class ClusterLease extends Lease {
 
   /**
    * Removes an unreachable node at once, if this side is the one that survives. Without the lease,
-   * the other side could take it as soon as it reaches the store again, and both would go on.
+   * the other side could take it as soon as it reaches the store again, and both would continue.
    *
    * @param isStillLost asked when the lease has been taken, which may take seconds
    * @return whether the node has been removed; not if it can be reached again
@@ -146,7 +147,7 @@ public final class ClusterLease extends Lease {
   }
 
   /**
-   * Ends the session of a dead or removed node, so that nobody waits for it to expire. Only for a
+   * Ends the session of a dead or removed node, so that no node waits for it to expire. Only for a
    * store that refuses what former owners write.
    */
   static void endSession(ClassicActorSystemProvider system, Member node) {
@@ -177,7 +178,7 @@ public final class ClusterLease extends Lease {
     return leases
         .acquireUnlessHeld(key(), session -> isOnThisSide(session, isUnclear))
         .toCompletableFuture()
-        .orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+        .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
         .handle(
             (ownership, refusal) -> {
               takenNanos = System.nanoTime();
@@ -252,7 +253,7 @@ public final class ClusterLease extends Lease {
    * Always false, so that Akka asks for the lease again whenever it removes members, and keeps it
    * from then on. If it were told that it still has the lease from the last time, it would give it
    * back too early: a node that was suspended meanwhile could take it when it wakes, remove all the
-   * others, and go on alone.
+   * others, and continue alone.
    */
   @Override
   public boolean checkLease() {

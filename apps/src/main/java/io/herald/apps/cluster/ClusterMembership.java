@@ -29,14 +29,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Joins this node to the cluster. With seeds, it asks them until one admits it. If none answers,
- * the first seed begins a new cluster; if it does not come either, the next one does, and so on.
- * Without seeds, a node asks those that it knew before its restart, and begins a cluster of its own
- * if none of them answers within a few seconds.
+ * Joins this node to the cluster. With seeds, it contacts them until one admits it. If none
+ * responds, the first seed starts a new cluster; if that seed is down too, the next one does, and
+ * so on. Without seeds, a node contacts the members it knew before its restart, and starts its own
+ * cluster if none responds within a few seconds.
  *
- * <p>Nodes that start at the same time must not begin several clusters, which would never become
- * one. So a node begins one only while the store shows that no other node lives, and claims that
- * step in the store.
+ * <p>Nodes that start concurrently must not form separate clusters, which would never merge. A node
+ * therefore starts a cluster only while the store shows no other live node, and records its claim
+ * in the store.
  */
 final class ClusterMembership {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterMembership.class);
@@ -47,7 +47,9 @@ final class ClusterMembership {
   private final ClusterSettings settings;
   private final List<Address> seeds;
 
-  /** How long after its start this node may begin a cluster; empty if it never may. */
+  /**
+   * How long after startup this node may form a cluster; empty if it is never allowed to.
+   */
   private final Optional<Duration> turn;
 
   private final long begunNanos = System.nanoTime();
@@ -71,7 +73,10 @@ final class ClusterMembership {
                         "the actor system terminated while the node was joining the cluster")));
   }
 
-  /** Returns when this node is a full member; an IllegalStateException is for the operator. */
+  /**
+   * Returns when this node is a full member; an IllegalStateException has a message for the
+   * operator.
+   */
   static void join(ActorSystem<?> system, Settings settings) throws InterruptedException {
     Path directory = settings.node().dataPath();
     List<Endpoint> known = List.copyOf(KnownMembers.read(directory).keySet());
@@ -86,26 +91,26 @@ final class ClusterMembership {
     MemberLog.start(system, directory);
   }
 
-  /** The message for nodes that do not answer, with possible reasons. */
-  static String noAnswerFrom(List<Endpoint> nodes, ClusterSettings settings) {
-    return "no answer from "
+  /** The message for nodes that do not respond, with possible reasons. */
+  static String noResponseFrom(List<Endpoint> nodes, ClusterSettings settings) {
+    return "no response from "
         + nodes.stream().map(Endpoint::toString).collect(Collectors.joining(" or "))
         + ". Check that it is running, that it "
         + secrecy(settings)
-        + ", and that it is written exactly as in its own --cluster-address"
-        + Endpoint.unknownAmong(nodes);
+        + ", and that the address exactly matches its --cluster-address"
+        + Endpoint.unresolvedAmong(nodes);
   }
 
   private static String secrecy(ClusterSettings settings) {
     if (!settings.clusterTlsPath().isEmpty()) {
       return "uses --cluster-tls-path with a certificate of the same CA";
     }
-    return settings.isClosed()
+    return settings.isAuthenticated()
         ? "has the same --cluster-secret and --cluster-name"
         : "has no --cluster-secret either";
   }
 
-  /** The delay before this seed may begin a cluster: one failover time for each seed before it. */
+  /** The delay before this seed may form a cluster: one failover time for each seed before it. */
   private Optional<Duration> turn(List<Address> named) {
     int before = named.isEmpty() ? 0 : named.indexOf(cluster.selfAddress());
     Duration each = settings.clusterFailureAfter().plus(settings.clusterStableAfter());
@@ -113,12 +118,12 @@ final class ClusterMembership {
   }
 
   private void refuse(String reason) {
-    up.completeExceptionally(new ClusterAgreement.MisfitException(reason));
+    up.completeExceptionally(new ClusterAgreement.SettingsMismatchException(reason));
   }
 
   /**
-   * Asks the seeds for admission. A node that may start a cluster does so only if no other node
-   * serves from the same store: those may be cut off from it, and two clusters never become one.
+   * Requests admission from the seeds. A node forms a new cluster only if no other node is using
+   * the same store: such nodes may just be unreachable, and two clusters never merge.
    */
   private void ask(ClusterLease.Leases leases) {
     List<Address> others = others();
@@ -128,7 +133,9 @@ final class ClusterMembership {
     pollLiveNodes(leases);
   }
 
-  /** Polls the store for live nodes until this one has joined; {@link #obstacle} names them. */
+  /**
+   * Polls the store for live nodes until this one has joined; {@link #obstacle} reports them.
+   */
   private void pollLiveNodes(ClusterLease.Leases leases) {
     CompletionStage<Boolean> claimed =
         isItsTurn()
@@ -146,7 +153,7 @@ final class ClusterMembership {
     serving = Optional.of(found);
     if (found.isEmpty() && mayBegin) {
       List<Address> selfFirst = new ArrayList<>(others());
-      selfFirst.add(0, cluster.selfAddress()); // Akka lets only the first address begin a cluster
+      selfFirst.add(0, cluster.selfAddress()); // Akka lets only the first address form a cluster
       cluster.joinSeedNodes(selfFirst);
       return;
     }
@@ -164,7 +171,9 @@ final class ClusterMembership {
     return seeds.stream().filter(seed -> !seed.equals(cluster.selfAddress())).toList();
   }
 
-  /** Configured seeds first, then nodes known from before. */
+  /**
+   * The addresses to contact: configured seeds first, then previously known nodes.
+   */
   private List<Address> seeds(List<Endpoint> named, List<Endpoint> known) {
     return Stream.concat(named.stream(), known.stream()).map(this::address).distinct().toList();
   }
@@ -206,7 +215,9 @@ final class ClusterMembership {
     }
   }
 
-  /** What keeps this node from joining. */
+  /**
+   * Describes what prevents this node from joining.
+   */
   private String obstacle() {
     if (cluster.selfMember().status() == MemberStatus.removed()) {
       return whyNotAdmitted();
@@ -233,7 +244,7 @@ final class ClusterMembership {
           .orElse("looking for other nodes in Cassandra");
     }
     String silence =
-        noAnswerFrom(
+        noResponseFrom(
             others().stream().map(NodeActors::endpoint).map(Endpoint::parse).toList(), settings);
     boolean isDown = serving.isPresent() && serving.get().isEmpty();
     if (serving.isEmpty() || (isDown && turn.isPresent())) {
@@ -241,8 +252,8 @@ final class ClusterMembership {
     }
     return silence
         + (isDown
-            ? ". No node of the cluster is running, and only a --cluster-seed can start it. If all"
-                + " seeds are gone for good, use another node as --cluster-seed"
+            ? ". No node of the cluster is running, and only a --cluster-seed can start"
+                + " it. If all seeds are permanently lost, use another node as --cluster-seed"
             : ". Running nodes of the cluster: " + String.join(", ", serving.get()));
   }
 }

@@ -8,10 +8,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.Endpoint;
 import io.herald.config.LookupSettings;
 import io.herald.config.Settings;
-import io.herald.http.NodeStatus.Forgotten;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.NodeStatus.RemovalResult;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
@@ -24,24 +24,27 @@ import java.util.function.Supplier;
 public interface ClusterView {
 
   /**
-   * Joins the other nodes, which must agree on their members if they share a store. An
-   * IllegalStateException has one line for the operator.
+   * Joins the other nodes, which must agree on membership if they share a store. An
+   * IllegalStateException has a one-line message for the operator.
    */
   static ClusterView join(ActorSystem<?> system, Settings settings) throws InterruptedException {
     LookupSettings lookup = settings.lookup();
     var rules = RegistryRules.of(lookup.inactiveProducerTimeout(), lookup.tombstoneLifetime());
     return settings.store().store().isShared()
         ? new SharedStoreCluster(system, settings, rules)
-        : new OwnDisksCluster(system, settings, rules);
+        : new IndependentNodesCluster(system, settings, rules);
   }
 
   /** This node's lookup registry, which it exchanges with the others. */
   LookupRegistry lookup();
 
-  /** Completes when the registry has what other nodes know; fails if they refuse this one. */
-  CompletionStage<Done> learn();
+  /**
+   * Completes when the registry has been synchronized with the other nodes; fails if they reject
+   * this node.
+   */
+  CompletionStage<Done> syncRegistry();
 
-  /** Starts to announce this node's profile, which is read every second. */
+  /** Starts announcing this node's profile, which is read every second. */
   void announce(Supplier<NodeProfile> own);
 
   /** Why this node is not a full member of the cluster; empty if it is. */
@@ -53,12 +56,12 @@ public interface ClusterView {
   /** Whether another reachable node is up that could take over partitions. */
   boolean hasSuccessor();
 
-  ClusterAnswer answer();
+  ClusterResponse answer();
 
-  /** Removes nodes with this name or cluster address from all lists, if they do not answer. */
-  CompletionStage<Forgotten> forget(String node);
+  /** Removes nodes with this name or cluster address from all lists, unless they still respond. */
+  CompletionStage<RemovalResult> forget(String node);
 
-  /** The other nodes that can be reached now. */
+  /** The other nodes that are currently reachable. */
   default List<Address> others(Address self) {
     return answer().members().stream()
         .filter(member -> member.reachable() && !member.address().equals(NodeActors.endpoint(self)))
@@ -66,29 +69,31 @@ public interface ClusterView {
         .toList();
   }
 
-  /** {@link NodeActors#endpoint} for an address as text. */
+  /**
+   * Like {@link NodeActors#endpoint}, but takes the address as a string.
+   */
   static String endpoint(String address) {
     int at = address.indexOf('@');
     return at < 0 ? "" : address.substring(at + 1);
   }
 
-  /** The address of another node, as that node has it; Akka writes IPv6 addresses in brackets. */
+  /** Another node's address in that node's own notation; Akka writes IPv6 addresses in brackets. */
   static Address address(Address self, Endpoint node) {
     String host = node.host().indexOf(':') < 0 ? node.host() : "[" + node.host() + "]";
     return new Address(self.protocol(), self.system(), host, node.port());
   }
 
   /**
-   * What a node announces about itself.
+   * The information that a node announces about itself.
    *
-   * @param name its {@code --node-name}
-   * @param tcp address for NSQ clients, {@code host:port}; likewise the others
-   * @param http address of nsqd's HTTP API
-   * @param lookupTcp address where nsqds register
-   * @param lookupHttp address where consumers look up topics
-   * @param partitions number of partitions that it runs
-   * @param load their load in messages per second
-   * @param replicas empty unless the store is replicated
+   * @param name the node's {@code --node-name}
+   * @param tcp the address for NSQ clients; all addresses have the form {@code host:port}
+   * @param http the address of the nsqd HTTP API
+   * @param lookupTcp the address where nsqd instances register
+   * @param lookupHttp the address where consumers look up topics
+   * @param partitions the number of partitions on the node
+   * @param load the load of those partitions, in messages per second
+   * @param replicas the node's replicas; empty unless the store is replicated
    */
   public record NodeProfile(
       String name,
@@ -98,14 +103,14 @@ public interface ClusterView {
       String lookupHttp,
       int partitions,
       long load,
-      List<ReplicaAnswer> replicas) {
-    /** Stands for the profile of a node that has not sent one yet. */
+      List<ReplicaResponse> replicas) {
+    /** A placeholder for a node that has not sent its profile yet. */
     static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, List.of());
 
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
     /** The profile of a node whose ports are not open yet. */
-    public static NodeProfile starting(String name, List<ReplicaAnswer> replicas) {
+    public static NodeProfile starting(String name, List<ReplicaResponse> replicas) {
       return replicas.isEmpty() ? UNKNOWN : new NodeProfile(name, "", "", "", "", -1, -1, replicas);
     }
 
@@ -114,15 +119,15 @@ public interface ClusterView {
       return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of());
     }
 
-    /** The answer for a node that ended without leaving the cluster. */
-    MemberAnswer lost(String endpoint) {
+    /** The entry for a node that stopped without leaving the cluster. */
+    MemberResponse lost(String endpoint) {
       return withoutLoad().answer(endpoint, "lost", List.of(), false, "");
     }
 
-    /** What {@code /cluster} says of the node; see {@link MemberAnswer}. */
-    MemberAnswer answer(
+    /** The node's entry in {@code /cluster}; see {@link MemberResponse}. */
+    MemberResponse answer(
         String endpoint, String status, List<String> roles, boolean isReachable, String version) {
-      return new MemberAnswer(
+      return new MemberResponse(
           name,
           endpoint,
           status,
@@ -146,7 +151,7 @@ public interface ClusterView {
       }
     }
 
-    /** Reads a profile; returns {@link #UNKNOWN} if it is not one. */
+    /** Parses a profile; returns {@link #UNKNOWN} if the JSON is invalid. */
     static NodeProfile fromJson(String json) {
       try {
         return MAPPER.readValue(json, NodeProfile.class);

@@ -27,10 +27,11 @@ import java.util.Optional;
 
 /**
  * Removes a dead node from the cluster once the store has a quorum without it. Akka's split brain
- * resolver, which decides all other cases, would wait up to two seconds more, in which nobody takes
- * over the node's topics. A node that is only slow has these two seconds: it still answers Raft.
+ * resolver, which decides all other cases, would wait up to two seconds more, in which no node
+ * takes over the node's topics. A node that is only slow has these two seconds: it still answers
+ * Raft.
  *
- * <p>If a node's operating system refuses connections, its process has died, and nobody waits for
+ * <p>If a node's operating system refuses connections, its process has died, and no node waits for
  * {@code --cluster-failure-after}.
  */
 public final class EarlyRemoval {
@@ -67,14 +68,14 @@ public final class EarlyRemoval {
     this.cluster = Cluster.get(context.getSystem());
     this.replicas = replicas;
     ActorRef<Object> self = context.getSelf();
-    replicas.whenEnded(self::tell);
+    replicas.onPeerExit(self::tell);
     akka.cluster.typed.Cluster.get(context.getSystem())
         .subscriptions()
         .tell(Subscribe.create(self.narrow(), UnreachableMember.class));
     timers.startSingleTimer(Message.CHECK, INTERVAL);
   }
 
-  /** Watches the other nodes that keep copies. */
+  /** Watches the other nodes of the replicated store. */
   public static void start(ActorSystem<?> system, Replicas replicas) {
     Behavior<Object> watch =
         Behaviors.setup(
@@ -85,7 +86,7 @@ public final class EarlyRemoval {
                       return Behaviors.receiveMessage(removal::receive);
                     }));
     system.systemActorOf(
-        NodeActors.lasting(watch), "herald-early-removal", DispatcherSelector.blocking());
+        NodeActors.supervised(watch), "herald-early-removal", DispatcherSelector.blocking());
   }
 
   /**
@@ -148,12 +149,12 @@ public final class EarlyRemoval {
   }
 
   /** Empty if this node does not watch the other one, or is it. */
-  private Optional<PatientFailureDetector> detector(Address node) {
+  private Optional<AdaptiveFailureDetector> detector(Address node) {
     var all = (DefaultFailureDetectorRegistry<Address>) cluster.failureDetector();
     var detector = all.failureDetector(node);
     return detector.isEmpty()
         ? Optional.empty()
-        : Optional.of((PatientFailureDetector) detector.get());
+        : Optional.of((AdaptiveFailureDetector) detector.get());
   }
 
   private static boolean hasDied(Optional<IOException> failure) {

@@ -18,7 +18,7 @@ import io.herald.lookup.registry.LookupRegistry;
 import java.time.Duration;
 
 /**
- * Has Akka's cluster gossip and decide quickly while its members change. A node joins, leaves or is
+ * Makes Akka Cluster gossip and decide quickly while its members change. A node joins, leaves or is
  * removed in several steps, each of which waits for one of Akka's timers. These are slow, so that
  * an idle node sleeps; this actor sends their ticks in between. The ticks are internal to Akka.
  */
@@ -40,12 +40,12 @@ final class GossipPace {
               return Behaviors.withTimers(timers -> listen(Cluster.get(system), timers));
             });
     system.systemActorOf(
-        NodeActors.lasting(pace),
+        NodeActors.supervised(pace),
         "herald-gossip-pace",
         Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
-  /** Has this node tell the others now whom its failure detectors have given up. */
+  /** Immediately reports the nodes that this node's failure detectors consider unreachable. */
   static void reportUnreachable(ActorSystem<?> system) {
     tell(Cluster.get(system), InternalClusterAction.ReapUnreachableTick$.MODULE$);
   }

@@ -20,12 +20,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes the addresses of the other nodes to {@code DIR/cluster-members}, one a line, so that this
- * node finds them after a restart. Otherwise a node without seeds, which may be the seed of all
- * others, would come back as a separate cluster.
+ * Writes the addresses of the other nodes to {@code DIR/cluster-members}, one per line, so that
+ * this node finds them after a restart. Otherwise a node without seeds, which may be the seed of
+ * all others, would come back as a separate cluster.
  *
- * <p>Nodes with their own disks also write each node's profile, as JSON behind its address, so that
- * they can name missing nodes.
+ * <p>Independent nodes also write each node's profile, as JSON after its address, so that they can
+ * name missing nodes.
  */
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
@@ -68,8 +68,8 @@ final class KnownMembers {
   }
 
   /**
-   * Notes the address of this node, and returns the one that it had before, if that was another. A
-   * node is identified by its data directory.
+   * Records this node's address and returns its previous address if it has changed. A node is
+   * identified by its data directory.
    */
   static Optional<String> moved(Path directory, String address) {
     Path file = directory.resolve(OWN_FILE);
@@ -79,7 +79,7 @@ final class KnownMembers {
         Files.writeString(file, address + "\n");
       }
       return before.equals(address) || before.isEmpty() ? Optional.empty() : Optional.of(before);
-    } catch (IOException unknown) { // the others will give the old address up by themselves
+    } catch (IOException unknown) { // the other nodes will drop the old address eventually
       return Optional.empty();
     }
   }

@@ -2,9 +2,9 @@ package io.herald.apps.cluster;
 
 import io.herald.config.Endpoint;
 import io.herald.http.NodeStatus;
-import io.herald.http.NodeStatus.HealthAnswer;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.NodeStatus.HealthResult;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
 import io.herald.lookup.actor.NodeActors;
 import java.io.InputStream;
 import java.util.List;
@@ -17,11 +17,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Answers the HTTP API's questions about this node and its cluster.
+ * Serves the HTTP API's queries about this node and its cluster.
  *
- * @param readiness checks by name; while one finds a problem, clients should go to other nodes
+ * @param readiness the readiness checks by name; while any of them fails, clients should use
+ * other nodes
  * @param end stops this node, as SIGTERM does
- * @param endWhenEmpty the same, when consumers have finished all messages
+ * @param endWhenEmpty stops this node once consumers have finished all messages
  */
 public record LocalNodeStatus(
     NodeActors actors,
@@ -29,83 +30,85 @@ public record LocalNodeStatus(
     ClusterView view,
     Runnable end,
     Runnable endWhenEmpty,
-    Copies copies)
+    StoreAdmin copies)
     implements NodeStatus {
-  /** Backups and replicas of the store; by default, there are neither. */
-  public interface Copies {
+  /**
+   * Manages the store's backups and replicas. The default implementation supports neither.
+   */
+  public interface StoreAdmin {
     /** See {@link NodeStatus#backup}. */
     default InputStream backup(Set<String> topics) {
       throw new IllegalStateException("this node stores nothing");
     }
 
-    /** The cluster addresses of all nodes that keep copies, whether they run or not. */
+    /** The cluster addresses of all nodes that hold replicas, running or not. */
     default List<Endpoint> replicaNodes() {
       return List.of();
     }
 
-    /** Removes a node that is gone for good from the Raft groups; false if it is no member. */
-    default CompletionStage<Boolean> free(Endpoint node) {
+    /** Removes a permanently lost node from the Raft groups; false if it is not a member. */
+    default CompletionStage<Boolean> removeMember(Endpoint node) {
       return CompletableFuture.completedFuture(false);
     }
 
     /**
-     * Moves all copies of a node to other nodes. Completes with the number of those that it still
-     * has; fails with an IllegalStateException for the operator if that is impossible.
+     * Moves all of a node's replicas to other nodes. Completes with the number of replicas it still
+     * holds; fails with an IllegalStateException for the operator if the move is impossible.
      */
     default CompletionStage<Integer> remove(Endpoint node) {
       return CompletableFuture.failedFuture(
-          new IllegalStateException("only nodes with --store=replicated keep copies for others"));
+          new IllegalStateException("only nodes with --store=replicated have replicas"));
     }
   }
 
   @Override
-  public CompletionStage<HealthAnswer> ready() {
+  public CompletionStage<HealthResult> ready() {
     return health(readiness);
   }
 
   @Override
-  public CompletionStage<HealthAnswer> alive() {
+  public CompletionStage<HealthResult> alive() {
     return health(Map.of());
   }
 
-  private CompletionStage<HealthAnswer> health(Map<String, Supplier<Optional<String>>> checks) {
+  private CompletionStage<HealthResult> health(Map<String, Supplier<Optional<String>>> checks) {
     Map<String, String> problems = new TreeMap<>();
     checks.forEach((name, check) -> check.get().ifPresent(found -> problems.put(name, found)));
     return actors
-        .trouble()
+        .checkHealth()
         .thenApply(
             trouble -> {
               trouble.ifPresent(found -> problems.put("actors", found));
-              return new HealthAnswer(problems.isEmpty(), problems);
+              return new HealthResult(problems.isEmpty(), problems);
             });
   }
 
   @Override
-  public ClusterAnswer cluster() {
+  public ClusterResponse cluster() {
     return view.answer().withAway(copies.replicaNodes().stream().map(Endpoint::toString).toList());
   }
 
   @Override
-  public CompletionStage<Forgotten> forget(String node) {
+  public CompletionStage<RemovalResult> forget(String node) {
     return view.forget(node);
   }
 
   @Override
-  public CompletionStage<Forgotten> free(String node) {
-    Optional<MemberAnswer> member = member(node);
+  public CompletionStage<RemovalResult> removeMember(String node) {
+    Optional<MemberResponse> member = member(node);
     if (member.isPresent() && member.get().reachable()) {
-      return CompletableFuture.completedFuture(Forgotten.REACHABLE);
+      return CompletableFuture.completedFuture(RemovalResult.REACHABLE);
     }
     return copies
-        .free(Endpoint.parseNode(member.map(MemberAnswer::address).orElse(node)))
+        .removeMember(Endpoint.parseNode(member.map(MemberResponse::address).orElse(node)))
         .thenCompose(
             hadPlace ->
                 hadPlace
-                    ? view.forget(node).thenApply(any -> Forgotten.DONE)
-                    : CompletableFuture.completedFuture(Forgotten.UNKNOWN));
+                    ? view.forget(node).thenApply(any -> RemovalResult.DONE)
+                    : CompletableFuture.completedFuture(RemovalResult.UNKNOWN));
   }
 
-  private Optional<MemberAnswer> member(String node) {
+  private Optional<MemberResponse> member(String node) {
     return view.answer().members().stream()
         .filter(each -> each.name().equals(node) || each.address().equals(node))
         .findFirst();
@@ -113,9 +116,9 @@ public record LocalNodeStatus(
 
   @Override
   public CompletionStage<Integer> remove(String node) {
-    Optional<MemberAnswer> member = member(node);
+    Optional<MemberResponse> member = member(node);
     return copies
-        .remove(Endpoint.parseNode(member.map(MemberAnswer::address).orElse(node)))
+        .remove(Endpoint.parseNode(member.map(MemberResponse::address).orElse(node)))
         .thenCompose(
             left ->
                 left == 0 && member.isPresent() && !member.get().reachable()

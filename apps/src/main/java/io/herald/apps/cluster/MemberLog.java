@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Logs nodes that join and leave a cluster with a shared store, with the same messages as {@link
- * Peers}. Akka's own lines about it are turned off. Also keeps {@link KnownMembers} up to date.
+ * Peers}. Akka's membership messages are turned off. Also keeps {@link KnownMembers} up to date.
  */
 final class MemberLog {
   private static final Logger LOG = LoggerFactory.getLogger(MemberLog.class);
@@ -31,7 +31,7 @@ final class MemberLog {
 
   static void start(ActorSystem<?> system, Path directory) {
     system.systemActorOf(
-        NodeActors.lasting(create(directory)),
+        NodeActors.supervised(create(directory)),
         "herald-member-log",
         Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
@@ -45,7 +45,7 @@ final class MemberLog {
               .tell(Subscribe.create(context.getSelf(), ClusterDomainEvent.class));
           return Behaviors.receiveMessage(
               event -> {
-                if (!cluster.isTerminated()) { // then Akka reports all other members as removed
+                if (!cluster.isTerminated()) { // after termination, Akka reports all other members as removed
                   log(event, cluster.selfMember());
                 }
                 if (event instanceof MemberEvent) {
@@ -70,7 +70,7 @@ final class MemberLog {
       if (gone.previousStatus().equals(MemberStatus.down())) {
         LOG.warn(
             "{} has been removed from the cluster, because it died or was unreachable; other nodes"
-                + " take over its topics and partitions",
+                + " will take over its topics and partitions",
             name(gone.member()));
       } else {
         LOG.info("{} has left the cluster", name(gone.member()));

@@ -5,12 +5,14 @@ import io.herald.lookup.registry.NodeId;
 import java.time.Duration;
 
 /**
- * State of another node with its own disk, as this node knows it. Uses no clock: times are {@link
- * System#nanoTime}. Not thread-safe; owned by {@link Peers}.
+ * This node's view of another independent node. Reads no clock: callers pass {@link
+ * System#nanoTime} values. Not thread-safe; owned by {@link Peers}.
  */
 final class Peer {
-  /** After this time, a page of the registry that was not confirmed is sent again. */
-  private static final Duration PAGE_PATIENCE = Duration.ofSeconds(2);
+  /**
+   * The time after which an unacknowledged registry page is resent.
+   */
+  private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(2);
 
   private final ActorRef<Peers.Command> actor;
   private final boolean isSeed;
@@ -18,27 +20,29 @@ final class Peer {
   /** The peer's last profile, perhaps from an earlier run of this node; null if never admitted. */
   private ClusterView.NodeProfile profile;
 
-  private Peers.Greeting greeting; // the last one; null if it has not answered this run
+  private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
   private boolean isListed;
   private boolean isRefused;
   private long heardAt;
 
   /**
-   * The revision of the peer's registry that this node has merged, and the one at first contact.
+   * The revision of the peer's registry that this node has merged, and its revision at first
+   * contact.
    */
   private long merged;
 
   private long toMerge;
 
-  /**
-   * The revisions of this node's registry that the peer has confirmed, and that it was sent last.
-   */
+  /** The revisions of this node's registry that the peer last acknowledged and was last sent. */
   private long confirmed;
 
   private long sent;
   private long sentAt;
 
-  /** {@code before} is its profile when this node last ran, or null; seeds are never removed. */
+  /**
+   * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds
+   * are never removed.
+   */
   Peer(ActorRef<Peers.Command> actor, boolean isSeed, ClusterView.NodeProfile before, long now) {
     this.actor = actor;
     this.isSeed = isSeed;
@@ -58,7 +62,7 @@ final class Peer {
     return greeting;
   }
 
-  /** Whether the peer has answered since this node started. */
+  /** Whether the peer has responded since this node started. */
   boolean isKnown() {
     return greeting != null;
   }
@@ -81,13 +85,14 @@ final class Peer {
     return now - heardAt > duration.toNanos();
   }
 
-  /** Whether this is the run of the node that is listed. */
+  /** Whether this is the listed incarnation of the node. */
   boolean is(NodeId run) {
     return isListed && greeting.from().equals(run);
   }
 
   /**
-   * Takes its greeting; returns whether it is new on the lists, or another run of a listed node.
+   * Records a greeting; returns whether the peer is newly listed or is a new incarnation of a
+   * listed node.
    */
   boolean greeted(Peers.Greeting now, NodeId self, long at) {
     boolean isNew = !is(now.from());
@@ -98,7 +103,7 @@ final class Peer {
     }
     greeting = now;
     if (profile == null || !now.profile().equals(ClusterView.NodeProfile.UNKNOWN)) {
-      profile = now.profile(); // a node that starts does not know its ports yet
+      profile = now.profile(); // a starting node does not know its ports yet
     }
     heardAt = at;
     isListed = true;
@@ -107,7 +112,10 @@ final class Peer {
     return isNew;
   }
 
-  /** Notes a greeting with differing settings; returns whether it is the first of this run. */
+  /**
+   * Records a greeting with mismatched settings; returns whether it is the first from this
+   * incarnation.
+   */
   boolean refused(Peers.Greeting now, long at) {
     boolean isNews = !isRefused || !greeting.from().equals(now.from());
     greeting = now;
@@ -123,7 +131,7 @@ final class Peer {
     merged = 0;
   }
 
-  /** The peer's run that this node knows, for the next greeting; 0 if none. */
+  /** The peer's incarnation as known to this node, for the next greeting; 0 if none. */
   long seenRun() {
     return isKnown() ? greeting.from().incarnation() : 0;
   }
@@ -137,7 +145,7 @@ final class Peer {
     return isListed && merged >= toMerge;
   }
 
-  /** Notes a merged page that began at {@code since}; earlier pages may have been lost. */
+  /** Records a merged page that started at {@code since}; earlier pages may have been lost. */
   void merged(long since, long upTo) {
     if (since <= merged) {
       merged = Math.max(merged, upTo);
@@ -146,7 +154,7 @@ final class Peer {
 
   /** Whether to send the peer a page now. */
   boolean isBehind(long revision, long now) {
-    boolean isUnderWay = sent > confirmed && now - sentAt < PAGE_PATIENCE.toNanos();
+    boolean isUnderWay = sent > confirmed && now - sentAt < PAGE_TIMEOUT.toNanos();
     return isListed && confirmed < revision && !isUnderWay;
   }
 

@@ -12,7 +12,7 @@ import io.herald.broker.wire.NodeMessage;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
-import io.herald.http.NodeStatus.Forgotten;
+import io.herald.http.NodeStatus.RemovalResult;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
@@ -34,35 +34,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains the list of nodes with their own disks. They share no messages, so they need no
- * agreement, and no node ever stops because of another. Each node greets all known nodes every
- * second, lists those that greet it, and keeps trying those that do not answer.
+ * Maintains the list of independent nodes. They share no messages, so they need no consensus, and
+ * no node ever stops because of another. Each node greets all known nodes every second, lists those
+ * that greet it, and keeps retrying those that do not respond.
  *
  * <pre>
- *   Greeting: who I am, whom I hear, how far I have merged your registry
- *   Page:     what of my registry you have not confirmed, a part of it at a time
+ *   Greeting: the sender's identity, its reachable peers, and how much of your registry it has merged
+ *   Page:     the next batch of unacknowledged changes to the sender's registry
  * </pre>
  *
- * <p>Addresses come from {@code --cluster-seed}, from the greetings of others, and from the last
- * run ({@link KnownMembers}). Runs on every node with the embedded store.
+ * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
+ * run ({@link KnownMembers}). This actor runs on every node with the embedded store.
  */
 final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
   static final String NAME = "herald-peers";
 
   private static final String REFUSED =
-      "Refused a node that tried to join the cluster, because its settings differ: {} there";
+      "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
 
-  /** How often to check for changes of the registry. */
+  /** How often to check for registry changes. */
   private static final Duration TICK = Duration.ofMillis(100);
 
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
 
-  /** A page ends with the part that exceeds this; a part has at most 256 KiB. */
+  /**
+   * The size at which a page is considered full. Each part of a page is at most 256 KiB.
+   */
   private static final int PAGE_BYTES = 128 << 10;
 
-  /** How long the start waits for nodes that accept connections but have not answered yet. */
-  private static final Duration START_PATIENCE = Duration.ofSeconds(10);
+  /** How long startup waits for nodes that accept connections but have not responded yet. */
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
   /** How long to try an address that was never a member and is not configured. */
   private static final Duration UNCONFIRMED_ADDRESS_TTL = Duration.ofMinutes(1);
@@ -70,18 +72,18 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How long a node that has moved announces that it left its former address. */
   private static final Duration MOVING = Duration.ofMinutes(1);
 
-  /** Messages of other nodes, and this node's own. */
+  /** Messages from other nodes, and local commands. */
   sealed interface Command {}
 
   /**
    * The state of a node, sent every second and after changes.
    *
-   * @param version Herald's
+   * @param version the Herald version
    * @param agreement the settings that must be the same on all nodes
-   * @param hears the addresses of the nodes that it hears
-   * @param revision of its registry
-   * @param seenRun the run of the receiver that it knows; 0 if it has never heard it
-   * @param seenRevision the revision of the receiver's registry that it has merged
+   * @param hears the addresses of the nodes that the sender receives greetings from
+   * @param revision the revision of the sender's registry
+   * @param seenRun the receiver's incarnation as known to the sender; 0 if unknown
+   * @param seenRevision the revision of the receiver's registry that the sender has merged
    */
   record Greeting(
       NodeId from,
@@ -94,22 +96,26 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       long seenRevision)
       implements Command, NodeMessage {}
 
-  /** Changes of a node's registry after revision {@code since}, up to revision {@code upTo}. */
+  /** Changes to a node's registry after revision {@code since}, up to revision {@code upTo}. */
   record Page(NodeId from, long since, long upTo, Map<Integer, byte[]> parts)
       implements Command, NodeMessage {}
 
-  record Farewell(NodeId from) implements Command, NodeMessage {}
+  record Leaving(NodeId from) implements Command, NodeMessage {}
 
-  /** An operator has removed a node for good, or it has another address now. */
+  /**
+   * Reports that an operator has permanently removed a node, or that its address has changed.
+   */
   record Forget(String address) implements Command, NodeMessage {}
 
-  /** Tells the others that this node stops. */
+  /** Notifies the other nodes that this node is stopping. */
   record Leave(ActorRef<Done> replyTo) implements Command {}
 
-  /** Removes silent nodes for good, by name or endpoint, here and on the other nodes. */
-  record ForgetEverywhere(String node, ActorRef<Forgotten> replyTo) implements Command {}
+  /** Permanently removes unresponsive nodes, by name or endpoint, from this and all other nodes. */
+  record ForgetEverywhere(String node, ActorRef<RemovalResult> replyTo) implements Command {}
 
-  /** The endpoint does not accept connections, so the start need not wait for it. */
+  /**
+   * Reports that an endpoint does not accept connections, so startup need not wait for it.
+   */
   record PortClosed(Endpoint endpoint) implements Command {}
 
   private record Merged(Page page) implements Command {}
@@ -123,9 +129,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * What the actor shares with {@link OwnDisksCluster}.
+   * The state that the actor shares with {@link IndependentNodesCluster}.
    *
-   * @param learned completes when the start need not wait any longer
+   * @param learned completes when startup can proceed
    * @param publish receives the listed nodes whenever they change, and every second
    */
   record Setup(
@@ -136,7 +142,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       CompletableFuture<Done> learned,
       Consumer<List<Listed>> publish) {}
 
-  /** Another node; lost if it has been unreachable for so long that lookup omits it. */
+  /**
+   * Another node. It counts as lost once it has been unreachable long enough for lookup to omit it.
+   */
   record Listed(
       String endpoint,
       String version,
@@ -176,9 +184,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     remembered.forEach((known, profile) -> add(address(known), false, profile));
     awaited.addAll(peers.keySet());
     endStartIfLearned();
-    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // then nobody waits for changes
+    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // no peer is waiting for changes
     timers.startTimerWithFixedDelay(Tick.INSTANCE, isAlone ? greetingInterval : TICK);
-    timers.startSingleTimer(StartIsOver.INSTANCE, START_PATIENCE);
+    timers.startSingleTimer(StartIsOver.INSTANCE, START_TIMEOUT);
     greetAll();
   }
 
@@ -187,7 +195,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         context -> Behaviors.withTimers(timers -> new Peers(context, timers, setup)));
   }
 
-  /** Takes this actor's place where nodes share a store: tells others why they cannot join. */
+  /**
+   * Replaces this actor on nodes with a shared store, to tell independent nodes why they cannot
+   * join.
+   */
   static Behavior<Command> refusing(NodeId self) {
     return Behaviors.setup(
         context -> {
@@ -228,14 +239,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       onPage(page);
     } else if (command instanceof Merged merged) {
       onMerged(merged.page());
-    } else if (command instanceof Farewell farewell) {
-      onFarewell(farewell.from());
+    } else if (command instanceof Leaving leaving) {
+      onLeaving(leaving.from());
     } else if (command instanceof Forget forget) {
       forget(forget.address());
     } else if (command instanceof ForgetEverywhere forget) {
       forget.replyTo().tell(forgetEverywhere(forget.node()));
-    } else if (command instanceof PortClosed nobody) {
-      awaited.remove(address(nobody.endpoint()));
+    } else if (command instanceof PortClosed closed) {
+      awaited.remove(address(closed.endpoint()));
       endStartIfLearned();
     } else if (command == StartIsOver.INSTANCE) {
       onStartIsOver();
@@ -244,7 +255,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else if (command instanceof Leave leave) {
       peers.values().stream()
           .filter(Peer::isListed)
-          .forEach(peer -> peer.actor().tell(new Farewell(setup.self())));
+          .forEach(peer -> peer.actor().tell(new Leaving(setup.self())));
       leave.replyTo().tell(Done.getInstance());
       return Behaviors.stopped();
     } else {
@@ -271,11 +282,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       learnedFrom(greeting.from().address(), peer);
     }
     if (greeting.seenRun() != setup.self().incarnation()) {
-      greet(peer); // at once, because it does not know this run yet
+      greet(peer); // immediately, because it does not know this incarnation yet
     }
   }
 
-  /** A joining node aborts its start; a running node goes on without the other. */
+  /**
+   * Rejects a peer whose settings differ. A joining node aborts its startup; a running node
+   * continues without the peer.
+   */
   private void refuse(Peer peer, Greeting greeting, String differences) {
     boolean isNews = peer.refused(greeting, System.nanoTime());
     boolean isStarting =
@@ -329,12 +343,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             .toList();
     if (!silent.isEmpty()) {
       LOG.warn(
-          "Running without some of the seeds; joining them when they are reachable: {}",
-          ClusterMembership.noAnswerFrom(silent, setup.settings().cluster()));
+          "Running without some of the seeds; will join them when they are reachable:" + " {}",
+          ClusterMembership.noResponseFrom(silent, setup.settings().cluster()));
     }
   }
 
-  private void onFarewell(NodeId from) {
+  private void onLeaving(NodeId from) {
     Peer peer = peers.get(from.address());
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
@@ -342,18 +356,18 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  /** Removes the nodes with this name or address, except those that still answer. */
-  private Forgotten forgetEverywhere(String node) {
+  /** Removes the nodes with this name or address, except those that still respond. */
+  private RemovalResult forgetEverywhere(String node) {
     long now = System.nanoTime();
     Map<String, Peer> meant = new HashMap<>(peers);
     meant.entrySet().removeIf(each -> !isMeant(node, each.getKey(), each.getValue()));
     if (meant.isEmpty()) {
-      return Forgotten.UNKNOWN;
+      return RemovalResult.UNKNOWN;
     }
     meant.values().removeIf(peer -> isReachable(peer, now));
     meant.keySet().forEach(this::forget);
     meant.keySet().forEach(address -> tellReachable(new Forget(address), now));
-    return meant.isEmpty() ? Forgotten.REACHABLE : Forgotten.DONE;
+    return meant.isEmpty() ? RemovalResult.REACHABLE : RemovalResult.DONE;
   }
 
   private static boolean isMeant(String node, String address, Peer peer) {
@@ -394,8 +408,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     for (Peer peer : peers.values()) {
       if (peer.isListed() && peer.isSilentFor(listedFor, now)) {
         LOG.warn(
-            "{} has been unreachable for {}; /lookup and /nodes omit it until it returns. If it"
-                + " is gone for good, remove it with herald cluster forget",
+            "{} has been unreachable for {}; /lookup and /nodes omit it until it"
+                + " returns. If it is permanently lost, remove it with herald cluster forget",
             describe(peer.greeting()),
             GoDuration.format(listedFor));
         peer.unlist();
@@ -411,8 +425,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Otherwise the others would list this node twice for minutes, and send consumers to an address
-   * that is no longer in use. They drop it only when that address has been silent for a while.
+   * Notifies the other nodes that this node has left its former address. Otherwise, they would
+   * list it twice and send consumers to the stale address until it times out, which takes
+   * minutes.
    */
   private void leaveFormerAddress(long now) {
     if (formerAddress.isPresent() && now - startedAt < MOVING.toNanos()) {
@@ -476,7 +491,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 System.nanoTime()));
   }
 
-  /** An address as in a {@link NodeId}: nodes compare addresses as text. */
+  /**
+   * Formats an address as in a {@link NodeId}, because nodes compare addresses as strings.
+   */
   private String address(Endpoint endpoint) {
     String self = setup.self().address();
     return self.substring(0, self.indexOf('@') + 1) + endpoint;

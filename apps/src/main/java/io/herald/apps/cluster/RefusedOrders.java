@@ -13,8 +13,8 @@ import scala.Option;
 /**
  * Akka lets every node stop any actor of another one, which nodes of Herald never do. These
  * serializers turn such commands into harmless messages; herald-node.conf puts them in the place of
- * Akka's serializers. Akka's own way, {@code untrusted-mode}, also drops what nodes need to watch
- * each other's actors.
+ * Akka's serializers. The built-in option, {@code untrusted-mode}, also drops what nodes need to
+ * watch each other's actors.
  */
 final class RefusedOrders {
   private RefusedOrders() {}

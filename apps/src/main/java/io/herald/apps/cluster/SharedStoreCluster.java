@@ -11,9 +11,9 @@ import akka.cluster.MemberStatus;
 import akka.cluster.UniqueAddress;
 import io.herald.broker.cluster.NodeNotes;
 import io.herald.config.Settings;
-import io.herald.http.NodeStatus.Forgotten;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.NodeStatus.RemovalResult;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
@@ -31,13 +31,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * The cluster of nodes that share a store: Akka's, whose members agree on who belongs to it,
- * because they share partitions.
+ * The Akka cluster of nodes that share a store. They must agree on membership because they share
+ * partitions.
  */
 final class SharedStoreCluster implements ClusterView {
   private static final String DATA_CENTRE = "dc-";
   private static final String PROFILES = "herald-node-profiles";
-  private static final String LOST = "cluster-lost"; // a file
+  private static final String LOST = "cluster-lost"; // file name
   private static final Set<MemberStatus> STAYING =
       Set.of(MemberStatus.up(), MemberStatus.weaklyUp());
 
@@ -71,8 +71,8 @@ final class SharedStoreCluster implements ClusterView {
   }
 
   @Override
-  public CompletionStage<Done> learn() {
-    return lookup.learnAll();
+  public CompletionStage<Done> syncRegistry() {
+    return lookup.fetchAll();
   }
 
   @Override
@@ -90,7 +90,7 @@ final class SharedStoreCluster implements ClusterView {
                 Optional.of(directory.resolve(LOST))));
   }
 
-  /** The last profiles of nodes that ended without leaving, by address. */
+  /** The last profiles of nodes that stopped without leaving, by address. */
   private Map<String, String> lost() {
     return profiles.map(NodeNotes::lost).orElse(Map.of());
   }
@@ -126,9 +126,9 @@ final class SharedStoreCluster implements ClusterView {
   }
 
   @Override
-  public ClusterAnswer answer() {
+  public ClusterResponse answer() {
     CurrentClusterState state = cluster.state();
-    List<MemberAnswer> members = new ArrayList<>();
+    List<MemberResponse> members = new ArrayList<>();
     for (Member member : state.getMembers()) {
       members.add(answer(member, !state.getUnreachable().contains(member)));
     }
@@ -136,9 +136,9 @@ final class SharedStoreCluster implements ClusterView {
         .forEach(
             (address, profile) ->
                 members.add(NodeProfile.fromJson(profile).lost(ClusterView.endpoint(address))));
-    members.sort(Comparator.comparing(MemberAnswer::address));
+    members.sort(Comparator.comparing(MemberResponse::address));
     Address leader = state.getLeader();
-    return new ClusterAnswer(
+    return new ClusterResponse(
         name,
         NodeActors.endpoint(cluster.selfAddress()),
         leader == null ? "" : NodeActors.endpoint(leader),
@@ -146,12 +146,13 @@ final class SharedStoreCluster implements ClusterView {
   }
 
   /**
-   * Downs nodes that are unreachable, so that the others need not wait for the split brain
-   * resolver, and takes those off the lists that are members no more.
+   * Downs unreachable nodes, so the others need not wait for the split brain resolver, and removes
+   * former members from the lists.
    */
   @Override
-  public CompletionStage<Forgotten> forget(String node) {
-    CompletionStage<Forgotten> result = CompletableFuture.completedFuture(Forgotten.UNKNOWN);
+  public CompletionStage<RemovalResult> forget(String node) {
+    CompletionStage<RemovalResult> result =
+        CompletableFuture.completedFuture(RemovalResult.UNKNOWN);
     boolean isRemoving = false;
     CurrentClusterState state = cluster.state();
     for (Member member : state.getMembers()) {
@@ -161,7 +162,7 @@ final class SharedStoreCluster implements ClusterView {
           isRemoving = true;
           result = remove(member);
         } else if (!isRemoving) {
-          result = CompletableFuture.completedFuture(Forgotten.REACHABLE);
+          result = CompletableFuture.completedFuture(RemovalResult.REACHABLE);
         }
       }
     }
@@ -169,24 +170,24 @@ final class SharedStoreCluster implements ClusterView {
       if (ClusterView.endpoint(lost.getKey()).equals(node)
           || NodeProfile.fromJson(lost.getValue()).name().equals(node)) {
         forgetLost(lost.getKey());
-        result = result.thenApply(any -> Forgotten.DONE);
+        result = result.thenApply(any -> RemovalResult.DONE);
       }
     }
     return result;
   }
 
-  private CompletionStage<Forgotten> remove(Member member) {
+  private CompletionStage<RemovalResult> remove(Member member) {
     return ClusterLease.remove(system, member, () -> true)
         .thenApply(
             isRemoved -> {
               if (isRemoved) {
-                forgetLost(member.address().toString()); // before others tell that it has gone
+                forgetLost(member.address().toString()); // before other nodes report the removal
               }
-              return isRemoved ? Forgotten.DONE : Forgotten.REACHABLE;
+              return isRemoved ? RemovalResult.DONE : RemovalResult.REACHABLE;
             });
   }
 
-  private MemberAnswer answer(Member member, boolean reachable) {
+  private MemberResponse answer(Member member, boolean reachable) {
     return profile(member)
         .answer(
             NodeActors.endpoint(member.address()),

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class BackupProgressTest {
   @Test
-  void everyFewSecondsALineSaysHowFarItIs() {
+  void printsProgressEveryFewSeconds() {
     var err = new ByteArrayOutputStream();
     var now = new AtomicLong();
     Restore.Progress progress =

@@ -22,16 +22,16 @@ class ConfirmationTest {
   private static final Subject CHANNEL = new Subject("orders", "archive");
 
   private final CommandSpec spec = new CommandLine(new Any()).getCommandSpec();
-  private final List<String> questions = new ArrayList<>();
+  private final List<String> prompts = new ArrayList<>();
 
   @Command
   private static final class Any {}
 
   @Test
-  void whoTypesTheNameMayGoOn() {
+  void typingTheNameConfirms() {
     assertThatCode(() -> typing("archive").demand(spec, false, "delete", CHANNEL))
         .doesNotThrowAnyException();
-    assertThat(questions)
+    assertThat(prompts)
         .containsExactly("delete channel archive of topic orders? Type its name, archive: ");
   }
 
@@ -45,26 +45,26 @@ class ConfirmationTest {
   }
 
   @Test
-  void whoSaysYesIsNotAsked() throws NodeException {
+  void theYesFlagSkipsThePrompt() throws NodeException {
     typing("no").demand(spec, true, "delete", CHANNEL);
 
-    assertThat(questions).isEmpty();
+    assertThat(prompts).isEmpty();
   }
 
   @Test
-  void whereNobodyCanBeAskedYesIsNeeded() throws NodeException {
-    Confirmation nobody = new Confirmation(null);
+  void theYesFlagIsRequiredWithoutATerminal() throws NodeException {
+    Confirmation withoutTerminal = new Confirmation(null);
 
-    nobody.demand(spec, true, "empty", CHANNEL);
-    assertThatThrownBy(() -> nobody.demand(spec, false, "empty", CHANNEL))
+    withoutTerminal.demand(spec, true, "empty", CHANNEL);
+    assertThatThrownBy(() -> withoutTerminal.demand(spec, false, "empty", CHANNEL))
         .isInstanceOf(ParameterException.class)
         .hasMessage("empty needs --yes without a terminal");
   }
 
   private Confirmation typing(String line) {
     return new Confirmation(
-        question -> {
-          questions.add(question);
+        prompt -> {
+          prompts.add(prompt);
           return line;
         });
   }

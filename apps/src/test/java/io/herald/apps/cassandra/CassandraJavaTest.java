@@ -27,7 +27,7 @@ class CassandraJavaTest {
   }
 
   @Test
-  void withoutOneItSaysWhatItSawInOneLine() throws Exception {
+  void withoutJava17ItListsTheCandidatesInOneLine() throws Exception {
     Path late = home("late", "25.0.1");
     Path none = directory.resolve("none");
     assertThatThrownBy(() -> CassandraJava.find(List.of(late.toString(), none.toString())))
@@ -37,11 +37,11 @@ class CassandraJavaTest {
                 + late
                 + " is 25.0.1; "
                 + none
-                + " is no Java home); set HERALD_CASSANDRA_JAVA_HOME to its directory");
+                + " is not a Java home); set HERALD_CASSANDRA_JAVA_HOME to its directory");
   }
 
   @Test
-  void aVariableIsLookedAtBeforeThisJava() {
+  void theEnvironmentTakesPrecedenceOverTheCurrentJava() {
     assertThat(
             CassandraJava.homes(
                 Map.of("JAVA_HOME", "/b", "HERALD_CASSANDRA_JAVA_HOME", "/a", "OTHER", "/c")))

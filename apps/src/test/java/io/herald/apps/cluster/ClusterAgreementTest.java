@@ -43,7 +43,7 @@ class ClusterAgreementTest {
                 + " there");
   }
 
-  /** So that a cluster can be upgraded one node after the other. */
+  /** This allows rolling upgrades. */
   @ParameterizedTest
   @CsvSource({
     "1.4, 1.4, true",
@@ -54,7 +54,7 @@ class ClusterAgreementTest {
     "1.4, 1.x, false",
     "1.4, 1.4.2, false"
   })
-  void nodesOfNeighbouringVersionsAgree(String own, String there, boolean isFine) {
+  void nodesOfAdjacentVersionsAgree(String own, String there, boolean isFine) {
     assertThat(joins(ofVersion(own), ofVersion(there))).isEqualTo(isFine);
     assertThat(told).hasSize(isFine ? 0 : 1);
   }
@@ -77,14 +77,14 @@ class ClusterAgreementTest {
 
   @ParameterizedTest
   @CsvSource({"lease-duration, 4s", "max-msg-size, 2097152", "durability, process"})
-  void nodesWithStoresOfTheirOwnNeedNotAgree(String point, String own) {
+  void independentNodesNeedNotAgree(String point, String own) {
     Config node = node("", "--" + point + "=" + own);
     assertThat(joins(node, node(""))).isTrue();
     assertThat(told).isEmpty();
   }
 
   @Test
-  void ofAnotherStoreOnlyThatIsTold() {
+  void aDifferentStoreIsTheOnlyMismatchReported() {
     assertThat(joins(node(""), node("one", CASSANDRA))).isFalse();
     assertThat(joins(node("one", CASSANDRA), node(""))).isFalse();
     assertThat(told)
@@ -104,7 +104,7 @@ class ClusterAgreementTest {
 
   /** The joining node reports the reason, so the member must let it compare. */
   @Test
-  void theNodeThatIsInTheClusterLeavesTheRefusalToTheOneThatJoins() {
+  void theMemberLeavesTheRejectionToTheJoiningNode() {
     Config own = node("");
     assertThat(new ClusterAgreement().check(node("one", CASSANDRA), own))
         .isEqualTo(Valid.getInstance());

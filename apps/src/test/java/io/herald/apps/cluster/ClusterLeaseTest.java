@@ -35,7 +35,7 @@ class ClusterLeaseTest {
 
   /** Akka counts how long it keeps the lease from when it was last acquired. */
   @Test
-  void whoeverHasItIsAskedToTakeItAgainAndKeepsItUntilItIsGivenBack() throws Exception {
+  void theHolderReacquiresTheLeaseAndKeepsItUntilReleased() throws Exception {
     try (Node left = new Node(table);
         Node right = new Node(table)) {
       assertThat(answer(left.lease.acquire())).isTrue();
@@ -54,15 +54,15 @@ class ClusterLeaseTest {
   void whoCanReachTheOwnerIsOnItsSideAndTakesItOver() throws Exception {
     try (Node left = new Node(table);
         Node right = new Node(table);
-        Node stranger = new Node(table)) {
+        Node outsider = new Node(table)) {
       left.join(left);
       right.join(left);
-      stranger.join(stranger);
+      outsider.join(outsider);
       assertThat(answer(left.lease.acquire())).isTrue();
-      assertThat(answer(stranger.lease.acquire())).isFalse();
+      assertThat(answer(outsider.lease.acquire())).isFalse();
       assertThat(answer(right.lease.acquire())).isTrue();
       giveBack(left); // it has nothing to give back
-      assertThat(answer(stranger.lease.acquire())).isFalse();
+      assertThat(answer(outsider.lease.acquire())).isFalse();
       assertThat(answer(left.lease.acquire())).isTrue();
     }
   }

@@ -18,32 +18,32 @@ import java.util.stream.Stream;
 /**
  * What an auth server allows a client to do, and for how long.
  *
- * @param identity the client's name, for people; may be empty
+ * @param identity a human-readable name for the client; may be empty
  * @param identityUrl a page about the client; may be empty
- * @param ttl how long the grant is valid; above zero, at most a year
- * @param authorizations a client may do what any of them allows
+ * @param ttl how long the grant is valid; positive and at most one year
+ * @param authorizations a client may do anything that any of them allows
  */
 public record AuthGrant(
     String identity, String identityUrl, Duration ttl, List<Authorization> authorizations) {
   private static final String PUBLISH = "publish";
   private static final String SUBSCRIBE = "subscribe";
 
-  /** Caps longer times, which would overflow a clock that counts nanoseconds. */
+  /** Caps the TTL, because larger values would overflow a nanosecond clock. */
   private static final Duration TTL_MAX = Duration.ofDays(365);
 
-  /** Heap of a compiled regex, and of each instruction in it. */
+  /** Heap usage of a compiled regex, and of each of its instructions. */
   private static final int REGEX_BYTES = 300;
 
   private static final int INSTRUCTION_BYTES = 64;
 
-  private static final ObjectReader ANSWERS = StrictJson.readerFor(Answer.class);
+  private static final ObjectReader RESPONSES = StrictJson.readerFor(Response.class);
 
   /**
-   * The JSON of an auth server. Like Go, it ignores unknown keys and the case of keys, but not a
-   * value of a wrong type. It is stricter than nsqd, where a missing {@code topic} or a null among
-   * the regexes matches everything: here they make the answer invalid.
+   * An auth server's JSON response. As in Go, unknown keys are ignored and keys are
+   * case-insensitive, but a value of the wrong type is an error. A missing {@code topic} or a null
+   * regex makes the response invalid, whereas in nsqd it matches everything.
    */
-  record Answer(
+  record Response(
       @JsonProperty("ttl") long ttl,
       @JsonProperty("identity") String identity,
       @JsonProperty("identity_url") String identityUrl,
@@ -55,29 +55,29 @@ public record AuthGrant(
       @JsonProperty("permissions") List<String> permissions) {}
 
   /**
-   * One entry of the answer: what the client may do with topics whose names match a regex. As in
+   * One entry of the response: what the client may do with topics whose names match a regex. As in
    * nsqd, regexes are not anchored: {@code orders} also allows {@code old-orders}.
    */
   public record Authorization(
       Pattern topic, List<Pattern> channels, boolean publishes, boolean subscribes) {}
 
   /**
-   * Reads an answer.
+   * Parses a response.
    *
-   * @throws AuthFailure if it is not a valid answer
+   * @throws AuthFailure if the response is invalid
    */
   static AuthGrant parse(byte[] json) throws AuthFailure {
-    Answer answer;
+    Response answer;
     try {
-      answer = ANSWERS.readValue(json);
+      answer = RESPONSES.readValue(json);
     } catch (IOException broken) {
-      throw notUnderstood(); // without its message, which may quote the answer
+      throw invalidResponse(); // drops the cause, whose message may quote the response
     }
     if (answer == null) {
-      throw notUnderstood();
+      throw invalidResponse();
     }
     if (answer.ttl <= 0) {
-      throw new AuthFailure("answered with a ttl that is not above 0");
+      throw new AuthFailure("returned a ttl that is not positive");
     }
     RegexSet regexes = new RegexSet(RegexSet.FROM_OPERATOR);
     List<Authorization> compiled = new ArrayList<>();
@@ -93,11 +93,11 @@ public record AuthGrant(
 
   private static Authorization compile(Entry entry, RegexSet regexes) throws AuthFailure {
     if (entry.topic == null) {
-      throw new AuthFailure("answered with an authorization without topic");
+      throw new AuthFailure("returned an authorization without a topic");
     }
     List<String> permissions = orEmpty(entry.permissions);
     if (!Set.of(PUBLISH, SUBSCRIBE).containsAll(permissions)) {
-      throw new AuthFailure("answered with an unknown permission");
+      throw new AuthFailure("returned an unknown permission");
     }
     try {
       List<Pattern> channels = orEmpty(entry.channels).stream().map(regexes::compile).toList();
@@ -107,20 +107,20 @@ public record AuthGrant(
           permissions.contains(PUBLISH) && matchesAny(channels, ""), // as in nsqd
           permissions.contains(SUBSCRIBE));
     } catch (PatternSyntaxException wrong) {
-      throw new AuthFailure("answered with an invalid regex: " + wrong.getDescription());
+      throw new AuthFailure("returned an invalid regex: " + wrong.getDescription());
     }
   }
 
   /** A missing list counts as empty; a null inside a list is an error. */
   private static <T> List<T> orEmpty(List<T> list) throws AuthFailure {
     if (list != null && list.contains(null)) {
-      throw notUnderstood();
+      throw invalidResponse();
     }
     return requireNonNullElse(list, List.of());
   }
 
-  private static AuthFailure notUnderstood() {
-    return new AuthFailure("answered with JSON that is not an auth server's");
+  private static AuthFailure invalidResponse() {
+    return new AuthFailure("returned a body that is not a valid auth response");
   }
 
   public boolean allowsPublish(String topic) {
@@ -141,7 +141,7 @@ public record AuthGrant(
     return patterns.stream().anyMatch(pattern -> pattern.matcher(text).find());
   }
 
-  /** An estimate of the heap that this grant takes, in bytes. */
+  /** The estimated heap usage of this grant, in bytes. */
   public long heapBytes() {
     return identity.length()
         + identityUrl.length()

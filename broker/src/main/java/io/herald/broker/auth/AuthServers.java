@@ -39,19 +39,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The auth servers of {@code --auth-http-address}. Each query runs on a thread of its own, never on
- * an event loop. It goes to a random server first, and to the others in turn until one answers. The
- * number of concurrent queries is limited; others wait, but no longer than a query may take.
- * Failures are logged with the server's host and the client's address, at most one a second for
- * each server: anybody may send wrong secrets.
+ * Queries the servers configured with {@code --auth-http-address}. Each query runs on a separate
+ * thread, never on an event loop. It starts with a random server and tries the others in turn until
+ * one responds. Concurrent queries are limited; the rest are queued for up to the query timeout.
+ * Failures are logged with the server's host and the client's address, at most once per second per
+ * server, because any client can send invalid secrets.
  *
- * <p>Redirects and proxies are never followed, because they would show the secret to a third party.
+ * <p>Redirects and proxies are never used, because they would expose the secret to a third party.
  *
  * <p>Thread-safe.
  */
 public final class AuthServers implements AutoCloseable {
-  static final int QUESTIONS_MAX = 64;
-  static final int ANSWER_BYTES_MAX = 1 << 20;
+  static final int QUERIES_MAX = 64;
+  static final int RESPONSE_BYTES_MAX = 1 << 20;
 
   private static final Logger LOG = LoggerFactory.getLogger(AuthServers.class);
   private static final Duration QUIET = Duration.ofSeconds(1);
@@ -60,23 +60,23 @@ public final class AuthServers implements AutoCloseable {
   private final AuthSettings settings;
   private final List<AuthServer> servers;
   private final LogLimit busyLimit = new LogLimit(QUIET);
-  private final Duration patience;
+  private final Duration timeout;
   private final HttpClient http;
-  private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUESTIONS_MAX);
+  private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUERIES_MAX);
 
-  /** The queries that are not answered yet. */
-  private final Set<CompletableFuture<AuthGrant>> questions = ConcurrentHashMap.newKeySet();
+  /** The pending queries. */
+  private final Set<CompletableFuture<AuthGrant>> pendingQueries = ConcurrentHashMap.newKeySet();
 
   /**
-   * Prepares to ask the servers of the settings.
+   * Creates a client for the configured servers.
    *
-   * @param tls for servers with https
-   * @throws IllegalStateException if an address cannot be used
+   * @param tls used for HTTPS servers
+   * @throws IllegalStateException if an address is invalid
    */
   public AuthServers(AuthSettings settings, ClientTls tls) {
     this.settings = settings;
     this.servers = settings.authHttpAddress().stream().map(AuthServer::at).toList();
-    this.patience = settings.httpClientRequestTimeout().multipliedBy(servers.size());
+    this.timeout = settings.httpClientRequestTimeout().multipliedBy(servers.size());
     this.http =
         HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
@@ -89,21 +89,21 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /**
-   * Asks what a client may do; never blocks. Fails with {@link AuthFailure} if no server gives a
-   * valid answer. Cancelling the future withdraws the query.
+   * Queries a client's permissions without blocking. Fails with {@link AuthFailure} if no server
+   * returns a valid response. Canceling the future cancels the query.
    */
   public CompletableFuture<AuthGrant> query(AuthQuery query) {
     CompletableFuture<AuthGrant> answer = new CompletableFuture<>();
     long sinceNanos = System.nanoTime();
-    questions.add(answer);
-    var unused = answer.whenComplete((grant, failure) -> questions.remove(answer));
+    pendingQueries.add(answer);
+    var unused = answer.whenComplete((grant, failure) -> pendingQueries.remove(answer));
     try {
       threads.execute(
           () -> {
             try {
               ask(query, answer, System.nanoTime() - sinceNanos);
-            } finally { // also after a bug
-              answer.completeExceptionally(new AuthFailure("the question has failed"));
+            } finally { // even after an unexpected exception
+              answer.completeExceptionally(new AuthFailure("the query failed"));
             }
           });
     } catch (RejectedExecutionException closed) {
@@ -113,13 +113,13 @@ public final class AuthServers implements AutoCloseable {
   }
 
   private void ask(AuthQuery query, CompletableFuture<AuthGrant> answer, long waitedNanos) {
-    if (waitedNanos > patience.toNanos() && !answer.isDone()) {
-      String ending = busyLimit.ending(System.nanoTime());
+    if (waitedNanos > timeout.toNanos() && !answer.isDone()) {
+      String ending = busyLimit.suffix(System.nanoTime());
       if (ending != null) {
         LOG.warn(
-            "auth servers are busy: refusing client {}, which has waited for more than {} ms{}",
+            "auth servers are busy: rejecting client {} after it waited more than {}" + " ms{}",
             query.remoteIp(),
-            patience.toMillis(),
+            timeout.toMillis(),
             ending);
       }
       answer.completeExceptionally(new AuthFailure("the auth servers are busy"));
@@ -130,14 +130,14 @@ public final class AuthServers implements AutoCloseable {
       try {
         answer.complete(ask(server, query, answer));
       } catch (AuthFailure failure) {
-        String ending = answer.isDone() ? null : server.failures.ending(System.nanoTime());
+        String ending = answer.isDone() ? null : server.failures.suffix(System.nanoTime());
         if (ending != null) {
           LOG.warn(
               "auth server {} failed for client {}: {}; {}{}",
               server.name,
               query.remoteIp(),
               failure.getMessage(),
-              left > 0 ? "asking the next server" : "refusing the client",
+              left > 0 ? "trying the next server" : "rejecting the client",
               ending);
         }
         if (left == 0) {
@@ -147,7 +147,7 @@ public final class AuthServers implements AutoCloseable {
     }
   }
 
-  /** Asks one server. The time limit covers the whole answer, not only its beginning. */
+  /** Queries one server. The timeout covers the entire response, including the body. */
   private AuthGrant ask(AuthServer server, AuthQuery query, CompletableFuture<AuthGrant> answer)
       throws AuthFailure {
     Duration limit = settings.httpClientRequestTimeout();
@@ -159,7 +159,7 @@ public final class AuthServers implements AutoCloseable {
         return parse(exchange.get(end - System.nanoTime(), TimeUnit.NANOSECONDS).body());
       } catch (TimeoutException late) {
         exchange.cancel(true);
-        throw new AuthFailure("no answer within " + limit.toMillis() + " ms");
+        throw new AuthFailure("no response within " + limit.toMillis() + " ms");
       } catch (CancellationException | InterruptedException withdrawn) {
         throw stopping();
       } catch (ExecutionException failure) {
@@ -176,16 +176,16 @@ public final class AuthServers implements AutoCloseable {
       HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
       return http.sendAsync(request, AuthServers::body);
     } catch (IllegalArgumentException refused) {
-      throw new AuthFailure("the HTTP client refuses its URL"); // whose message may quote it
+      throw new AuthFailure("the HTTP client rejected the URL"); // the cause may contain the URL
     }
   }
 
-  /** One at a time, because the regexes of an answer can take 60 MB. */
+  /** Parses one response at a time, because its regexes can use 60 MB. */
   private synchronized AuthGrant parse(byte[] answer) throws AuthFailure {
     return AuthGrant.parse(answer);
   }
 
-  /** Whether the server may have closed a connection that was kept from an earlier request. */
+  /** Whether the server may have closed a keep-alive connection from an earlier request. */
   private static boolean mayBeStale(Throwable failure) {
     return failure instanceof IOException
         && !(failure instanceof HttpConnectTimeoutException)
@@ -193,7 +193,7 @@ public final class AuthServers implements AutoCloseable {
         && !(failure instanceof SSLException);
   }
 
-  /** Describes a failure without quoting the request or the answer. */
+  /** Describes a failure without quoting the request or the response. */
   private String reason(Throwable failure) {
     if (failure instanceof AuthFailure) {
       return failure.getMessage();
@@ -205,32 +205,32 @@ public final class AuthServers implements AutoCloseable {
       return "cannot connect";
     }
     if (failure instanceof SSLException) {
-      String alert = String.valueOf(failure.getMessage()); // or about certificates
+      String alert = String.valueOf(failure.getMessage()); // a TLS alert or a certificate error
       return "TLS failed: " + Printable.of(alert, SHOWN_CHARACTERS_MAX);
     }
-    return "the exchange failed (" + failure.getClass().getSimpleName() + ")";
+    return "the request failed (" + failure.getClass().getSimpleName() + ")";
   }
 
   private static AuthFailure stopping() {
     return new AuthFailure("the node is stopping");
   }
 
-  /** Fails all unanswered queries, and every later one. */
+  /** Fails all pending and future queries. */
   @Override
   public void close() {
     threads.shutdown();
-    questions.forEach(answer -> answer.completeExceptionally(stopping()));
+    pendingQueries.forEach(answer -> answer.completeExceptionally(stopping()));
   }
 
-  /** A body that is too long, or a status other than 200, ends the exchange. */
+  /** Aborts the request if the body is too large or the status is not 200. */
   private static BoundedBody body(ResponseInfo response) {
     return new BoundedBody(
         bytes -> {
           if (response.statusCode() != 200) {
-            throw new AuthFailure("answered status " + response.statusCode());
+            throw new AuthFailure("returned status " + response.statusCode());
           }
-          if (bytes > ANSWER_BYTES_MAX) {
-            throw new AuthFailure("answered more than " + ANSWER_BYTES_MAX + " bytes");
+          if (bytes > RESPONSE_BYTES_MAX) {
+            throw new AuthFailure("returned more than " + RESPONSE_BYTES_MAX + " bytes");
           }
         });
   }
@@ -238,12 +238,12 @@ public final class AuthServers implements AutoCloseable {
   /**
    * The query to an auth server: a description of the client.
    *
-   * @param commonName of its TLS certificate; empty if it has shown none
-   * @param secret the body of AUTH; must not be changed
+   * @param commonName from the client's TLS certificate; empty if it presented none
+   * @param secret the body of AUTH; must not be modified
    */
   public record AuthQuery(String remoteIp, boolean tls, String commonName, byte[] secret) {
 
-    /** Leaves out the secret. */
+    /** Omits the secret. */
     @Override
     public String toString() {
       return "AuthQuery[" + remoteIp + ", tls=" + tls + ", " + commonName + "]";
@@ -251,8 +251,8 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /**
-   * An auth server gave no valid answer. The reason never contains anything that a client or server
-   * has sent, so it can be logged.
+   * An auth server did not return a valid response. The reason never contains data from a client or
+   * server, so it is safe to log.
    */
   public static final class AuthFailure extends Exception {
     private static final long serialVersionUID = 1L;
@@ -260,7 +260,7 @@ public final class AuthServers implements AutoCloseable {
     /**
      * Creates a failure.
      *
-     * @param reason for the log; half a sentence, without secrets
+     * @param reason a short phrase for the log; must not contain secrets
      */
     public AuthFailure(String reason) {
       super(reason, null, false, false);
@@ -268,9 +268,9 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /**
-   * The address of one auth server, and the requests that it gets (nsqd's auth server protocol):
-   * {@code GET …?common_name=&remote_ip=&secret=&tls=}, or {@code POST} with a JSON object of the
-   * same keys, each with an array of one text.
+   * The address of one auth server. Builds requests in nsqd's auth protocol: {@code GET
+   * …?common_name=&remote_ip=&secret=&tls=}, or {@code POST} with a JSON object that maps the same
+   * keys to single-element string arrays.
    */
   private static final class AuthServer {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -285,10 +285,10 @@ public final class AuthServers implements AutoCloseable {
     }
 
     /**
-     * A server at {@code host:port}, which is asked at {@code /auth}, or at a URL, which may
-     * contain a user name and password.
+     * Parses either {@code host:port}, which implies the path {@code /auth}, or a URL, which may
+     * include a username and password.
      *
-     * @throws IllegalStateException if the address is neither. The message does not repeat it,
+     * @throws IllegalStateException if the address is neither. The message omits the address
      *     because it may contain a password
      */
     static AuthServer at(String address) {
@@ -296,8 +296,8 @@ public final class AuthServers implements AutoCloseable {
         return new AuthServer(address.contains("://") ? address : "http://" + address + "/auth");
       } catch (IllegalArgumentException broken) {
         throw new IllegalStateException(
-            "--auth-http-address: an address is neither host:port nor an http or https URL"
-                + " (with https, a host name cannot contain _)");
+            "--auth-http-address: expected host:port or an http or https URL (with"
+                + " https, the host name cannot contain _)");
       }
     }
 
@@ -312,7 +312,7 @@ public final class AuthServers implements AutoCloseable {
     }
 
     private String withQuery(AuthQuery query) {
-      String secret = new String(query.secret(), ISO_8859_1); // need not be text
+      String secret = new String(query.secret(), ISO_8859_1); // may be binary
       return endpoint
           + (endpoint.indexOf('?') < 0 ? "?" : "&")
           + ("common_name=" + URLEncoder.encode(query.commonName(), UTF_8))
@@ -331,7 +331,7 @@ public final class AuthServers implements AutoCloseable {
       try {
         return JSON.writeValueAsBytes(form);
       } catch (JsonProcessingException impossible) {
-        throw new IllegalStateException("cannot write the query as JSON"); // the cause may quote it
+        throw new IllegalStateException("cannot write the query as JSON"); // the cause may contain the secret
       }
     }
   }

@@ -11,8 +11,9 @@ import com.fasterxml.jackson.databind.type.LogicalType;
 import io.herald.protocol.text.UntrustedJson;
 
 /**
- * Reads JSON as Go reads it into a struct: unknown keys and the case of keys are ignored, a value
- * of a wrong type is an error. By default Jackson would convert numbers to strings and back.
+ * Parses JSON the way Go unmarshals it into a struct: unknown keys are ignored, keys are
+ * case-insensitive, and a value of the wrong type is an error. By default, Jackson would coerce
+ * between numbers and strings.
  */
 public final class StrictJson {
   private static final JsonMapper MAPPER =

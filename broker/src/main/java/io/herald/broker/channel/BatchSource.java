@@ -17,9 +17,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Supplies a channel with its unread messages, and knows how many there are. They come from the
- * batch that has just been appended, from the partition's cache of recent batches, or else as a
- * stream from the store. Runs in its {@link Channel}.
+ * Supplies a channel with its unread messages, and tracks their count. They come from the batch
+ * that has just been appended, from the partition's cache of recent batches, or as a stream from
+ * the store. Runs in its {@link Channel}.
  *
  * <pre>
  *            store (stream)            newest batches        just appended
@@ -29,14 +29,16 @@ import java.util.Optional;
  */
 final class BatchSource {
   /**
-   * Requested in one read. Otherwise, a read would return only one message if they were published
-   * one by one.
+   * Bytes requested per read. Without read-ahead, individually published messages would be read one
+   * at a time.
    */
   private static final int AHEAD_BYTES = 64 * 1024;
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
-  /** Interval in which an idle channel checks whether others need the memory of its batches. */
+  /**
+   * How often an idle channel checks whether other channels need the memory that its batches use.
+   */
   private static final long CHECK_MILLIS = 1000;
 
   private final ChannelContext context;
@@ -47,14 +49,16 @@ final class BatchSource {
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
-  private long heldBytes; // of the batches
+  private long heldBytes; // total size of the batches
   private long countedBytes; // see HeapBudget.recount
   private long readableTo;
   private boolean isAsking;
   private long request; // replies to an older request are ignored
   private HistoryReader.Reading reading;
 
-  /** End of the segment being read. Messages that it should contain but does not are lost. */
+  /**
+   * End of the segment being read. Messages missing from the segment below this offset are lost.
+   */
   private long readingEnd;
 
   private boolean isLastReadEmpty;
@@ -79,9 +83,9 @@ final class BatchSource {
   }
 
   /**
-   * Makes messages readable up to an offset, of which {@code foreignCount} are for other channels.
+   * Makes messages readable up to an offset; {@code foreignCount} of them are for other channels.
    *
-   * @return number of the others
+   * @return the number of newly readable messages for this channel
    */
   long makeReadable(long offset, long foreignCount) {
     long added = Math.max(0, restores.count(readableTo, offset) - foreignCount);
@@ -90,28 +94,30 @@ final class BatchSource {
     return added;
   }
 
-  /** The same for messages that were published before the channel could read them. */
+  /**
+   * Makes previously published messages readable to the channel.
+   */
   long makeReadable(Channel.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     return makeReadable(readable.offset(), foreignCount);
   }
 
-  /** Number of unread messages, without those known to be deferred or for other channels. */
+  /** Number of unread messages, excluding those known to be deferred or for other channels. */
   long unread() {
     long ahead = restores.count(ledger.readOffset(), readableTo);
-    return ahead <= 0 ? 0 : ahead - foreign.behind(ledger.readOffset()) - unreadDeferred();
+    return ahead <= 0 ? 0 : ahead - foreign.countFrom(ledger.readOffset()) - unreadDeferred();
   }
 
   long unreadDeferred() {
     return hasUnread() ? deferred.count(ledger.readOffset(), NodeClock.millis()) : 0;
   }
 
-  /** The same messages with their due times. */
+  /** The unread deferred messages, with their due times. */
   List<DeferredSpan> unreadDeferrals() {
     return deferred.spans(ledger.readOffset(), NodeClock.millis());
   }
 
-  /** Unread messages, without those known to be deferred or for other channels. */
+  /** Unread messages, excluding those known to be deferred or for other channels. */
   OffsetRanges unreadReady() {
     long now = NodeClock.millis();
     List<DeferredSpan> later =
@@ -124,7 +130,10 @@ final class BatchSource {
         .gapsWithin(ledger.readOffset(), readableTo);
   }
 
-  /** When the next of them is due, in milliseconds since 1970; Long.MAX_VALUE if there is none. */
+  /**
+   * When the next unread deferred message is due, in epoch milliseconds; Long.MAX_VALUE if there is
+   * none.
+   */
   long nextDueMillis() {
     return hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
   }
@@ -137,14 +146,14 @@ final class BatchSource {
     return ledger.readOffset() < readableTo;
   }
 
-  /** Whether every message has been read, and no batch is left in memory. */
+  /** Whether every message has been read and no batch is left in memory. */
   boolean isExhausted() {
     return !hasUnread() && batches.isEmpty();
   }
 
   /**
-   * Handles a new batch; returns the number of its messages that are for this channel. Without
-   * consumers the batch is not kept: thousands of channels may be waiting for theirs.
+   * Handles a new batch and returns the number of its messages that are for this channel. A channel
+   * without consumers does not retain the batch, because there may be thousands of such channels.
    */
   long tailAdvanced(Channel.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
@@ -180,17 +189,20 @@ final class BatchSource {
     return batches.isEmpty();
   }
 
-  /** When {@link #readAhead} must be called again, in milliseconds since 1970. */
+  /** When {@link #readAhead} must be called again, in epoch milliseconds. */
   long nextCheckMillis() {
     return countedBytes == 0 ? Long.MAX_VALUE : NodeClock.millis() + CHECK_MILLIS;
   }
 
-  /** Counts the batches that a round has left, and drops them if all channels hold too many. */
+  /**
+   * Charges the batches left over from a round to the heap budget, and drops them if the budget
+   * is exceeded.
+   */
   private void countHeld() {
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
     if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
       clear();
-      if (ledger.capacity() > 0) { // no ready consumer wants them, so rereading would not help
+      if (ledger.capacity() > 0) { // no ready consumer accepts them, so rereading would not help
         pause();
       }
     }
@@ -206,24 +218,26 @@ final class BatchSource {
     deferred.discard(ledger.readOffset(), NodeClock.millis());
   }
 
-  /** The batch with the next unread message, or null. Skips messages for other channels. */
+  /**
+   * Returns the batch with the next unread message, or null. Skips messages for other channels.
+   */
   MessageBatch next() {
     while (!batches.isEmpty()) {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
         heldBytes -= batch.heapBytes();
-        batches.remove(); // removed at once, so that the next new batch can be kept in memory
+        batches.remove(); // removed immediately, so that the next new batch can stay in memory
       } else if (!hasUnread()) {
         return null;
       } else if (batch.baseOffset() > ledger.readOffset()) {
         lose(batch.baseOffset());
       } else if (!batch.metadata().isFor(name)) {
-        ledger.passOver(Math.min(batch.endOffset(), readableTo));
+        ledger.skipForeign(Math.min(batch.endOffset(), readableTo));
       } else {
         return batch;
       }
     }
-    lose(restores.advance(ledger.readOffset(), 0)); // skips a gap, which has no messages to lose
+    lose(restores.advance(ledger.readOffset(), 0)); // skips a gap, which contains no messages
     discardReadDeferrals();
     return null;
   }
@@ -242,10 +256,10 @@ final class BatchSource {
   }
 
   /**
-   * Requests more messages if there is room and none are in memory. From a stream, the next batches
-   * are requested while the last one is being delivered, so that consumers do not wait.
+   * Requests more messages if there is capacity and none are in memory. When streaming, the next
+   * batches are prefetched while the last one is being delivered, so that consumers do not wait.
    *
-   * @param isAgeWanted whether to read even without room, to check whether the next message has
+   * @param isAgeWanted whether to read even without capacity, to check whether the next message has
    *     expired
    */
   void readAhead(boolean isAgeWanted) {

@@ -23,20 +23,20 @@ import io.herald.broker.delivery.Proximity;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.StoredCursor;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.TopicContext;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
@@ -64,8 +64,8 @@ import java.util.stream.Collectors;
 /**
  * Delivers the messages of one partition to the consumers of one channel. It reads recent messages
  * from memory and older ones from the store. {@link ChannelLedger} decides which consumer gets
- * which message; this actor moves the bytes, runs the timers and lets {@link ChannelCursor} store
- * the progress. After a crash, only messages finished since the last flush are delivered again.
+ * which message; this actor moves the bytes, runs the timers and stores the progress through {@link
+ * ChannelCursor}. After a crash, only messages finished since the last flush are redelivered.
  *
  * <pre>
  * Opening ──cursor loaded──► Channel ──► (closed, moved to another node)
@@ -75,20 +75,21 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   public interface Command {}
 
-  /** Subscribes a connection, and replies to it, also if the channel has stopped. */
+  /** Subscribes a connection. The connection gets a reply even if the channel has stopped. */
   public record Subscribe(int partition, Subscriber consumer) implements Command {}
 
   /**
-   * Removes a closed connection and requeues its messages in flight.
+   * Removes a closed connection and requeues its in-flight messages.
    *
-   * @param isInterrupted Herald ended it, so these messages do not count as failed
+   * @param isInterrupted whether Herald closed the connection, in which case its messages do not
+   *     count as failed
    */
   public record Unsubscribe(long consumer, boolean isInterrupted) implements Command, NodeMessage {}
 
   /**
-   * Passes on a consumer's commands about its messages: FIN, REQ, TOUCH and RDY.
+   * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.
    *
-   * @param writtenBytes bytes of messages written to its socket since the previous command
+   * @param writtenBytes message bytes written to its socket since the previous command
    */
   public record Settle(long consumer, Settlement settlement, long writtenBytes)
       implements Command, NodeMessage {}
@@ -99,18 +100,18 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   /**
    * Allows the channel to read up to {@code offset}. The log ends at {@code tail}.
    *
-   * @param deferrals known deferred messages, also beyond {@code offset}
+   * @param deferrals known deferred messages, including those beyond {@code offset}
    */
   public record ReadableTo(long offset, long tail, List<DeferredSpan> deferrals)
       implements Command {}
 
-  public record Ask(ChannelTask task, Asker asker) implements Command {}
+  public record Ask(ChannelTask task, ReplyTarget replyTo) implements Command {}
 
   /** Drops all messages below {@code upTo}, because the topic has reached its limit. */
   public record Drop(long upTo) implements Command {}
 
-  /** Asks for the messages that the channel still needs. */
-  public record TellNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
+  /** Requests the set of messages that the channel still needs. */
+  public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 
@@ -118,8 +119,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   /**
-   * Moves the channel to another node: stores the progress, tells the consumers to subscribe again,
-   * answers and stops.
+   * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,
+   * replies and stops.
    */
   public record Move(ActorRef<Done> replyTo) implements Command {}
 
@@ -132,24 +133,26 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       implements Command, NodeMessage {}
 
   /**
-   * The answer to {@link Check}; arrives after everything that was sent to the consumer earlier.
+   * The reply to {@link Check}. It arrives after everything that was sent to the consumer earlier.
    *
    * @param told number of messages sent to the consumer
    * @param isComplete whether the consumer is known and all its settlements have arrived
    */
   public record Checked(long told, boolean isComplete) implements NodeMessage {}
 
-  /** Disconnects the consumers and stops, because the channel is deleted. */
+  /**
+   * Disconnects the consumers and stops, because the channel is being deleted.
+   */
   public enum Close implements Command {
     INSTANCE
   }
 
   /** Closes the channel if it has no consumer. */
-  public enum CloseIfDeserted implements Command {
+  public enum CloseIfUnused implements Command {
     INSTANCE
   }
 
-  /** Continues an asynchronous operation in the channel. */
+  /** Resumes an asynchronous operation in the channel's actor. */
   record Resumed(Runnable next) implements Command {}
 
   /** A consumer stopped without unsubscribing, or its node failed. */
@@ -164,17 +167,20 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   private enum Phase {
     DELIVERING,
-    /** The node is stopping; messages in flight can still be finished. */
+    /** The node is stopping; in-flight messages can still be finished. */
     DRAINING,
     /** The channel is moving to another node, and its consumers will follow. */
     MOVING,
     DELETED
   }
 
-  /** Akka's timers are limited to 248 days. A channel that wakes up early sets the timer again. */
+  /** Akka timers are limited to 248 days. A channel that wakes up early resets the timer. */
   private static final long TICK_MAX_MILLIS = Duration.ofDays(1).toMillis();
 
-  /** Maximum number of subscriptions and requests that wait for the cursor; more are refused. */
+  /**
+   * Maximum number of subscriptions and requests stashed while the cursor loads; the rest are
+   * rejected.
+   */
   private static final int STASH_MAX = 10_000;
 
   private final ChannelContext parts;
@@ -183,19 +189,19 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   private final int consumersMax;
   private final ChannelCursor cursor;
   private final ChannelStats stats;
-  private final String zone; // of this node, or empty
+  private final String zone; // this node's zone, or empty
   private final String region;
   private final ChannelLedger ledger;
   private final Delivery delivery;
   private final DeadLetterPublisher deadLetters;
   private final TimelineRecorder timeline;
   private final Requests requests = new Requests();
-  private final Queue<Ask> asked = new ArrayDeque<>(); // some have no answer yet
+  private final Queue<Ask> asked = new ArrayDeque<>(); // includes requests that still await a reply
   private Phase phase = Phase.DELIVERING;
   private long droppedTo;
   private long tickAtMillis = Long.MAX_VALUE;
 
-  /** Continues from the stored cursor. */
+  /** Resumes from the stored cursor. */
   private Channel(ChannelContext parts, Opening opening, CursorState opened) {
     super(parts.actor());
     TopicContext shared = parts.shared();
@@ -225,8 +231,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
    * Creates a channel.
    *
    * @param config settings of the topic and the channel
-   * @param progress gets the offset below which every message is finished and that is stored
-   * @param ownership of the partition; without it, stored changes are void
+   * @param progress receives the persisted ack floor: the offset below which every message is
+   *     finished
+   * @param ownership ownership of the partition; writes are valid only while it is held
    */
   public static Behavior<Command> create(
       TopicContext shared,
@@ -257,8 +264,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   /**
-   * Loads the cursor. Subscriptions and requests wait for it. The other commands change fields, so
-   * they need no room in the queue.
+   * Loads the cursor. Subscriptions and requests are stashed until it is loaded. Other commands
+   * only update fields, so they use no space in the stash.
    */
   private static final class Opening extends AbstractOnMessageBehavior<Command> {
     private final ChannelContext parts;
@@ -269,11 +276,11 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private final DeferredAhead deferred = new DeferredAhead(DeferredAhead.EXACT_MAX);
     private Configured config;
     private ReadableTo first; // null until the partition has sent the end of the log
-    private ReadableTo newest; // the newest end of the log, if it has moved since
-    private long newestForeignCount; // messages for other channels among those added since
+    private ReadableTo newest; // the latest end of the log, if it has advanced since the first
+    private long newestForeignCount; // messages for other channels that were appended in between
     private long droppedTo;
     private boolean isDraining;
-    private String loadFailure; // of the last attempt to load the cursor, or null
+    private String loadFailure; // why the last attempt to load the cursor failed, or null
 
     Opening(
         ChannelContext parts, StashBuffer<Command> early, Configured config, AtomicLong progress) {
@@ -303,9 +310,12 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       return Behaviors.unhandled();
     }
 
-    /** Answers all subscriptions and requests that wait, because the channel will not open here. */
+    /**
+     * Rejects all stashed subscriptions and requests, because the channel will not open on this
+     * node.
+     */
     private void refuseWaiting(ConnectionMessage toConsumers) {
-      early.forEach(waiting -> refuse(waiting, toConsumers, "has stopped before it was open"));
+      early.forEach(waiting -> refuse(waiting, toConsumers, "stopped before it finished opening"));
       early.clear();
     }
 
@@ -313,7 +323,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       if (command instanceof Subscribe subscribe) {
         subscribe.consumer().connection().tell(toConsumer);
       } else if (command instanceof Ask ask) {
-        ask.asker().refuse(Reason.NOT_AVAILABLE, "channel %s %s".formatted(spec.name(), reason));
+        ask.replyTo().refuse(Reason.NOT_AVAILABLE, "channel %s %s".formatted(spec.name(), reason));
       }
     }
 
@@ -348,7 +358,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       } else if (command instanceof Drop drop) {
         droppedTo = Math.max(droppedTo, drop.upTo());
       } else if (command instanceof Drain drain) {
-        isDraining = true; // if the channel still opens, it must not deliver
+        isDraining = true; // if the channel opens later, it must not deliver
         drain.replyTo().tell(Done.getInstance()); // there is no progress to store
       } else if (command instanceof Ask && loadFailure != null) {
         refuse(command, Disconnect.INSTANCE, loadFailure);
@@ -360,7 +370,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       return this;
     }
 
-    /** Refuses all requests from now on, with the reason. Consumers continue to wait. */
+    /** Rejects all further requests with the reason for the failure. Consumers keep waiting. */
     private void onLoadFailed(EventKeeper.Reply<CursorState> reply) {
       if (reply instanceof EventKeeper.Unreadable<CursorState> unreadable) {
         loadFailure = "cannot be read: " + unreadable.reason();
@@ -399,8 +409,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   /**
-   * For the consumers of a channel that stops without being deleted or moved. With a shared store,
-   * its partition starts again by itself, here or on another node, and they stay connected.
+   * The message to send to consumers when the channel stops without being deleted or moved. With a
+   * shared store, the partition restarts automatically, on this node or another, and the consumers
+   * stay connected.
    */
   private static ConnectionMessage afterFailure(ChannelContext parts) {
     return parts.shared().store().store().isShared() ? hasMoved(parts) : Disconnect.INSTANCE;
@@ -414,8 +425,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       deadLetters.release();
       timeline.release();
       asked.stream()
-          .filter(ask -> !ask.asker().isAnswered())
-          .forEach(ask -> LostLetters.giveUp(ask, "the channel has just been deleted or moved"));
+          .filter(ask -> !ask.replyTo().isAnswered())
+          .forEach(
+              ask -> UndeliveredResponder.abort(ask, "the channel has just been deleted or moved"));
     }
     return Behaviors.unhandled();
   }
@@ -425,7 +437,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     if (command == Close.INSTANCE) {
       phase = Phase.DELETED;
       return Behaviors.stopped();
-    } else if (command == CloseIfDeserted.INSTANCE) {
+    } else if (command == CloseIfUnused.INSTANCE) {
       if (ledger.consumerCount() == 0) {
         return Behaviors.stopped();
       }
@@ -437,10 +449,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     try {
       execute(command);
     } catch (RuntimeException failure) {
-      if (!LostLetters.failed(command)) {
+      if (!UndeliveredResponder.failed(command)) {
         throw failure;
       }
-      getContext().getLog().error("{}: a question failed", spec, failure);
+      getContext().getLog().error("{}: failed to handle a request", spec, failure);
     }
     proceed();
     return this;
@@ -487,7 +499,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       configure(configured);
     } else if (command instanceof Drop drop) {
       onDrop(drop.upTo());
-    } else if (command instanceof TellNeeded asked) {
+    } else if (command instanceof GetNeeded asked) {
       cursor.stored(ledger, stored -> asked.replyTo().tell(NeededMessages.of(ledger, stored)));
     } else if (command instanceof Drain drain) {
       end(Phase.DRAINING, drain.replyTo());
@@ -501,14 +513,17 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   private void onAsk(Ask ask) {
-    while (!asked.isEmpty() && asked.element().asker().isAnswered()) {
+    while (!asked.isEmpty() && asked.element().replyTo().isAnswered()) {
       asked.remove();
     }
     asked.add(ask);
-    ask.task().handle(requests, ask.asker());
+    ask.task().handle(requests, ask.replyTo());
   }
 
-  /** Delivers what it can, updates the counters and sets the timers; called after every event. */
+  /**
+   * Delivers as many messages as possible, updates the counters and sets the timers. Called
+   * after every event.
+   */
   private void proceed() {
     delivery.hold(!cursor.mayDeliver());
     delivery.dispatch();
@@ -520,7 +535,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     cursor.scheduleFlush(ledger);
   }
 
-  /** Sets the timer for the next deadline, or none if there is no deadline. */
+  /** Sets the timer for the next deadline, if there is one. */
   private void scheduleTick() {
     long wakeAt = delivery.nextWakeMillis();
     if (wakeAt < tickAtMillis) {
@@ -564,7 +579,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
           .tell(new SubscribeFailed(index, phase == Phase.DRAINING ? "exiting" : full));
       return;
     }
-    remove(consumer.id()); // a repeated subscription replaces the previous one
+    remove(consumer.id()); // a duplicate subscription replaces the previous one
     Proximity proximity = proximity(consumer.stats().identity());
     ledger.addConsumer(
         consumer.id(), consumer.messageTimeoutMillis(), consumer.sampleRate(), proximity);
@@ -583,7 +598,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     return Proximity.of(zone, region, client.topologyZone(), client.topologyRegion());
   }
 
-  /** Messages that the consumer still holds do not count as failed: it has not left by itself. */
+  /**
+   * Removes a consumer. Its in-flight messages do not count as failed, because it did not cause the
+   * disconnect.
+   */
   private void remove(long id) {
     Subscriber consumer = delivery.consumer(id);
     if (consumer == null) {
@@ -595,7 +613,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     stats.remove(id, spec.partition().index());
   }
 
-  /** Removes a consumer, unless a new connection with the same id has replaced it. */
+  /** Removes a consumer, unless a new connection with the same ID has replaced it. */
   private void onConsumerGone(ConsumerGone gone) {
     Subscriber consumer = delivery.consumer(gone.consumer());
     if (consumer != null && consumer.connection().equals(gone.connection())) {
@@ -612,7 +630,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   // ---- stopping on this node
 
-  /** Stops delivery and answers when the progress is stored. */
+  /** Stops delivery and replies once the progress is stored. */
   private void end(Phase next, ActorRef<Done> replyTo) {
     phase = next;
     ledger.pause(true);
@@ -621,7 +639,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     cursor.drain(ledger, () -> replyTo.tell(Done.getInstance()));
   }
 
-  /** Tells the consumers to subscribe again on the new node, after the progress is stored. */
+  /** Tells the consumers to resubscribe on the new node once the progress is stored. */
   private Behavior<Command> moved(ActorRef<Done> replyTo) {
     for (Subscriber consumer : delivery.consumers()) {
       remove(consumer.id());
@@ -647,7 +665,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   /**
-   * Continues at {@code upTo} unless the channel is already beyond it. Returns the number of
+   * Skips ahead to {@code upTo} unless the channel is already past it. Returns the number of
    * dropped messages.
    */
   private long drop(long upTo) {
@@ -734,7 +752,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       long to = Math.min(upTo, delivery.batches.readableTo());
       ledger.empty(to);
       delivery.batches.clear();
-      delivery.publishConsumerStats(); // /stats shows at once that no messages are in flight
+      delivery.publishConsumerStats(); // so that /stats immediately shows no messages in flight
       delivery.publishStats();
       cursor.empty(to, done);
     }
@@ -792,7 +810,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     @Override
-    public void seek(long offset, Consumer<Sought> sought, Consumer<BrokerException> refused) {
+    public void seek(long offset, Consumer<SeekResult> sought, Consumer<BrokerException> refused) {
       if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
       } else if (offset > readableTo()) {
@@ -813,8 +831,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       }
     }
 
-    private Sought move(long offset) {
-      Sought effect = Sought.from(this, offset);
+    private SeekResult move(long offset) {
+      SeekResult effect = SeekResult.from(this, offset);
       long readTo = ledger.readOffset();
       ledger.seek(offset);
       delivery.restart(readTo);

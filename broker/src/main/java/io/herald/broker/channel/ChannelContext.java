@@ -15,10 +15,11 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 
 /**
- * What all parts of a {@link Channel} share. They run in its actor, and so do their callbacks.
+ * The context shared by all components of a {@link Channel}. The components and their callbacks run
+ * in the channel's actor.
  *
- * @param ownership of the partition; without it, stored changes are void
- * @param history reads messages that have left the partition's memory
+ * @param ownership ownership of the partition; writes are valid only while it is held
+ * @param history reads messages that are no longer in the partition's cache
  */
 record ChannelContext(
     ActorContext<Channel.Command> actor,

@@ -28,12 +28,13 @@ import java.util.function.Consumer;
 
 /**
  * Stores the progress of a channel on one partition: which messages are finished, how often the
- * others were delivered, and whether the channel is paused. Changes are collected and flushed at
- * most once per interval, one flush at a time. For a volatile channel nothing is stored, and
- * flushes succeed at once. Runs in its {@link Channel}.
+ * others were delivered, and whether the channel is paused. Changes are batched and flushed at most
+ * once per interval, one flush at a time. For a volatile channel nothing is stored, and flushes
+ * succeed immediately. Runs in its {@link Channel}.
  *
  * <p>A write is valid only if this node still owns the partition when it completes, because another
- * node may have loaded the cursor in the meantime. While ownership is uncertain, changes wait.
+ * node may have loaded the cursor in the meantime. While ownership is uncertain, changes are held
+ * back.
  */
 final class ChannelCursor {
   record Answered(EventKeeper.Reply<CursorState> reply) implements Channel.Command {}
@@ -44,18 +45,18 @@ final class ChannelCursor {
 
   private static final int EVENTS_PER_SNAPSHOT = 1000;
 
-  /** If progress cannot be stored for so long, the partition may be about to move. */
+  /** If progress cannot be stored for this long, the partition may be about to move. */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  static final String NOT_OWNER = "this node may not own the partition any more; try again";
+  static final String NOT_OWNER = "this node may no longer own the partition; try again";
 
   private final ActorContext<Channel.Command> context;
   private final TimerScheduler<Channel.Command> timers;
   private final String persistenceId; // empty for a volatile channel
   private final PersistencePlugins plugins;
-  private final Duration interval; // shortest time between two flushes
-  private final CursorOpened start; // where a cursor begins that was never stored
-  private final AtomicLong progress; // everything below it is finished, and that is stored
+  private final Duration interval; // minimum time between flushes
+  private final CursorOpened start; // initial position if no cursor is stored
+  private final AtomicLong progress; // the persisted ack floor
   private final Ownership ownership;
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
@@ -63,7 +64,7 @@ final class ChannelCursor {
   private boolean isNew;
   private long tail;
   private boolean isFlushing;
-  private long unstoredSince; // while flushes fail or take long; 0 = the last one has succeeded
+  private long unstoredSince; // set while flushes fail or are slow; 0 = the last flush succeeded
   private boolean isFlushScheduled;
   private boolean isSeeking;
 
@@ -110,12 +111,14 @@ final class ChannelCursor {
             ownership);
   }
 
-  /** Whether the store had no cursor, so that the channel has just been created. */
+  /** Whether the store had no cursor, which means that the channel has just been created. */
   boolean isNew() {
     return isNew;
   }
 
-  /** Handles an answer from the store. Returns the cursor if it has just been loaded, else null. */
+  /**
+   * Handles a reply from the store. Returns the cursor if it has just been loaded, otherwise null.
+   */
   CursorState answered(Answered answered) {
     boolean wasOpen = opened != null;
     if (kept == null) {
@@ -132,13 +135,13 @@ final class ChannelCursor {
       isNew = true;
       open(start);
     } else if (state.readTo() > tail) {
-      // a power failure lost messages that this cursor had already read; new messages reuse their
-      // offsets
+      // A power failure lost messages that this cursor had already read. New messages reuse their
+      // offsets.
       context
           .getLog()
           .warn(
-              "{}: the log ends at offset {}, before what the channel has read; continuing from"
-                  + " there",
+              "{}: the log ends at offset {}, before the channel's read position;"
+                  + " resuming from the end of the log",
               persistenceId,
               tail);
       open(new CursorRewound(tail));
@@ -208,7 +211,7 @@ final class ChannelCursor {
   }
 
   /**
-   * Flushes now. Continues when all changes are stored, or cannot be because this node has lost the
+   * Flushes immediately. Runs {@code then} once all changes are stored or this node has lost the
    * partition.
    */
   void drain(ChannelLedger ledger, Runnable then) {
@@ -217,8 +220,8 @@ final class ChannelCursor {
   }
 
   /**
-   * Whether messages may be delivered: another node that takes the partition over would deliver
-   * again what has been finished here and could not be stored.
+   * Whether messages may be delivered. After a failover, the new owner would redeliver any messages
+   * that were finished here but not stored as finished.
    */
   boolean mayDeliver() {
     return ownership.epoch() == 0
@@ -226,7 +229,7 @@ final class ChannelCursor {
             && (unstoredSince == 0 || System.nanoTime() - unstoredSince < LATE_NANOS));
   }
 
-  /** The answer to a change, unless this node may have lost the partition. */
+  /** Returns the given reply, or an error if this node may have lost the partition. */
   private StatusReply<Done> ifOwned(StatusReply<Done> answer) {
     return ownership.isValid() ? answer : StatusReply.error(NOT_OWNER);
   }
@@ -260,10 +263,10 @@ final class ChannelCursor {
   }
 
   /**
-   * Moves the channel to {@code offset}. Flushes wait in the meantime, because they would restore
-   * the old position. A write that may have failed is repeated until one is confirmed.
+   * Moves the channel to {@code offset}. Flushes are suspended in the meantime, because they would
+   * restore the old position. A write that may have failed is retried until it is confirmed.
    *
-   * @param done gets the result
+   * @param done receives the result
    */
   void seek(ChannelLedger ledger, long offset, Consumer<StatusReply<Done>> done) {
     isSeeking = true;
@@ -295,15 +298,15 @@ final class ChannelCursor {
   }
 
   /**
-   * Reads the stored cursor, including all earlier changes. Not possible while the channel is
-   * moving to another offset, because the new position may be stored but not yet in use.
+   * Reads the stored cursor, including all earlier changes. Not available during a seek, because
+   * the new position may be stored but not yet in use.
    */
   void stored(ChannelLedger ledger, Consumer<StoredCursor> then) {
     if (kept == null) {
       then.accept(StoredCursor.NONE);
       return;
     }
-    kept.persist( // an empty write, after all others
+    kept.persist( // an empty write, ordered after all earlier writes
         List.of(),
         () ->
             then.accept(

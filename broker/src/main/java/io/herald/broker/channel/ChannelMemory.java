@@ -8,15 +8,18 @@ import io.herald.config.HeapBudget;
 import java.time.Duration;
 
 /**
- * Charges what a channel knows of its messages to {@link HeapBudget#CHANNELS}, limits it by how
- * full that is, and logs when a limit takes effect. Runs in its {@link Channel}.
+ * Charges a channel's per-message state to {@link HeapBudget#CHANNELS}, limits that state as the
+ * budget fills up, and logs when a limit takes effect. Runs in its {@link Channel}.
  */
 final class ChannelMemory {
   private static final HeapBudget BUDGET = HeapBudget.CHANNELS;
   private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
 
-  /** Not counted: the arrays that an idle channel keeps, which must not limit other channels. */
+  /**
+   * Allowance for the arrays of an idle channel. They are not charged, so that they do not limit
+   * other channels.
+   */
   private static final int IDLE_BYTES = 8 << 10;
 
   private final ChannelContext context;
@@ -35,7 +38,9 @@ final class ChannelMemory {
     this.times = times;
   }
 
-  /** Applies the limits that the budget demands now; called before the channel takes more. */
+  /**
+   * Applies the limits for the current budget usage; called before the channel reads more messages.
+   */
   void limit() {
     MemoryPressure now = MemoryPressure.of(BUDGET.bytes(), BUDGET.bytesMax());
     if (now != pressure) {
@@ -47,12 +52,12 @@ final class ChannelMemory {
     }
   }
 
-  /** Counts what the channel holds after an event. */
+  /** Recalculates the channel's memory usage after an event. */
   void recount(boolean hasUnread) {
     long bytes = ledger.heapBytes() + deferred.heapBytes() + times.heapBytes();
     countedBytes = BUDGET.recountChannel(countedBytes, bytes < IDLE_BYTES ? 0 : bytes);
     boolean wasHolding = isHolding;
-    isHolding = hasUnread && ledger.isShortOfMemory();
+    isHolding = hasUnread && ledger.isLowOnMemory();
     if (isHolding && !wasHolding) {
       warn(
           HELD_LOG,
@@ -61,21 +66,25 @@ final class ChannelMemory {
     }
   }
 
-  /** Whether new messages wait for memory, which other channels release without notice. */
+  /**
+   * Whether new messages are waiting for memory. The channel is not notified when other channels
+   * release it.
+   */
   boolean isHolding() {
     return isHolding;
   }
 
-  /** A REQ with a delay was refused. */
+  /** Records that a REQ with a delay was rejected. */
   void refusedDelay() {
     warn(
         REFUSED_LOG,
-        "refusing REQ with a delay; these messages return after their timeout. Use shorter delays,"
-            + " or raise --max-deferred-per-channel and the heap");
+        "rejecting REQ with a delay; these messages are redelivered after their"
+            + " timeout. Use shorter delays, or raise --max-deferred-per-channel and the"
+            + " heap size");
   }
 
   private void warn(LogLimit limit, String consequence) {
-    String ending = limit.ending(System.nanoTime());
+    String ending = limit.suffix(System.nanoTime());
     if (ending != null) {
       context
           .log()

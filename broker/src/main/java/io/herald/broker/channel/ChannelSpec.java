@@ -6,13 +6,13 @@ import io.herald.protocol.name.ChannelName;
 import org.slf4j.Logger;
 
 /**
- * Identity and kind of a channel; never changes.
+ * The immutable identity and type of a channel.
  *
  * @param startOffset first offset of a new channel
- * @param replayedTo end of the history that a new channel replays; 0 if it replays none
- * @param isVolatile whether its progress is only kept in memory
+ * @param replayedTo end of the retained messages that a new channel replays; 0 if it replays none
+ * @param isVolatile whether its progress is held only in memory
  * @param isOrdered whether it delivers one message at a time, in order
- * @param restores of the partition, whose gaps the channel skips
+ * @param restores the partition's restores; the channel skips the gaps that they left
  */
 public record ChannelSpec(
     PartitionId partition,
@@ -23,7 +23,7 @@ public record ChannelSpec(
     boolean isOrdered,
     Restores restores) {
 
-  /** For the log: {@code topic orders, channel billing, partition 0}. */
+  /** The form used in log lines: {@code topic orders, channel billing, partition 0}. */
   @Override
   public String toString() {
     return "topic %s, channel %s, partition %d"
@@ -32,7 +32,7 @@ public record ChannelSpec(
 
   /**
    * Logs that the channel skips messages that it cannot deliver. An ephemeral topic drops messages
-   * by design, sometimes many times a second, so these are only logged at debug level.
+   * by design, sometimes many times a second, so its drops are logged only at debug level.
    */
   void logSkipped(Logger log, long count, long fromOffset) {
     if (partition.topic().isEphemeral()) {

@@ -6,20 +6,19 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The different filters of a channel's consumers, with their numbers for the ledger. Different
- * sample rates count as different filters, so all consumers with the same number want the same
- * messages.
+ * The distinct filters of a channel's consumers, numbered for the ledger. Different sample rates
+ * count as different filters, so all consumers with the same number accept the same messages.
  */
 final class ConsumerFilters {
   /**
-   * Largest number of a filter, because each is one bit of a long; 0 stands for consumers without a
-   * filter.
+   * Highest filter number, because each filter is one bit of a long; 0 stands for consumers without
+   * a filter.
    */
   private static final int MAX = 62;
 
   /**
-   * Limit for the compiled regexes of all filters together. A message with 4 KiB of headers takes
-   * at most 65 ms with that many.
+   * Limit on the total number of instructions in the compiled regexes of all filters. At this
+   * limit, matching a message with 4 KiB of headers takes at most 65 ms.
    */
   private static final int INSTRUCTIONS_MAX = 1024;
 
@@ -45,10 +44,10 @@ final class ConsumerFilters {
   }
 
   private final Map<Key, Entry> entries = new HashMap<>();
-  private long used; // numbers, as bits
-  private int filtering; // number of consumers that do not want all messages
+  private long used; // bit mask of the filter numbers in use
+  private int filtering; // number of consumers that do not accept all messages
 
-  /** Whether a consumer can be added, whose filter, if new, must fit within the limits. */
+  /** Whether a consumer can be added. If its filter is new, it must fit within the limits. */
   boolean hasRoomFor(Subscriber consumer) {
     Key key = Key.of(consumer);
     if (key.takesAll() || entries.containsKey(key)) {
@@ -59,7 +58,7 @@ final class ConsumerFilters {
         && instructions + key.filter().compile().instructions() <= INSTRUCTIONS_MAX;
   }
 
-  /** Adds a consumer's filter, and returns its number. */
+  /** Adds a consumer's filter and returns the filter's number. */
   int add(Subscriber consumer) {
     Entry entry =
         entries.computeIfAbsent(
@@ -92,7 +91,7 @@ final class ConsumerFilters {
     return filtering > 0;
   }
 
-  /** The numbers in use, as bits. */
+  /** The filter numbers in use, as a bit mask. */
   long numbers() {
     return used;
   }

@@ -9,7 +9,7 @@ import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
@@ -35,17 +35,18 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * Publishes messages that have used up their attempts to the dead-letter topic, and then marks them
- * as finished. Works in rounds of limited number and size. A failed round is repeated after an
- * increasing delay, without loss. After a crash between the two steps, the dead letter is published
- * twice. Runs in its {@link Channel}.
+ * Publishes messages that have exhausted their attempts to the dead-letter topic, and then marks
+ * them as finished. Works in rounds of limited number and size. A failed round is retried with
+ * backoff, and no messages are lost. After a crash between the two steps, the dead letter is
+ * published twice. Runs in its {@link Channel}.
  */
-final class DeadLetterPublisher implements MessageFetch.Taker {
+final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int MESSAGES_MAX = 64;
-  private static final int BYTES_MAX = 1 << 20; // plus one message
-  private static final Duration PAUSE_MIN = Duration.ofMillis(500);
-  private static final Duration PAUSE_MAX = Duration.ofSeconds(30);
-  private static final Duration CIRCULAR_DELAY = Duration.ofHours(1); // before it is tried again
+  private static final int BYTES_MAX = 1 << 20; // may be exceeded by one message
+  private static final Duration BACKOFF_MIN = Duration.ofMillis(500);
+  private static final Duration BACKOFF_MAX = Duration.ofSeconds(30);
+  private static final Duration CIRCULAR_DELAY =
+      Duration.ofHours(1); // delay before the next attempt
   private static final Duration PUBLISH_TIMEOUT = Duration.ofSeconds(30);
 
   private final ChannelContext context;
@@ -54,17 +55,17 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
   private final PendingDeadLetters deadLetters;
   private final MessageFetch fetch;
   private TopicName deadLetterTopic;
-  private Duration pause = Duration.ZERO; // delay after the last failure
+  private Duration backoff = Duration.ZERO; // backoff after the last failure
   private boolean isPublishing;
   private boolean isStopped;
-  private boolean hasLoggedCircle;
+  private boolean hasLoggedCycle;
 
   private final List<byte[]> letters = new ArrayList<>();
   private Headers.Builder headers = new Headers.Builder(); // copied from the messages
-  private final List<Long> offsets = new ArrayList<>(); // of the dead letters
+  private final List<Long> offsets = new ArrayList<>(); // offsets of the dead letters
   private int bytes;
-  private long reservedBytes; // of ClientMemory, like other publishes
-  private boolean isShortOfMemory;
+  private long reservedBytes; // reserved from ClientMemory, as for other publishes
+  private boolean isLowOnMemory;
 
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
     this.context = context;
@@ -80,7 +81,9 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     deadLetterTopic = DeadLetterTopic.of(spec.partition().topic(), spec.name(), configuredTopic);
   }
 
-  /** Starts no further rounds, because the channel is stopping. */
+  /**
+   * Prevents further rounds, because the channel is stopping.
+   */
   void stop() {
     isStopped = true;
   }
@@ -92,20 +95,20 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     }
     offsets.clear();
     bytes = 0;
-    isShortOfMemory = false;
+    isLowOnMemory = false;
     fetch.begin(deadLetters.take(MESSAGES_MAX));
   }
 
   @Override
   public void take(long offset, MessageBatch batch, int position) {
-    if (!deadLetters.isUnderWay(offset)) {
+    if (!deadLetters.isInProgress(offset)) {
       return;
     }
     byte[] frames = batch.bytes();
     String json = batch.metadata().headers().of(offset);
     int size = MessageFrame.next(frames, position) - position + json.length();
     if (bytes >= BYTES_MAX || !reserve((long) bytes + size)) {
-      deadLetters.giveBack(offset);
+      deadLetters.putBack(offset);
       return;
     }
     int bodyAt = position + MessageFrame.HEADER_BYTES;
@@ -130,42 +133,45 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     offsets.add(offset);
   }
 
-  /** Reserves memory for a round of this size, whose letters are a third larger than messages. */
+  /**
+   * Reserves memory for a round of this size. Dead letters are a third larger than the original
+   * messages.
+   */
   private boolean reserve(long roundBytes) {
-    if (!isShortOfMemory && roundBytes > ClientMemory.SHORT_BYTES) {
+    if (!isLowOnMemory && roundBytes > ClientMemory.SMALL_BYTES) {
       ClientMemory memory = ClientMemory.ofThisProcess();
       long wanted = Math.min(ClientMemory.ofPublish(roundBytes * 4 / 3, 1), memory.bytesMax() / 2);
       long more = Math.max(0, wanted - reservedBytes);
-      isShortOfMemory = !memory.publishes().tryTake(more);
-      reservedBytes += isShortOfMemory ? 0 : more;
+      isLowOnMemory = !memory.publishes().tryTake(more);
+      reservedBytes += isLowOnMemory ? 0 : more;
     }
-    return !isShortOfMemory;
+    return !isLowOnMemory;
   }
 
   /** Releases the memory of the current round; also called when the channel has stopped. */
   void release() {
     fetch.closeStream();
-    ClientMemory.ofThisProcess().publishes().giveBack(reservedBytes);
+    ClientMemory.ofThisProcess().publishes().release(reservedBytes);
     reservedBytes = 0;
   }
 
-  /** Leaves a dead letter in this channel, because the dead-letter topics may form a circle. */
+  /** Defers a dead letter in this channel because the dead-letter topics may form a cycle. */
   private void deferCircular(long offset, DeadLetter letter) {
-    if (!hasLoggedCircle) {
-      hasLoggedCircle = true;
+    if (!hasLoggedCycle) {
+      hasLoggedCycle = true;
       context
           .log()
           .warn(
-              "{}: message {} has become a dead letter {} times, at first in {}/{}; keeping it and"
-                  + " others like it here, and delivering them once an hour. Check whether the"
-                  + " dead-letter topics form a circle",
+              "{}: message {} has been dead-lettered {} times, first in {}/{}; keeping it"
+                  + " and similar messages in this channel and redelivering them once an hour."
+                  + " Check whether the dead-letter topics form a cycle",
               spec,
               MessageId.toString(letter.id()),
               DeadLetter.ROUNDS_MAX,
               letter.first().orElse(letter).topic(),
               letter.first().orElse(letter).channel());
     }
-    ledger.beginAnew(offset, NodeClock.millis() + CIRCULAR_DELAY.toMillis());
+    ledger.deferAsNew(offset, NodeClock.millis() + CIRCULAR_DELAY.toMillis());
   }
 
   @Override
@@ -175,19 +181,22 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
 
   @Override
   public void unreadable(long offset) {
-    deadLetters.giveBack(offset);
+    deadLetters.putBack(offset);
   }
 
   @Override
   public void roundEnded() {
     TopicName to = deadLetterTopic;
-    isPublishing = !letters.isEmpty() || isShortOfMemory;
+    isPublishing = !letters.isEmpty() || isLowOnMemory;
     if (!letters.isEmpty()) {
       context.when(publish(to, List.copyOf(letters)), (done, failure) -> published(to, failure));
       letters.clear();
       headers = new Headers.Builder();
-    } else if (isShortOfMemory) {
-      published(to, new BrokerException(Reason.NOT_AVAILABLE, "the memory for publishes is full"));
+    } else if (isLowOnMemory) {
+      published(
+          to,
+          new BrokerException(
+              Reason.NOT_AVAILABLE, "the memory limit for publishes has been reached"));
     } else {
       release();
     }
@@ -195,8 +204,8 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
 
   /**
    * Publishes dead letters, possibly to another node. Creates the dead-letter topic if necessary,
-   * with the channel {@link DeadLetterTopic#REDRIVE}, which keeps the dead letters regardless of
-   * other consumers. Dead letters of one partition stay in order.
+   * with the channel {@link DeadLetterTopic#REDRIVE}, which retains the dead letters regardless of
+   * other consumers. Dead letters from one partition stay in order.
    */
   private CompletionStage<Published> publish(TopicName to, List<byte[]> bodies) {
     Publisher.Layout layout =
@@ -205,7 +214,7 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
     String key = spec.partition().toString();
     return this.<Done>ask(replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, replyTo))
         .thenCompose(
-            done -> this.<PartitionAnswers>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
+            done -> this.<PartitionResults>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
         .thenCompose(
             done ->
                 ask(replyTo -> new Topics.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
@@ -222,15 +231,15 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
   private void published(TopicName to, Throwable failure) {
     release();
     if (failure == null) {
-      if (!pause.isZero()) {
-        context.log().info("{}: publishing dead letters to topic {} works again", spec, to);
+      if (!backoff.isZero()) {
+        context.log().info("{}: resumed publishing dead letters to topic {}", spec, to);
       }
-      pause = Duration.ZERO;
+      backoff = Duration.ZERO;
       isPublishing = false;
       offsets.forEach(deadLetters::published);
       return;
     }
-    if (pause.isZero()) {
+    if (backoff.isZero()) {
       context
           .log()
           .warn(
@@ -241,9 +250,13 @@ final class DeadLetterPublisher implements MessageFetch.Taker {
               failure.getMessage());
     }
     for (int n = offsets.size() - 1; n >= 0; n--) {
-      deadLetters.giveBack(offsets.get(n)); // each is put first, so this restores their order
+      deadLetters.putBack(
+          offsets.get(n)); // each goes to the head of the queue, so this restores their order
     }
-    pause = pause.isZero() ? PAUSE_MIN : Collections.min(List.of(pause.multipliedBy(2), PAUSE_MAX));
-    context.after(pause, () -> isPublishing = false);
+    backoff =
+        backoff.isZero()
+            ? BACKOFF_MIN
+            : Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
+    context.after(backoff, () -> isPublishing = false);
   }
 }

@@ -11,32 +11,39 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Counts deferred messages that have not been read yet, so that /stats shows them as deferred
- * instead of depth until they are due. Unknown after a restart; they then count as depth until they
- * are read.
+ * Counts deferred messages that have not been read yet, so that /stats reports them as deferred
+ * instead of as depth until they are due. This state is lost on restart; the messages then count as
+ * depth until they are read.
  *
- * <p>The first messages are known one by one, and later ones as a limited number of spans. While a
- * span is partly due or partly read, its count is an estimate. It always leaves some depth if a
- * message can be delivered, because consumers go to the partitions that have depth.
+ * <p>The first messages are tracked individually, and later ones in a limited number of spans.
+ * While a span is partly due or partly read, its count is an estimate. The estimate always leaves a
+ * nonzero depth if any message can be delivered, because consumers prefer partitions that have
+ * depth.
  */
 public final class DeferredAhead {
-  /** Messages that a channel knows one by one, and the same while memory is short. */
+  /**
+   * Maximum number of individually tracked messages per channel, normally and under memory
+   * pressure.
+   */
   static final int EXACT_MAX = 1024;
 
   static final int EXACT_MIN = 16;
 
   private static final int SPAN_MESSAGES = 4096;
   private static final int SPAN_BYTES = 80;
-  private static final long ESTIMATE_MILLIS = 1_000; // between two estimates
+  private static final long ESTIMATE_MILLIS = 1_000; // interval between estimates
 
-  private Deque<DeferredSpan> spans = new ArrayDeque<>(0); // by offset
+  private Deque<DeferredSpan> spans = new ArrayDeque<>(0); // sorted by offset
   private int exactMax;
   private long knownTo;
   private long count; // as of countedMillis
   private long countedMillis;
   private long nextMillis = Long.MAX_VALUE;
 
-  /** Keeps {@code exactMax} single messages, at least 1, and as many spans of further ones. */
+  /**
+   * Tracks up to {@code exactMax} messages individually (at least 1), and the rest in up to that
+   * many spans.
+   */
   public DeferredAhead(int exactMax) {
     this.exactMax = exactMax;
   }
@@ -50,7 +57,7 @@ public final class DeferredAhead {
     return (long) SPAN_BYTES * spans.size();
   }
 
-  /** Adds the deferred messages of a new batch, without those for other channels. */
+  /** Adds the deferred messages of a new batch, excluding those for other channels. */
   void note(MessageBatch batch, ChannelName channel, long nowMillis) {
     if (batch.deferrals().size() > 0 && batch.metadata().isFor(channel)) {
       add(batch.deferrals(), nowMillis);
@@ -92,7 +99,10 @@ public final class DeferredAhead {
         OffsetRanges.EMPTY);
   }
 
-  /** Adds the messages below an offset that the partition knows. Some may be present already. */
+  /**
+   * Adds the deferred messages reported by the partition, up to an offset. Some may already be
+   * present.
+   */
   void add(List<DeferredSpan> known, long upTo, long nowMillis) {
     discard(0, nowMillis);
     for (DeferredSpan span : known) {
@@ -103,7 +113,10 @@ public final class DeferredAhead {
     }
   }
 
-  /** The part of a span in a range, with the lowest count that it can have; null if that is 0. */
+  /**
+   * Returns the part of a span that lies within a range, or null if that part may be empty. Its
+   * count is a lower bound.
+   */
   private static DeferredSpan surelyWithin(DeferredSpan span, long start, long end) {
     long from = Math.max(span.from(), start);
     long to = Math.min(span.to(), end);
@@ -152,7 +165,9 @@ public final class DeferredAhead {
     return (long) ((span.count() - 1) * left / (span.lastDueMillis() - span.dueMillis()));
   }
 
-  /** Number of messages from {@code readOffset} on that are not due yet. Discards earlier ones. */
+  /**
+   * Number of messages at or after {@code readOffset} that are not due yet. Discards earlier ones.
+   */
   long count(long readOffset, long nowMillis) {
     discard(readOffset, nowMillis);
     DeferredSpan first = spans.peekFirst();
@@ -182,7 +197,9 @@ public final class DeferredAhead {
     }
   }
 
-  /** The spans from {@code readOffset} on that have messages which are not due, by offset. */
+  /**
+   * The spans at or after {@code readOffset} that contain messages not yet due, sorted by offset.
+   */
   public List<DeferredSpan> spans(long readOffset, long nowMillis) {
     discard(readOffset, nowMillis);
     return spans.stream()
@@ -191,7 +208,7 @@ public final class DeferredAhead {
         .toList();
   }
 
-  /** When the count changes next, in milliseconds since 1970; Long.MAX_VALUE = never. */
+  /** When the count next changes, in epoch milliseconds; Long.MAX_VALUE = never. */
   long nextDueMillis() {
     return nextMillis;
   }

@@ -4,8 +4,9 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.config.NodeClock;
 
 /**
- * Lets a ledger correct due times that are too far ahead, but only while the clock is trusted.
- * Otherwise the clock may be what is wrong, and all deferred messages would be delivered early.
+ * Lets a ledger correct due times that are too far in the future, but only while the clock is
+ * trusted. Otherwise the clock itself may be wrong, and all deferred messages would be delivered
+ * early.
  */
 final class DelayLimit {
   private static final long CHECK_INTERVAL_MILLIS = 60_000;
@@ -20,7 +21,10 @@ final class DelayLimit {
     update(NodeClock.millis());
   }
 
-  /** Applies or lifts the limit; call it after reading the time, which may cause a step. */
+  /**
+   * Applies or lifts the limit. Call it after reading the time, because reading the time may cause
+   * a clock step.
+   */
   void update(long nowMillis) {
     if (isApplied != NodeClock.isTrusted()) {
       isApplied = !isApplied;
@@ -28,7 +32,7 @@ final class DelayLimit {
     }
   }
 
-  /** Time of the next {@link #update}, in milliseconds since 1970; Long.MAX_VALUE = never. */
+  /** Time of the next {@link #update}, in epoch milliseconds; Long.MAX_VALUE = never. */
   long nextMillis() {
     return isApplied ? Long.MAX_VALUE : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
   }

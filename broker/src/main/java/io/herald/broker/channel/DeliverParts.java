@@ -7,7 +7,7 @@ import java.util.List;
 
 /**
  * Splits the messages for a consumer on another node into parts, so that other traffic between the
- * nodes is not delayed. A message larger than the part size forms its own part.
+ * nodes is not delayed. A message larger than the part size is sent as a separate part.
  */
 final class DeliverParts {
   private final int bytesMax;

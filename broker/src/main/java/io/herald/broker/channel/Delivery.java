@@ -44,32 +44,38 @@ import java.util.function.LongConsumer;
  * Channel}.
  */
 final class Delivery {
-  private static final int REDELIVERIES_MAX = 256; // in one round
+  private static final int REDELIVERIES_MAX = 256; // per round
   private static final long COUNTERS_LATE_MILLIS = 500;
-  private static final long HELD_MILLIS = 100; // between two checks while delivery is suspended
+  private static final long HELD_MILLIS =
+      100; // interval between checks while delivery is suspended
 
   /**
-   * Deliveries after which a message becomes a dead letter if its consumer gives a reason in REQ,
-   * unless the channel has a limit of its own.
+   * Number of deliveries after which a message is dead-lettered if its consumer gives a reason in
+   * REQ. Applies unless the channel sets a limit.
    */
   private static final int FAILURES_MAX = 10;
 
-  /** Delay of a message that its consumer may not dead-letter; it would fail again at once. */
+  /**
+   * Delay for a message that its consumer is not allowed to dead-letter, because it would fail
+   * again immediately.
+   */
   private static final long DENIED_DELAY_MILLIS = 60_000;
 
   private static final int NO_LIMIT = Integer.MAX_VALUE;
 
-  /** How long a consumer may be disconnected before its messages count as unwanted. */
+  /**
+   * How long to wait for a consumer to reconnect before its messages are treated as unwanted.
+   */
   private static final long RECONNECT_MILLIS = 60_000;
 
-  private final int partition; // its index
+  private final int partition; // the partition index
   private final ChannelName name;
   private final ChannelLedger ledger;
   private final Restores restores;
   private final Counts stats;
   private final LatencyWindow finishDelays;
-  private final LatencyWindow latency; // null unless it is measured
-  private final MessageTimes durations; // of all channels of the node
+  private final LatencyWindow latency; // null unless latency is measured
+  private final MessageTimes durations; // shared by all channels on the node
   private final PublishTimes times = new PublishTimes();
   private final OldestMessage oldest;
   final BatchSource batches;
@@ -94,9 +100,9 @@ final class Delivery {
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
-  private long rationedBytes; // size of the messages that DeliveryMemory has limited; 0 = none
+  private long rationedBytes; // size of the messages throttled by DeliveryMemory; 0 = none
   private boolean finishesUnwanted;
-  private MessageBatch filtered; // the batch whose messages the ledger decides on
+  private MessageBatch filtered; // the batch that the ledger is currently filtering
 
   /** Consumers whose RDY command is confirmed at the end of this round. */
   private final List<Outbox> asking = new ArrayList<>();
@@ -140,7 +146,7 @@ final class Delivery {
   /**
    * Adds a consumer.
    *
-   * @param delivered counts the deliveries to all consumers of the same proximity
+   * @param delivered counts the deliveries to all consumers with the same proximity
    */
   void add(Subscriber consumer, LongConsumer delivered) {
     Outbox replaced = outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
@@ -151,7 +157,10 @@ final class Delivery {
     filtersMayHaveChanged();
   }
 
-  /** Whether a consumer can be added: the number and size of different filters are limited. */
+  /**
+   * Whether a consumer can be added without exceeding the limits on the number and size of distinct
+   * filters.
+   */
   boolean hasRoomFor(Subscriber consumer) {
     return filters.hasRoomFor(consumer);
   }
@@ -185,7 +194,10 @@ final class Delivery {
     }
   }
 
-  /** When to start finishing unwanted messages; Long.MAX_VALUE = never, or already started. */
+  /**
+   * When to start finishing unwanted messages, or Long.MAX_VALUE if that is not scheduled or has
+   * already started.
+   */
   private long finishUnwantedFromMillis() {
     return finishesUnwanted && !isFinishingUnwanted && filters.isAny()
         ? filteredSinceMillis + RECONNECT_MILLIS
@@ -218,7 +230,7 @@ final class Delivery {
     }
   }
 
-  /** Returns a consumer by its id, or null. */
+  /** Returns the consumer with this ID, or null. */
   Subscriber consumer(long id) {
     Outbox outbox = outboxes.get(id);
     return outbox == null ? null : outbox.consumer;
@@ -236,7 +248,7 @@ final class Delivery {
         : new Channel.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
   }
 
-  /** Sends all consumers a last message. */
+  /** Sends a final message to all consumers. */
   void end(ConnectionMessage last) {
     for (Outbox outbox : outboxes.values()) {
       outbox.connection.tell(last);
@@ -250,22 +262,25 @@ final class Delivery {
     stats.add(MESSAGES, batches.tailAdvanced(advanced));
   }
 
-  /** Sets the first readable offset after recovery. Only a new channel counts the backlog. */
+  /**
+   * Sets the offset up to which messages are readable after recovery. The backlog is added to
+   * the message count only for a new channel.
+   */
   void recoveredTo(long offset, boolean isNew) {
     long added = batches.makeReadable(offset, 0);
     stats.add(MESSAGES, isNew ? added : 0);
   }
 
-  /** Continues the counters of the channel's previous owner; called after {@link #recoveredTo}. */
+  /** Resumes the counters from the channel's previous owner; called after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
-    publishStats(); // this node may still have the numbers of an earlier run
+    publishStats(); // this node may still have the stats from an earlier run
     stats.continueFrom(
         MESSAGES, restores.count(startOffset, batches.readableTo()) - ledger.skippedCount());
     stats.continueFrom(REQUEUED, ledger.counters().requeued());
     stats.continueFrom(TIMED_OUT, ledger.counters().timedOut());
   }
 
-  /** Makes more messages readable, of which {@code foreignCount} are for other channels. */
+  /** Makes more messages readable; {@code foreignCount} of them are for other channels. */
   void makeReadable(Channel.ReadableTo readable, long foreignCount) {
     stats.add(MESSAGES, batches.makeReadable(readable, foreignCount));
   }
@@ -276,7 +291,7 @@ final class Delivery {
     expiry.ttl(ttl);
   }
 
-  /** Applies ttl and the longest delay unless the clock is in doubt. */
+  /** Applies the TTL and the maximum delay, unless the clock is not trusted. */
   private void applyTimeLimits(long now) {
     delayLimit.update(now);
     if (ttlMillis > 0 || isTtlApplied) {
@@ -285,7 +300,10 @@ final class Delivery {
     }
   }
 
-  /** A time of a batch. One that a wrong clock has dated ahead counts from the channel's start. */
+  /**
+   * Corrects a time from a batch. If an incorrect clock dated the batch in the future, the time is
+   * measured from the channel's start instead.
+   */
   private long capped(long millis, MessageBatch batch, long now) {
     long published = batch.publishedMillis();
     return NodeClock.isFuture(published, now) ? millis - published + startedMillis : millis;
@@ -296,13 +314,15 @@ final class Delivery {
     isHeld = held;
   }
 
-  /** Gives the ledger what the rate limits allow now, of messages of this size. */
+  /**
+   * Tells the ledger how many messages of this size the rate limits currently allow.
+   */
   private void limitRate(long now, long messageBytes) {
     if (isHeld || filterThrottle.isPaused()) {
       ledger.allow(0);
       return;
     }
-    // Remembers the size, or the channel would read a long message again and again.
+    // Remember the size, or the channel would reread a large message repeatedly.
     long wanted = Math.max(messageBytes, rationedBytes);
     int fitting = DeliveryMemory.allowance(wanted);
     rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
@@ -332,7 +352,8 @@ final class Delivery {
   }
 
   private long nextBacklogCheckMillis() {
-    long unreadDue = batches.nextDueMillis(); // only counters change, so a second late is fine
+    long unreadDue =
+        batches.nextDueMillis(); // only counters change, so a delay of one second is fine
     long countersDue =
         unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
     long next = Math.min(Math.min(countersDue, nextAllowedMillis()), batches.nextCheckMillis());
@@ -360,9 +381,9 @@ final class Delivery {
   }
 
   /**
-   * Continues at another offset; no message is in flight.
+   * Resumes at another offset; no message is in flight.
    *
-   * @param readTo where the channel was before
+   * @param readTo the channel's previous read position
    */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
@@ -382,15 +403,15 @@ final class Delivery {
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
-    filtered = null; // a batch can be large, and the next round may be far away
+    filtered = null; // a batch can be large, and the next round may not start for a long time
     offered = batches.holdsNone() ? null : offered;
     send();
     confirmReadyCounts();
   }
 
   /**
-   * Whether every message has been delivered. Then rate limits, filters, expiry and redelivery have
-   * nothing to work on.
+   * Whether every message has been delivered. If so, rate limiting, filtering, expiry and
+   * redelivery can be skipped.
    */
   private boolean isCaughtUp() {
     return batches.isExhausted() && ledger.isAllInFlight();
@@ -451,7 +472,7 @@ final class Delivery {
     }
   }
 
-  /** Whether some of the messages that wait may be for a consumer. */
+  /** Whether any of the waiting messages may be for this consumer. */
   private boolean waitsFor(Outbox outbox) {
     return !filters.isAny() || batches.unread() > 0 || ledger.isAnyWaitingFor(outbox.id);
   }
@@ -508,8 +529,7 @@ final class Delivery {
 
   /**
    * Starts a round of redeliveries if there are requeued messages and a consumer is ready. Without
-   * a ready consumer, the oldest messages are checked from time to time, because they may have
-   * expired.
+   * a ready consumer, the oldest messages are checked periodically, because they may have expired.
    */
   private void redeliver(long now) {
     if (ledger.isAllInFlight() || redeliveries.isBusy() || ledger.redeliverable(now) == 0) {
@@ -524,8 +544,8 @@ final class Delivery {
     }
   }
 
-  /** Delivers each requeued message to a consumer, with its attempts increased. */
-  private final class Redelivered implements MessageFetch.Taker {
+  /** Delivers each requeued message to a consumer and increments its attempt count. */
+  private final class Redelivered implements MessageFetch.Receiver {
     @Override
     public void take(long offset, MessageBatch batch, int position) {
       times.note(batch);
@@ -540,7 +560,7 @@ final class Delivery {
       Redelivery outcome =
           ledger.redeliver(
               offset,
-              capped(batch.bornMillis(offset), batch, now),
+              capped(batch.deliverableMillis(offset), batch, now),
               now,
               (consumer, delivered, attempts) ->
                   addToOutbox(consumer, frame(batch, position, attempts), offset, batch));
@@ -556,7 +576,7 @@ final class Delivery {
 
     @Override
     public void unreadable(long offset) {
-      ledger.giveBack(offset);
+      ledger.putBack(offset);
     }
   }
 
@@ -611,7 +631,9 @@ final class Delivery {
     }
   }
 
-  /** Settles a message of a client without a connection; returns false if it does not hold it. */
+  /**
+   * Settles a message for a polling client; returns false if the client does not hold the message.
+   */
   boolean settlePolled(long consumer, byte kind, long offset, long argument) {
     Outbox holder = outboxes.get(consumer);
     if (holder == null || !holder.consumer.isPolled()) {
@@ -695,7 +717,7 @@ final class Delivery {
     return ledger.requeue(consumer, offset, Math.max(0, delay), attemptsMax, why, now);
   }
 
-  /** When the first message that a settlement finishes was published. */
+  /** The publish time of the first message that a settlement finishes. */
   private long firstFinished(Settlement settlement) {
     for (int n = 0; n < settlement.size(); n++) {
       if (settlement.kind(n) == Settlement.FINISH) {
@@ -706,7 +728,7 @@ final class Delivery {
     return PublishTimes.UNKNOWN;
   }
 
-  /** Measures the time from publishing a message to its FIN, which has just arrived. */
+  /** Records the latency from a message's publish to its FIN, which has just arrived. */
   private void measure(long offset) {
     if (latency != null && offset >= replayedTo) {
       long published = times.publishedNanos(offset);
@@ -749,7 +771,7 @@ final class Delivery {
     /** Maximum size of one {@link Deliver} to another node, unless it is a single message. */
     private static final int REMOTE_BYTES_MAX = 256 << 10;
 
-    /** A message for an HTTP client is copied several times until its answer is JSON. */
+    /** A message for an HTTP client is copied several times while the JSON response is built. */
     private static final int POLLED_COPIES = 4;
 
     private final int partition;
@@ -807,7 +829,9 @@ final class Delivery {
       slices = new ArrayList<>();
     }
 
-    /** Sends the consumer a message whose loss must be detected. */
+    /**
+     * Sends a message to the consumer and counts it, so that a lost message can be detected.
+     */
     void tell(ConnectionMessage message) {
       sentCount++;
       connection.tell(message);
@@ -827,9 +851,12 @@ final class Delivery {
       written(unwrittenBytes);
     }
 
-    /** Whether too many bytes wait for its socket. Delivery resumes at half the limit. */
+    /**
+     * Whether too many bytes are queued for the consumer's socket. Delivery resumes at half the
+     * limit.
+     */
     boolean isOverfull() {
-      boolean isShort = DeliveryMemory.isShort();
+      boolean isShort = DeliveryMemory.isLow();
       int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
       held = unwrittenBytes > (held ? most / 2 : most);
       return held;

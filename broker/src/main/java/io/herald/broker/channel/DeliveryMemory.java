@@ -4,41 +4,44 @@ import io.herald.config.HeapBudget;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The rules of {@link HeapBudget#DELIVERIES}. A channel counts a message until its consumer's
- * socket has taken it, and a connection counts what it has not sent. Thread-safe.
+ * The policy for {@link HeapBudget#DELIVERIES}. A channel counts a message until it is written to
+ * the consumer's socket, and a connection counts its unsent bytes. Thread-safe.
  *
  * <pre>
  *   0 ─────────────────────── 3/4 ────────────────────────────── all ──────────────────
- *      everything is delivered │ long messages wait; short ones   │ all messages wait
- *                              │ are delivered in small portions  │
+ *      everything is delivered │ large messages wait; small ones  │ all messages wait
+ *                              │ are delivered in small batches   │
  * </pre>
  *
- * <p>While messages wait, consumers that do not read are disconnected.
+ * <p>While messages are waiting, consumers that do not read are disconnected.
  */
 public final class DeliveryMemory {
   private static final HeapBudget BUDGET = HeapBudget.DELIVERIES;
-  private static final long SHORT_BYTES = BUDGET.bytesMax() / 4 * 3;
+  private static final long SMALL_BYTES = BUDGET.bytesMax() / 4 * 3;
 
-  /** Longer than the interval in which waiting channels try again. */
+  /**
+   * How long a wait for memory counts as recent. Must exceed the retry interval of waiting
+   * channels.
+   */
   private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private static volatile long refusedNanos = System.nanoTime() - RECENT_NANOS;
 
   private DeliveryMemory() {}
 
-  /** Whether consumers get only small portions. */
-  public static boolean isShort() {
-    return BUDGET.bytes() > SHORT_BYTES;
+  /** Whether memory is low, so that consumers receive only small batches. */
+  public static boolean isLow() {
+    return BUDGET.bytes() > SMALL_BYTES;
   }
 
   /** Whether messages have recently had to wait for memory. */
   public static boolean isWanted() {
-    return isShort() && System.nanoTime() - refusedNanos < RECENT_NANOS;
+    return isLow() && System.nanoTime() - refusedNanos < RECENT_NANOS;
   }
 
-  /** How many messages of this size a channel may deliver at once; may be 0. */
+  /** How many messages of this size a channel may deliver in one batch; may be 0. */
   static int allowance(long messageBytes) {
-    if (!isShort()) {
+    if (!isLow()) {
       return Integer.MAX_VALUE;
     }
     if (messageBytes > HeapBudget.BLOCK_BYTES || BUDGET.isExceeded()) {

@@ -4,8 +4,8 @@ import java.time.Duration;
 
 /**
  * Schedules the check for expired messages while no consumer is ready. Unread messages are checked
- * when the first of them expires; requeued messages, whose age is not in memory, every quarter of
- * the ttl and at least once a minute.
+ * when the first of them expires; requeued messages, whose age is not held in memory, are checked
+ * every quarter of the TTL and at least once a minute.
  */
 final class ExpiryClock {
   private static final long GAP_MIN_MILLIS = 1_000;
@@ -26,9 +26,7 @@ final class ExpiryClock {
     return ttlMillis > 0 && nowMillis >= nextUnreadMillis;
   }
 
-  /**
-   * Sets the time at which the first unread message, for which no consumer is ready, was published.
-   */
+  /** Records the publish time of the first unread message while no consumer is ready for it. */
   void firstUnread(long publishedMillis, long nowMillis) {
     nextUnreadMillis = Math.max(publishedMillis + ttlMillis, nowMillis + GAP_MIN_MILLIS);
   }
@@ -51,12 +49,12 @@ final class ExpiryClock {
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }
 
-  /** A requeued message had expired, so others may have. */
+  /** Records that a requeued message has expired, so others may have expired as well. */
   void foundExpired() {
     nextWaitingMillis = 0;
   }
 
-  /** Time of the next check, in milliseconds since 1970; Long.MAX_VALUE = never. */
+  /** Time of the next check, in epoch milliseconds; Long.MAX_VALUE = never. */
   long nextMillis(boolean isAnyUnread, boolean isAnyWaiting) {
     if (ttlMillis == 0) {
       return Long.MAX_VALUE;

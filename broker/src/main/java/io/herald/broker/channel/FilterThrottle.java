@@ -4,17 +4,19 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Limits the time that one channel spends on its consumers' filters, so that the filters of all
- * channels together take at most half of an event loop. A channel works in slices. After each, it
- * is charged to the loop; if the loop is over its budget, the channel pauses until the slices of
- * those before it are paid for. Times are those of {@link System#nanoTime}.
+ * channels together use at most half of an event loop. A channel works in time slices, each of
+ * which is charged to the loop. If the loop is over budget, the channel pauses until the earlier
+ * slices are paid off. Times come from {@link System#nanoTime}.
  */
 final class FilterThrottle {
   private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** A shorter pause is not worth a timer, whose ticks are that long. */
+  /**
+   * One timer tick. Shorter pauses are not worth scheduling.
+   */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  /** A slice that took longer was interrupted by a pause of the process. */
+  /** The maximum charge per time slice; anything longer is assumed to be a process pause. */
   private static final long CHARGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
   private static final ThreadLocal<LoopBudget> OF_THREAD = ThreadLocal.withInitial(LoopBudget::new);
@@ -22,7 +24,7 @@ final class FilterThrottle {
   /** Shared by the channels of one event loop. */
   private static final class LoopBudget {
     long chargedAt;
-    long debtNanos; // at that time; it shrinks while no filter runs
+    long debtNanos; // as of the last charge; decreases while no filter runs
 
     /** Returns the debt including this slice. */
     long charge(long sliceNanos, long now) {
@@ -37,7 +39,9 @@ final class FilterThrottle {
   private boolean isPaused;
   private long resumeAt;
 
-  /** Records the evaluation of one message. */
+  /**
+   * Records the time spent evaluating the filters for one message.
+   */
   void worked(long from, long to) {
     sliceNanos += to - from;
     if (sliceNanos >= SLICE_NANOS) {
@@ -48,7 +52,9 @@ final class FilterThrottle {
     }
   }
 
-  /** Whether no filter may be evaluated; stays true until {@link #resumeIfDue} ends the pause. */
+  /**
+   * Whether filter evaluation is paused. Stays true until {@link #resumeIfDue} ends the pause.
+   */
   boolean isPaused() {
     return isPaused;
   }
@@ -57,7 +63,7 @@ final class FilterThrottle {
     isPaused &= resumeAt - now > 0;
   }
 
-  /** The rest of the pause. */
+  /** The remaining duration of the pause. */
   long pauseMillis(long now) {
     return TimeUnit.NANOSECONDS.toMillis(Math.max(0, resumeAt - now)) + 1;
   }

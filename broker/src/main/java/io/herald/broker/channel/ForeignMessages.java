@@ -8,12 +8,12 @@ import java.util.Deque;
 
 /**
  * Counts unread messages for other channels, so that they are not part of this channel's depth.
- * Unknown after a restart; they then count as depth until they are read.
+ * This state is lost on restart; the messages then count as depth until they are read.
  */
 final class ForeignMessages {
   private static final int RANGES_MAX = 4096; // maximum number of ranges
 
-  private final Deque<Range> ranges = new ArrayDeque<>(); // by rising offset
+  private final Deque<Range> ranges = new ArrayDeque<>(); // in ascending offset order
   private long count;
 
   private record Range(long from, long to) {}
@@ -27,7 +27,7 @@ final class ForeignMessages {
     return batch.count();
   }
 
-  /** Adds the messages from {@code from} to before {@code to}, at the end of the log. */
+  /** Adds the messages in {@code [from, to)}, which are at the end of the log. */
   void add(long from, long to) {
     Range last = ranges.peekLast();
     if (last != null && last.to == from) {
@@ -41,15 +41,15 @@ final class ForeignMessages {
     count += to - from;
   }
 
-  /** Returns the known messages, without discarded ones. */
+  /** Returns the known messages, excluding discarded ones. */
   OffsetRanges known() {
     OffsetRanges.Builder all = new OffsetRanges.Builder(ranges.size());
     ranges.forEach(range -> all.append(range.from, range.to));
     return all.build();
   }
 
-  /** Number of messages from {@code readOffset} on. Discards earlier ones. */
-  long behind(long readOffset) {
+  /** Number of messages at or after {@code readOffset}. Discards earlier ones. */
+  long countFrom(long readOffset) {
     while (!ranges.isEmpty() && ranges.peekFirst().from < readOffset) {
       Range first = ranges.pollFirst();
       count -= first.to - first.from;

@@ -7,24 +7,24 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * A consumer's filter for messages by their headers (Youzan's NSQ, {@code desired_tag} and {@code
- * ext_filter} in IDENTIFY).
+ * A consumer's header filter: {@code desired_tag} and {@code ext_filter} in IDENTIFY, from Youzan's
+ * NSQ fork.
  *
- * @param tag the value of the header {@value #TAG}; empty = any. Messages that have the tag of a
- *     connected consumer go to no other
+ * @param tag the value of the header {@value #TAG}; empty = any. A message whose tag matches a
+ *     connected consumer is delivered only to consumers with that tag
  * @param conditions empty = none
- * @param isAnyEnough whether one condition is enough; else all must hold
- * @param isInverse whether the consumer wants the messages that do not meet the conditions
+ * @param isAnyEnough whether one condition is enough; otherwise all must match
+ * @param isInverse whether the consumer receives the messages that do not meet the conditions
  */
 public record HeaderFilter(
     String tag, List<Condition> conditions, boolean isAnyEnough, boolean isInverse) {
   /** The header that a tag is compared with. */
   public static final String TAG = "##client_dispatch_tag";
 
-  /** Wants all messages. */
+  /** Accepts all messages. */
   public static final HeaderFilter NONE = new HeaderFilter("", List.of(), false, false);
 
-  /** Estimated memory of a condition's objects, without its characters. */
+  /** Estimated memory of a condition's objects, excluding its characters. */
   private static final int CONDITION_BYTES = 256;
 
   public enum Kind {
@@ -38,7 +38,7 @@ public record HeaderFilter(
       if (kind == Kind.EQUAL) {
         return new Compiled(headers -> value.equals(headers.get(header)), 0);
       }
-      Pattern pattern = new RegexSet(RegexSet.FROM_ANYBODY).compile(regex());
+      Pattern pattern = new RegexSet(RegexSet.FROM_CLIENT).compile(regex());
       Predicate<String> test =
           kind == Kind.GLOB ? pattern::matches : text -> pattern.matcher(text).find();
       return new Compiled(
@@ -50,7 +50,10 @@ public record HeaderFilter(
       return kind == Kind.GLOB ? regex(value) : value;
     }
 
-    /** {@code *}, {@code ?}, <code>[a-z]</code> and <code>{a,b}</code> as in file names. */
+    /**
+     * Converts a glob to a regex. Supports {@code *}, {@code ?}, <code>[a-z]</code> and <code>{a,b}
+     * </code>.
+     */
     private static String regex(String glob) {
       StringBuilder regex = new StringBuilder();
       boolean isInBraces = false;
@@ -79,7 +82,8 @@ public record HeaderFilter(
   /**
    * A filter as a function of a message's headers.
    *
-   * @param instructions of its regexes: the most steps that it takes for a character of a header
+   * @param instructions the size of its regexes, which bounds the number of steps per header
+   *     character
    */
   public record Compiled(Predicate<Map<String, String>> predicate, int instructions) {
     boolean test(Map<String, String> headers) {
@@ -95,10 +99,10 @@ public record HeaderFilter(
   public void check() {
     conditions.stream()
         .filter(condition -> condition.kind() != Kind.EQUAL)
-        .forEach(condition -> RegexSet.check(condition.regex(), RegexSet.FROM_ANYBODY));
+        .forEach(condition -> RegexSet.check(condition.regex(), RegexSet.FROM_CLIENT));
   }
 
-  /** Estimated bytes of heap for one copy of this filter, not compiled; 0 for {@link #NONE}. */
+  /** Estimated heap bytes of one uncompiled copy of this filter; 0 for {@link #NONE}. */
   public long textBytes() {
     long bytes = 2L * tag.length();
     for (Condition condition : conditions) {
@@ -108,14 +112,14 @@ public record HeaderFilter(
   }
 
   /**
-   * Estimated bytes of heap for the patterns of one result of {@link #compile}.
+   * Estimated heap bytes of the patterns in one result of {@link #compile}.
    *
    * @throws com.google.re2j.PatternSyntaxException see {@link RegexSet#compile}
    */
   public long compiledBytes() {
     return conditions.stream()
         .filter(condition -> condition.kind() != Kind.EQUAL)
-        .map(condition -> new RegexSet(RegexSet.FROM_ANYBODY).compile(condition.regex()))
+        .map(condition -> new RegexSet(RegexSet.FROM_CLIENT).compile(condition.regex()))
         .mapToLong(RegexSet::heapBytes)
         .sum();
   }

@@ -8,21 +8,25 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Reads single messages again, from the partition's cache of recent batches or from the store.
- * Handles one round of offsets at a time; those that are close together share a read. Runs in its
- * {@link Channel}.
+ * Rereads individual messages from the partition's cache of recent batches or from the store.
+ * Handles one round of offsets at a time; nearby offsets share a read. Runs in its {@link Channel}.
  */
 final class MessageFetch {
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
-  /** Requested from the cache behind a message, because it may contain the next ones. */
+  /**
+   * Bytes to read ahead from the cache, which may include the next messages of the round.
+   */
   private static final int AHEAD_BYTES = 64 << 10;
 
-  /** A new stream begins at an entry of the sparse index and reads ahead, which costs as much. */
+  /**
+   * Maximum number of bytes to skip within a stream. Beyond that, it is cheaper to open a new
+   * stream, which starts at a sparse index entry and reads ahead.
+   */
   private static final long SKIPPED_BYTES_MAX = 512 << 10;
 
   /** Receives the result for each message of a round, through exactly one of three methods. */
-  interface Taker {
+  interface Receiver {
     /** The message was read; its frame starts at {@code position}. */
     void take(long offset, MessageBatch batch, int position);
 
@@ -36,17 +40,17 @@ final class MessageFetch {
   }
 
   private final ChannelContext context;
-  private final Taker taker;
+  private final Receiver receiver;
 
   private long[] offsets = new long[0];
   private int next;
   private boolean isBusy;
   private HistoryReader.Reading reading; // null = no stream is open
-  private String missedIn; // the log in which the next message was missing; null = none
+  private String missedIn; // the log from which the next message was missing; null = none
 
-  MessageFetch(ChannelContext context, Taker taker) {
+  MessageFetch(ChannelContext context, Receiver receiver) {
     this.context = context;
-    this.taker = taker;
+    this.receiver = receiver;
   }
 
   /** Whether a round is in progress, or the store failed recently. */
@@ -66,9 +70,7 @@ final class MessageFetch {
     ask();
   }
 
-  /**
-   * Releases the stream from the store, if one is open; also called when the channel has stopped.
-   */
+  /** Closes the stream from the store, if one is open; also called when the channel has stopped. */
   void closeStream() {
     if (reading != null) {
       reading.cancel();
@@ -83,7 +85,7 @@ final class MessageFetch {
       context.read(offsets[next], aheadBytes, this::onAnswer);
     } else {
       isBusy = false;
-      taker.roundEnded();
+      receiver.roundEnded();
     }
   }
 
@@ -126,7 +128,10 @@ final class MessageFetch {
     }
   }
 
-  /** Whether reading on from a batch reaches the next message sooner than a new stream would. */
+  /**
+   * Whether the next message is reached faster by continuing this stream than by opening a new
+   * one.
+   */
   private boolean isNextNear(MessageBatch last, ReadReply.Stored stored) {
     if (next == offsets.length || offsets[next] >= stored.endOffset()) {
       return false;
@@ -138,7 +143,7 @@ final class MessageFetch {
   private void onFailed(Throwable failure) {
     context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
     while (next < offsets.length) {
-      taker.unreadable(offsets[next++]);
+      receiver.unreadable(offsets[next++]);
     }
     context.after(RETRY_AFTER, this::ask);
   }
@@ -146,7 +151,7 @@ final class MessageFetch {
   private void lose() {
     missedIn = null;
     context.spec().logSkipped(context.log(), 1, offsets[next]);
-    taker.lost(offsets[next++]);
+    receiver.lost(offsets[next++]);
     ask();
   }
 
@@ -157,7 +162,7 @@ final class MessageFetch {
     while (next < offsets.length && batch.contains(offsets[next])) {
       position = batch.skip(position, (int) (offsets[next] - walked));
       walked = offsets[next++];
-      taker.take(walked, batch, position);
+      receiver.take(walked, batch, position);
     }
   }
 }

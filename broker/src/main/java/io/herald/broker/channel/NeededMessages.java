@@ -9,28 +9,31 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The messages of a partition that must stay stored, for one or more channels.
+ * The messages of a partition that must be retained for one or more channels.
  *
- * @param unfinished those that have been read, except parked ones
- * @param parked the spans of each cursor; only the log shows which messages belong to them
- * @param readTo all from here on are needed, too
+ * @param unfinished unfinished messages that have been read, except parked ones
+ * @param parked the spans of each cursor; finding their messages requires reading the log
+ * @param readTo all messages at or after this offset are also needed
  */
 public record NeededMessages(
     OffsetRanges unfinished, List<List<DeferredSpan>> parked, long readTo) {
 
-  /** All messages from an offset on. */
+  /** All messages at or after an offset. */
   public static NeededMessages from(long offset) {
     return new NeededMessages(OffsetRanges.EMPTY, List.of(), offset);
   }
 
-  /** After a crash, the channel continues with what is stored, and needs all of that again. */
+  /**
+   * Also includes the messages that the stored cursor needs, because the channel resumes from
+   * that cursor after a crash.
+   */
   static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
     if (!stored.isKnown()) {
       return from(0);
     }
     NeededMessages now =
         new NeededMessages(
-            ledger.view().books().unfinished(),
+            ledger.view().counts().unfinished(),
             List.of(ledger.parked().spans()),
             ledger.readOffset());
     return stored.cursor().map(NeededMessages::of).map(now::and).orElse(now);
@@ -58,7 +61,10 @@ public record NeededMessages(
     return new NeededMessages(unfinished.within(from, to), spans, readTo);
   }
 
-  /** Estimates how many have been read; channels park mostly the same messages. */
+  /**
+   * Estimates how many of the messages have been read, assuming that channels mostly park the
+   * same messages.
+   */
   public long readCount() {
     return unfinished.offsetCount()
         + parked.stream().mapToLong(DeferredSpan::count).max().orElse(0);

@@ -13,9 +13,9 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Keeps {@link Count#OLDEST} up to date: the age of a channel's backlog. The time of a message that
- * has been delivered is in memory; for others, one batch is read, at most once a second. Runs in
- * its {@link Channel}.
+ * Keeps {@link Count#OLDEST} up to date: the age of a channel's backlog. The publish times of
+ * delivered messages are in memory; for other messages, one batch is read at most once a second.
+ * Runs in its {@link Channel}.
  */
 final class OldestMessage {
   private static final long INTERVAL_MILLIS = 1_000;
@@ -23,7 +23,7 @@ final class OldestMessage {
   private final ChannelContext context;
   private final ChannelLedger ledger;
   private final PublishTimes times;
-  private final Counts shown; // receives the time
+  private final Counts shown; // receives the timestamp
   private long nextMillis;
   private boolean isReading;
   private boolean isLate;
@@ -35,7 +35,7 @@ final class OldestMessage {
     this.shown = shown;
   }
 
-  /** Called after every event; {@code isEmpty} if no message waits or is in flight. */
+  /** Called after every event; {@code isEmpty} is true if no message is waiting or in flight. */
   void update(boolean isEmpty) {
     if (isEmpty) {
       shown.set(Count.OLDEST, 0);
@@ -53,7 +53,7 @@ final class OldestMessage {
     }
   }
 
-  /** When the next call of {@link #update} is needed even without an event. */
+  /** When {@link #update} must next be called, even without an event. */
   long nextWakeMillis() {
     return isLate && !isReading ? nextMillis : Long.MAX_VALUE;
   }
@@ -95,15 +95,15 @@ final class OldestMessage {
   }
 
   /**
-   * Keeps the publish times of messages from their delivery until they are finished, because a FIN
-   * does not contain them. There is one entry for each batch, since messages that are stored
-   * together are one nanosecond apart.
+   * Tracks the publish times of messages from their delivery until they are finished, because a FIN
+   * does not contain them. There is one entry per batch, since messages that are stored together
+   * are one nanosecond apart.
    */
   static final class PublishTimes {
-    /** Limit of entries; beyond that, the oldest ones are forgotten. */
+    /** Maximum number of entries; beyond that, the oldest are evicted. */
     static final int ENTRIES_MAX = 8192;
 
-    /** The time of a message that is not known. */
+    /** Returned when a message's publish time is unknown. */
     static final long UNKNOWN = -1;
 
     private static final int ENTRIES_MIN = 8;
@@ -113,19 +113,19 @@ final class OldestMessage {
     private static final int ENTRY_BYTES = 48;
     private static final int DEFERRAL_BYTES = 16;
 
-    /** Limit of memory, and the same while the node is short of it. The oldest entries go. */
+    /** Memory limit, normally and under memory pressure. The oldest entries are evicted first. */
     private static final int BYTES_MAX = 1 << 20;
 
     private static final int BYTES_SHORT = 4 << 10;
 
-    /** {@code dueMillis} stands for the due times of a batch that has too many to keep. */
+    /** {@code dueMillis} replaces the individual due times if a batch has too many to retain. */
     private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {
       long heapBytes() {
         return ENTRY_BYTES + (long) DEFERRAL_BYTES * deferrals.size();
       }
     }
 
-    private Entry[] entries = new Entry[ENTRIES_MIN]; // by offset, from head to tail
+    private Entry[] entries = new Entry[ENTRIES_MIN]; // sorted by offset, from head to tail
     private int head;
     private int tail;
     private long bytes;
@@ -149,7 +149,7 @@ final class OldestMessage {
       if (tail == entries.length) {
         makeRoom();
       }
-      int at = behind(batch.baseOffset()); // the last, except for redeliveries
+      int at = indexAfter(batch.baseOffset()); // the last position, except for redeliveries
       System.arraycopy(entries, at, entries, at + 1, tail - at);
       long nanos = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       Deferrals deferrals = batch.deferrals();
@@ -175,7 +175,7 @@ final class OldestMessage {
       entries[head++] = null;
     }
 
-    /** The publish time of a message in nanoseconds since 1970, or {@link #UNKNOWN}. */
+    /** The publish time of a message in epoch nanoseconds, or {@link #UNKNOWN}. */
     long publishedNanos(long offset) {
       Entry entry = find(offset);
       return entry == null ? UNKNOWN : entry.baseNanos + offset - entry.base;
@@ -203,12 +203,12 @@ final class OldestMessage {
     }
 
     private Entry find(long offset) {
-      int at = behind(offset) - 1;
+      int at = indexAfter(offset) - 1;
       return at >= head && offset < entries[at].end ? entries[at] : null;
     }
 
     /** The index of the first entry that starts after an offset. */
-    private int behind(long offset) {
+    private int indexAfter(long offset) {
       int low = head;
       int high = tail;
       while (low < high) {

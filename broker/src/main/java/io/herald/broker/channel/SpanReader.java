@@ -7,8 +7,8 @@ import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
 
 /**
- * Reads the due times of {@link ParkedMessages} again, from the partition's cache or from the
- * store, one span at a time. It keeps no bodies. Runs in its {@link Channel}.
+ * Rereads the due times of {@link ParkedMessages} from the partition's cache or from the store, one
+ * span at a time. It does not retain message bodies. Runs in its {@link Channel}.
  */
 final class SpanReader {
   private static final int AHEAD_BYTES = 256 * 1024;
@@ -22,7 +22,7 @@ final class SpanReader {
     this.parked = parked;
   }
 
-  /** Begins to read a span if its first message is about to be due. */
+  /** Starts reading a span if its first message is almost due. */
   void readIfDue(long nowMillis) {
     Scan scan = parked.beginScan(nowMillis);
     if (scan != null) {
@@ -75,7 +75,10 @@ final class SpanReader {
     }
   }
 
-  /** A segment that was replaced meanwhile may have been deleted, so its gaps mean nothing. */
+  /**
+   * Handles the result of rechecking the segment. If it was replaced during the read, it may
+   * have been deleted, so gaps do not indicate lost messages.
+   */
   private void onChecked(Scan scan, ReadReply.Stored read, long from, ReadReply now) {
     if (now instanceof ReadReply.Stored stored
         && stored.persistenceId().equals(read.persistenceId())) {

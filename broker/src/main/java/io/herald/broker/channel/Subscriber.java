@@ -9,10 +9,12 @@ import io.herald.protocol.message.Headers;
  * A connection that is subscribed to a channel.
  *
  * @param messageTimeoutMillis time after which an unfinished message is requeued
- * @param headers the form in which it receives headers
- * @param isPolled whether it has no connection, so that its messages are settled by requests
- * @param isDeadLetterDenied whether it lacks the permission to publish to the channel's default
- *     dead-letter topic, so that it causes dead letters only where an admin has configured them
+ * @param headers the format in which it receives headers
+ * @param isPolled whether it is a polling client, which has no connection and settles messages by
+ *     request
+ * @param isDeadLetterDenied whether it lacks permission to publish to the channel's default
+ *     dead-letter topic; if so, its messages are dead-lettered only where an admin has configured
+ *     dead-lettering
  */
 public record Subscriber(
     long id,
@@ -23,13 +25,16 @@ public record Subscriber(
     HeaderFilter filter,
     boolean isPolled,
     boolean isDeadLetterDenied) {
-  /** Bytes of messages that may wait to be written to a connection; then delivery stops. */
+  /** Maximum message bytes queued for a connection; delivery stops at this limit. */
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
-  /** The same while the node is short of memory. */
+  /** The lower limit that applies while the node is low on memory. */
   static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
 
-  /** After so many written bytes, a connection reports to the channel, which may have stopped. */
+  /**
+   * A connection reports to the channel after writing this many bytes, because delivery may have
+   * stopped.
+   */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
   /** Percentage of the messages to deliver; 0 = all. */

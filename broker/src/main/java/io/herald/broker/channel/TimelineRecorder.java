@@ -22,23 +22,23 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Stores the timelines of traced messages, collected and flushed like the changes of a {@link
+ * Stores the timelines of traced messages, batched and flushed like the changes of a {@link
  * ChannelCursor}. Inactive while tracing is off. Runs in its {@link Channel}.
  *
  * <p>The offset of a message determines whether it is traced, so its timeline is either complete or
  * absent.
  */
 final class TimelineRecorder implements MessageObserver {
-  /** The newest entries that are retained, for each channel and partition. */
+  /** Maximum number of entries retained per channel and partition; the newest are retained. */
   private static final int ENTRIES_MAX = 10_000;
 
-  /** The same while channels use more than half of their budget. */
+  /** The lower limit that applies while channels use more than half of their budget. */
   private static final int ENTRIES_SHORT = 50;
 
-  /** Heap of an entry with its texts. */
+  /** Heap size of an entry, including its strings. */
   private static final int ENTRY_BYTES = 200;
 
-  /** Of a client id, which each entry repeats. */
+  /** Maximum length of a client ID, which is repeated in every entry. */
   private static final int CLIENT_ID_LENGTH_MAX = 64;
 
   private static final int ENTRIES_PER_EVENT_MAX = 5_000;
@@ -51,7 +51,7 @@ final class TimelineRecorder implements MessageObserver {
   private final Delivery delivery;
   private final Deque<TimelineEntry> pending = new ArrayDeque<>();
   private final List<Runnable> waiting = new ArrayList<>();
-  private KeptState<TimelineAppended, Timeline> kept; // null until tracing is switched on
+  private KeptState<TimelineAppended, Timeline> kept; // null until tracing is enabled
   private int oneIn; // 0 = tracing is off
   private boolean isFlushScheduled;
   private long storedEntries;
@@ -95,11 +95,11 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   @Override
-  public void happened(MessageEvent what, long offset, long consumer, int attempts) {
+  public void onEvent(MessageEvent what, long offset, long consumer, int attempts) {
     if (!isTraced(offset)) {
       return;
     }
-    Subscriber client = consumer == NOBODY ? null : delivery.consumer(consumer);
+    Subscriber client = consumer == NO_CONSUMER ? null : delivery.consumer(consumer);
     ClientStats stats = client == null ? null : client.stats();
     pending.add(
         new TimelineEntry(
@@ -120,7 +120,10 @@ final class TimelineRecorder implements MessageObserver {
     return clientId.substring(0, Math.min(clientId.length(), CLIENT_ID_LENGTH_MAX));
   }
 
-  /** Leaves half of the budget to delivery, which is more important. */
+  /**
+   * The current entry limit. Tracing leaves half of the budget for delivery, which is more
+   * important.
+   */
   private static int entriesMax() {
     HeapBudget budget = HeapBudget.CHANNELS;
     return switch (MemoryPressure.of(budget.bytes(), budget.bytesMax())) {
@@ -135,7 +138,7 @@ final class TimelineRecorder implements MessageObserver {
     countedBytes = HeapBudget.CHANNELS.recountChannel(countedBytes, bytes);
   }
 
-  /** The channel has stopped. */
+  /** Releases the memory when the channel has stopped. */
   void release() {
     countedBytes = HeapBudget.CHANNELS.recount(countedBytes, 0);
   }
@@ -202,7 +205,9 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  /** Removes duplicates, which a failed write can cause. */
+  /**
+   * Returns the entries of a message without the duplicates that a failed write can cause.
+   */
   private List<TimelineEntry> entries(long offset) {
     return Stream.concat(
             kept.state().of(offset).stream(),

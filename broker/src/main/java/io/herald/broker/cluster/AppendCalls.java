@@ -78,7 +78,7 @@ final class AppendCalls {
   /** Begins to answer the calls of other nodes. */
   static AppendCalls start(ActorSystem<?> system, NodeCalls calls, LongSupplier nanoTime) {
     var started = new AppendCalls(system, calls, nanoTime);
-    calls.answerWith(started::answer);
+    calls.setHandler(started::answer);
     return started;
   }
 
@@ -128,15 +128,18 @@ final class AppendCalls {
     return new Ended(!(cause instanceof NodeCalls.NotSentException), List.of());
   }
 
-  /** A partition that has stopped is answered for by {@link io.herald.broker.topic.LostLetters}. */
+  /**
+   * A partition that has stopped is answered for by {@link
+   * io.herald.broker.topic.UndeliveredResponder}.
+   */
   private byte[] answer(byte[] request) {
     Contents<Append> call = read(request, Append.class);
     ActorRef<TopicPartition.Command> partition = refs.resolveActorRef(call.actor());
     List<CompletableFuture<Object>> replies = new ArrayList<>();
-    Timeout patience = Timeout.create(deadline.minus(deadline.dividedBy(10))); // the caller waits
+    Timeout timeout = Timeout.create(deadline.minus(deadline.dividedBy(10))); // the caller waits
     for (Append append : call.messages()) {
-      FutureRef<Object> reply = FutureRef.apply(system.classicSystem(), patience);
-      partition.tell(append.answeredTo(append.token(), Adapter.toTyped(reply.ref())));
+      FutureRef<Object> reply = FutureRef.apply(system.classicSystem(), timeout);
+      partition.tell(append.withReplyTo(append.token(), Adapter.toTyped(reply.ref())));
       replies.add(FutureConverters.asJava(reply.future()).toCompletableFuture());
     }
     CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))

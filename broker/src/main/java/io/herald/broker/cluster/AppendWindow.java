@@ -14,14 +14,18 @@ import java.util.Map;
 import java.util.function.BiPredicate;
 
 /**
- * Queues appends for a partition on another node. A limited number and size of them are in flight;
- * the others wait in order. Each gets exactly one answer, from the partition or at its deadline.
+ * Queues appends for a partition on another node. The number and total size of in-flight appends
+ * are limited, and the rest wait in order. Each append gets exactly one reply, either from the
+ * partition or when its deadline expires.
  *
- * <p>If nothing is in flight and little waits, it goes as one call ({@link AppendCalls}). Nothing
- * else is sent until that has ended, because it could overtake.
+ * <p>If nothing is in flight and the queue is small, it is sent as a single call ({@link
+ * AppendCalls}). Nothing else is sent until the call completes, to prevent reordering.
  */
 final class AppendWindow {
-  /** More than this comes from publishers that do not wait, and keeps flowing as messages. */
+  /**
+   * Maximum size of a call. Larger backlogs come from pipelining publishers and are sent as
+   * actor messages instead.
+   */
   static final int CALL_BYTES_MAX = 64 << 10;
 
   private final RemoteSettings settings;
@@ -32,22 +36,27 @@ final class AppendWindow {
   private final Deque<Outstanding> waiting = new ArrayDeque<>();
   private long sentBytes;
   private long lastToken;
-  private long lastCalled; // token of the last call that was sent and has ended
-  private List<Append> calling = List.of(); // empty unless a call is under way
+  private long lastCalled; // token of the last completed call
+  private List<Append> calling = List.of(); // empty unless a call is in progress
 
-  /** First token refused by the partition, which writes none of the appends after it. */
-  private long turnedAwayFrom = Long.MAX_VALUE;
+  /** The first token that the partition rejected. It writes none of the later appends. */
+  private long firstRejectedToken = Long.MAX_VALUE;
 
-  /** The last token that each publisher was given back, until it has had time to notice. */
+  /**
+   * The last token returned to each publisher, retained until the publisher has had time to react.
+   */
   private final Map<ActorRef<AppendReply>, Long> returned = new HashMap<>();
 
-  private boolean hasReturned; // since the last check of deadlines
+  private boolean hasReturned; // since the last deadline check
 
   interface Sender {
-    /** Sends an append as a message. The answer must be passed to {@link #answered}. */
+    /** Sends an append as a message. The reply must be passed to {@link #answered}. */
     void send(Append append);
 
-    /** Begins a call, whose end must be passed to {@link #callEnded}; false if it cannot. */
+    /**
+     * Starts a call, or returns false if it cannot. The result must be passed to {@link
+     * #callEnded}.
+     */
     boolean call(List<Append> appends);
   }
 
@@ -64,13 +73,13 @@ final class AppendWindow {
   }
 
   /**
-   * Adds an append, which is sent now or after earlier ones are answered. It is returned if it
-   * would overtake one that its publisher is about to send again.
+   * Adds an append, which is sent immediately or after earlier ones complete. It is returned to its
+   * publisher if it would overtake an append that the publisher is about to resend.
    */
   void add(Append append, long nowNanos) {
     Long lastReturned = returned.get(append.replyTo());
     if (lastReturned != null && append.token() > lastReturned) {
-      append.turnAway(); // without prolonging that: HTTP's publisher never sends a token again
+      append.redirect(); // not recorded as returned, because HTTP never resends a token
       return;
     }
     returned.remove(append.replyTo());
@@ -78,14 +87,14 @@ final class AppendWindow {
     sendNext();
   }
 
-  /** Returns an append that was never sent. Its publisher sends it again with the same token. */
+  /** Returns an unsent append to its publisher, which resends it with the same token. */
   void turnAway(Append append) {
     returned.put(append.replyTo(), append.token());
     hasReturned = true;
-    append.turnAway();
+    append.redirect();
   }
 
-  /** Handles an answer of the partition; ignores late ones. */
+  /** Handles a reply from the partition. Late replies are ignored. */
   void answered(AppendReply reply) {
     Outstanding answered = sent.remove(reply.token());
     if (answered == null) {
@@ -93,13 +102,16 @@ final class AppendWindow {
     }
     sentBytes -= answered.bytes();
     if (reply instanceof AppendReply.TopicGone) {
-      turnedAwayFrom = Math.min(turnedAwayFrom, reply.token());
+      firstRejectedToken = Math.min(firstRejectedToken, reply.token());
     }
     answered.append().replyTo().tell(withToken(reply, answered.append().token()));
     sendNext();
   }
 
-  /** Appends that were sent and have no reply stay in flight, until {@link #giveUpLost}. */
+  /**
+   * Handles the end of a call. Appends that were sent but got no reply stay in flight until
+   * {@link #failLost}.
+   */
   void callEnded(AppendCalls.Ended end) {
     end.replies().forEach(this::answered);
     if (end.isSent()) {
@@ -116,17 +128,18 @@ final class AppendWindow {
   }
 
   /**
-   * The partition's node lives, so nothing else would end the wait for a call that has failed. If
-   * the node has died, an early error would only lead its publisher into the next one.
+   * Fails the appends of a failed call once the node is known to be alive, since nothing else
+   * would complete them. If the node is dead, failing early would only make the publisher's
+   * retry fail as well.
    */
-  void giveUpLost(String reason) {
-    giveUpSent((token, append) -> token <= lastCalled, reason);
+  void failLost(String reason) {
+    failInFlight((token, append) -> token <= lastCalled, reason);
     sendNext();
   }
 
   /**
-   * Answers appends whose deadline has passed. Those that were never sent are certainly not stored;
-   * for the others, that is unknown.
+   * Fails appends that are past their deadline. Unsent appends are definitely not stored; for the
+   * others, the outcome is unknown.
    */
   void expire(long nowNanos, String reason) {
     if (!hasReturned) {
@@ -140,7 +153,7 @@ final class AppendWindow {
       }
       oldest.remove();
       sentBytes -= next.bytes();
-      next.append().giveUp(reason);
+      next.append().failWithUnknownOutcome(reason);
     }
     while (!waiting.isEmpty() && nowNanos - waiting.peek().deadlineNanos() >= 0) {
       waiting.remove().append().refuse(reason); // it was never sent
@@ -149,34 +162,34 @@ final class AppendWindow {
   }
 
   /**
-   * The partition's node does not respond. Returns the appends that were never sent, so that they
-   * can go to another partition. Gives up those with a publish key, because their publisher can
-   * safely repeat them at once.
+   * Called when the partition's node is unresponsive. Returns unsent appends so that they can go to
+   * another partition. Fails appends that have a deduplication key, because they are safe to retry
+   * immediately.
    */
   void silent(String reason) {
-    turnAwayWaiting();
-    giveUpSent((token, append) -> append.metadata().key().isPresent(), reason);
+    returnWaiting();
+    failInFlight((token, append) -> append.metadata().key().isPresent(), reason);
   }
 
-  /** Returns the appends that were never sent. */
-  void turnAwayWaiting() {
+  /** Returns unsent appends to their publishers. */
+  void returnWaiting() {
     waiting.forEach(each -> turnAway(each.append()));
     waiting.clear();
   }
 
-  /** Gives up all appends that were sent; it is unknown whether they are stored. */
-  void giveUpSent(String reason) {
-    giveUpSent((token, append) -> true, reason);
+  /** Fails all in-flight appends with an unknown outcome. */
+  void failInFlight(String reason) {
+    failInFlight((token, append) -> true, reason);
   }
 
-  private void giveUpSent(BiPredicate<Long, Append> which, String reason) {
+  private void failInFlight(BiPredicate<Long, Append> which, String reason) {
     for (var each = sent.entrySet().iterator(); each.hasNext(); ) {
       Map.Entry<Long, Outstanding> entry = each.next();
       Outstanding next = entry.getValue();
       if (which.test(entry.getKey(), next.append())) {
         each.remove();
         sentBytes -= next.bytes();
-        next.append().giveUp(reason);
+        next.append().failWithUnknownOutcome(reason);
       }
     }
   }
@@ -186,25 +199,25 @@ final class AppendWindow {
     return isEmpty() && returned.isEmpty();
   }
 
-  /** Whether all appends have been answered. */
+  /** Whether all appends have completed. */
   boolean isEmpty() {
     return sent.isEmpty() && waiting.isEmpty();
   }
 
   /**
-   * Handles the end of the partition on that node. Appends that it cannot have written are
-   * returned, to be published at its new location; for the others, the outcome is unknown.
+   * Called when the partition has stopped on that node. Appends that it cannot have written are
+   * returned, to be retried at its new location. For the others, the outcome is unknown.
    */
   void partitionGone(String reason) {
     sent.forEach(
         (token, each) -> {
-          if (token > turnedAwayFrom) {
-            each.append().turnAway();
+          if (token > firstRejectedToken) {
+            each.append().redirect();
           } else {
-            each.append().giveUp(reason);
+            each.append().failWithUnknownOutcome(reason);
           }
         });
-    turnAwayWaiting();
+    returnWaiting();
     sent.clear();
     sentBytes = 0;
   }
@@ -215,12 +228,12 @@ final class AppendWindow {
     }
     boolean mayCall = sent.isEmpty();
     List<Append> appends = new ArrayList<>();
-    while (!waiting.isEmpty() && hasRoomFor(waiting.peek().bytes())) {
+    while (!waiting.isEmpty() && hasCapacityFor(waiting.peek().bytes())) {
       Outstanding next = waiting.remove();
       long token = ++lastToken;
       sent.put(token, next);
       sentBytes += next.bytes();
-      appends.add(next.append().answeredTo(token, answers));
+      appends.add(next.append().withReplyTo(token, answers));
     }
     if (mayCall && sentBytes <= CALL_BYTES_MAX && sender.call(appends)) {
       calling = appends;
@@ -229,14 +242,14 @@ final class AppendWindow {
     }
   }
 
-  private boolean hasRoomFor(int bytes) {
+  private boolean hasCapacityFor(int bytes) {
     return sent.isEmpty()
         || (sent.size() < settings.windowCount() && sentBytes + bytes <= settings.windowBytes());
   }
 
   private static AppendReply withToken(AppendReply reply, long token) {
     if (reply instanceof AppendReply.Appended appended) {
-      return new AppendReply.Appended(token, appended.firstId(), appended.isRepeat());
+      return new AppendReply.Appended(token, appended.firstId(), appended.isDuplicate());
     } else if (reply instanceof AppendReply.Rejected rejected) {
       return new AppendReply.Rejected(token, rejected.reason());
     } else if (reply instanceof AppendReply.Unconfirmed unconfirmed) {

@@ -64,7 +64,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   @Override
   public String manifest(Object message) {
     if (!(message instanceof NodeMessage)) {
-      throw new IllegalArgumentException("not a message between nodes: " + message.getClass());
+      throw new IllegalArgumentException("not an inter-node message: " + message.getClass());
     }
     Layout<?> layout = StreamLayouts.BY_TYPE.get(message.getClass());
     return layout == null ? named(message.getClass().getName()) : layout.manifest();
@@ -137,7 +137,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
     throw new IllegalArgumentException("unknown message type");
   }
 
-  /** Jackson as messages between nodes need it: CBOR, by the components of records. */
+  /** Configures Jackson for inter-node messages: CBOR, based on record components. */
   private static ObjectMapper mapper(ActorRefResolver refs) {
     CBORFactory cbor =
         CBORFactory.builder()
@@ -151,22 +151,22 @@ public final class BrokerSerializer extends SerializerWithStringManifest
         .add(BrokerException.class, Refusal.class, Refusal::of, Refusal::exception)
         .add(ClientStats.class, Client.class, Client::of, Client::stats)
         .addTo(CBORMapper.builder(cbor))
-        .disable(MapperFeature.USE_ANNOTATIONS) // they are for HTTP
+        .disable(MapperFeature.USE_ANNOTATIONS) // the annotations are for HTTP
         .enable(
             DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES,
             DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-        .setDefaultTyping(new Families())
+        .setDefaultTyping(new SubtypeResolver())
         .build();
   }
 
   /**
-   * A component whose type is an interface of the broker says which of its messages it is. Jackson
-   * takes nothing but subtypes of that interface.
+   * Adds a type tag to components declared as one of the broker's interfaces. Jackson accepts only
+   * subtypes of that interface.
    */
-  private static final class Families extends DefaultTypeResolverBuilder {
+  private static final class SubtypeResolver extends DefaultTypeResolverBuilder {
     private static final long serialVersionUID = 1L;
 
-    Families() {
+    SubtypeResolver() {
       super(
           DefaultTyping.OBJECT_AND_NON_CONCRETE,
           BasicPolymorphicTypeValidator.builder().allowIfSubType(NodeMessage.class).build());
@@ -191,8 +191,8 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   }
 
   /**
-   * The description of a client that is sent to a channel on another node. It has no counters. The
-   * channel's node counts anew, so its /stats shows only the messages from its own channels.
+   * Describes a client to a channel on another node. Counters are not included: the channel's node
+   * starts from zero, so its /stats shows only the messages from its own channels.
    */
   private record Client(
       String remoteAddress,
@@ -214,7 +214,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
       ClientStats stats = new ClientStats(remoteAddress, identity, connectedAt);
       stats.auth(auth);
       stats.transport(transport);
-      stats.phase(SessionPhase.SUBSCRIBED); // it would not be here otherwise
+      stats.phase(SessionPhase.SUBSCRIBED); // only subscribed clients are sent
       return stats;
     }
   }

@@ -9,16 +9,19 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * Compares this node's clock with the times that other nodes send every 10 s. It warns of skew, and
- * suspends expiry on this node while most others disagree by more than {@link NodeClock#ERROR_MAX}.
- * Not thread-safe.
+ * Compares this node's clock with the timestamps that other nodes send every 10 s. It warns about
+ * skew, and suspends expiry on this node while most other clocks differ by more than {@link
+ * NodeClock#ERROR_MAX}. Not thread-safe.
  */
 final class ClockSkew {
   private static final long WARN_FROM_MILLIS = 5_000;
   private static final long SILENT_AFTER_MILLIS = 60_000;
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(10);
 
-  /** Messages that were delayed look like skew, but not like the same skew several times. */
+  /**
+   * Minimum number of samples. One delayed message looks like skew, but several delays are
+   * unlikely to produce the same value.
+   */
   private static final int SAMPLES_MIN = 3;
 
   private static final long SAME_WITHIN_MILLIS = 2_000;
@@ -32,8 +35,8 @@ final class ClockSkew {
     this.warnings = warnings;
   }
 
-  /** Handles the time of another node's clock, in milliseconds since 1970. */
-  void heard(String address, long sentMillis) {
+  /** Records another node's timestamp, in milliseconds since the epoch. */
+  void recordTimestamp(String address, long sentMillis) {
     long skew = sentMillis - NodeClock.millis();
     long now = NodeClock.monotonicMillis();
     peers.values().removeIf(peer -> now - peer.heardMillis() > SILENT_AFTER_MILLIS);
@@ -50,15 +53,16 @@ final class ClockSkew {
     }
     if (samples == SAMPLES_MIN
         && Math.abs(skew) >= WARN_FROM_MILLIS
-        && before.lines().ending(System.nanoTime()) != null) {
+        && before.lines().suffix(System.nanoTime()) != null) {
       warnings.accept(
-          ("clock skew: the clock of %s is %s %s this node's. When a partition moves between them,"
-                  + " its delays and ages are wrong by as much.%s Check NTP on both")
+          ("clock skew: the clock of %s is %s %s this node's. When a partition moves"
+                  + " between them, its delays and message ages will be off by that amount.%s"
+                  + " Check NTP on both nodes")
               .formatted(
                   address,
                   GoDuration.format(Duration.ofSeconds(Math.round(Math.abs(skew) / 1000.0))),
                   skew > 0 ? "ahead of" : "behind",
-                  isOutvoted ? " This node deletes nothing by age meanwhile." : ""));
+                  isOutvoted ? " Age-based deletion is suspended on this node." : ""));
     }
   }
 }

@@ -7,7 +7,7 @@ import akka.cluster.sharding.ShardCoordinator;
 import akka.cluster.sharding.typed.ClusterShardingSettings;
 import com.typesafe.config.ConfigFactory;
 import io.herald.lookup.actor.NodeActors;
-import io.herald.persistence.lease.StoreParts;
+import io.herald.persistence.lease.RaftGroups;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -28,9 +28,9 @@ import scala.jdk.javaapi.CollectionConverters;
 import scala.jdk.javaapi.FutureConverters;
 
 /**
- * Runs topics, or partitions, on the home node of their part of the store ({@link StoreParts}).
- * Topics and partitions each need an instance of their own, because it remembers since when a shard
- * has been on another node.
+ * Runs topics, or partitions, on the home node of their part of the store ({@link RaftGroups}).
+ * Topics and partitions each need a separate instance, because it tracks how long a shard has been
+ * on another node.
  */
 final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
   private static final Logger LOG = LoggerFactory.getLogger(HomeAllocation.class);
@@ -45,13 +45,13 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   static final Duration TOPICS_AWAY_MAX = PARTITIONS_AWAY_MAX.minusSeconds(3);
 
   private final Address self;
-  private final StoreParts parts;
+  private final RaftGroups parts;
   private final Duration awayMax;
   private final LongSupplier nanoTime;
   private final Map<String, Long> misplacedSince = new HashMap<>(); // shards
   private CompletionStage<Set<String>> round = CompletableFuture.completedFuture(Set.of());
 
-  HomeAllocation(Address self, StoreParts parts, Duration awayMax, LongSupplier nanoTime) {
+  HomeAllocation(Address self, RaftGroups parts, Duration awayMax, LongSupplier nanoTime) {
     this.self = self;
     this.parts = parts;
     this.awayMax = awayMax;
@@ -81,7 +81,7 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
   /** Chooses the home, or else another node that can use the shard. */
   Optional<String> choose(String shard, Set<String> nodes) {
     int part = Integer.parseInt(shard);
-    return Stream.concat(parts.home(part).stream(), parts.users(part).stream())
+    return Stream.concat(parts.leaderOf(part).stream(), parts.eligibleNodes(part).stream())
         .filter(nodes::contains)
         .findFirst();
   }
@@ -108,7 +108,7 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
 
   private Set<String> logged(Set<String> shards) {
     for (String shard : shards) {
-      String home = parts.home(Integer.parseInt(shard)).orElse("the node");
+      String home = parts.leaderOf(Integer.parseInt(shard)).orElse("the node");
       LOG.info("Moving the topics of Raft group {} to {}, which leads it", shard, home);
     }
     return shards;
@@ -124,7 +124,7 @@ final class HomeAllocation extends ShardCoordinator.AbstractShardAllocationStrat
                 .filter(
                     shard ->
                         parts
-                            .home(Integer.parseInt(shard))
+                            .leaderOf(Integer.parseInt(shard))
                             .filter(home -> !home.equals(node) && shards.containsKey(home))
                             .isPresent())
                 .forEach(shard -> misplaced.put(shard, node)));

@@ -38,7 +38,8 @@ import org.slf4j.LoggerFactory;
  *     └────────────┘
  * </pre>
  *
- * <p>The lease keeper logs leases that are lost for good, and Akka logs other failures of a child.
+ * <p>The lease keeper logs leases that are lost permanently, and Akka logs other failures of a
+ * child.
  */
 final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
   private static final Logger LOG = LoggerFactory.getLogger(LeasedEntity.class);
@@ -166,7 +167,7 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
       isOverflowing = true;
       LOG.warn(
           "{}: this node does not hold its lease yet and {} commands are waiting; dropping further"
-              + " ones, which their senders will repeat",
+              + " commands, which their senders will retry",
           key,
           WAITING_MAX);
     }
@@ -231,11 +232,11 @@ final class LeasedEntity<C> extends AbstractOnMessageBehavior<Object> {
 
   private Behavior<Object> onChildFailed(Throwable cause) {
     String ending =
-        cause instanceof LeaseLostException ? EXPIRED_LOG.ending(System.nanoTime()) : null;
+        cause instanceof LeaseLostException ? EXPIRED_LOG.suffix(System.nanoTime()) : null;
     if (ending != null) {
       LOG.warn(
-          "{} starts again from the store, because this node could not renew its lease in time."
-              + " Messages in flight are delivered again{}",
+          "Restarting {} from the store because this node could not renew its lease in time."
+              + " In-flight messages will be redelivered{}",
           key,
           ending);
     }

@@ -17,7 +17,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Places partitions by their load, as a strategy for Akka Cluster Sharding.
+ * Load-based partition placement, as an Akka Cluster Sharding strategy.
  *
  * @param meter measures the load of the partitions on this node
  * @param strategy assigns shards to nodes
@@ -27,7 +27,7 @@ public record LoadPlacement(
   private static final String NOTES = "herald-shard-loads";
   private static final double PERCENT = 100;
 
-  /** Starts to publish the loads of this node to the others. */
+  /** Starts publishing this node's load to the other nodes. */
   public static LoadPlacement start(ActorSystem<?> system, BrokerStats stats) {
     Limits limits = limits(system.settings().config());
     LoadMeter meter = meter(system, stats);
@@ -44,7 +44,7 @@ public record LoadPlacement(
     Config config = system.settings().config();
     Limits limits = limits(config);
     Duration round = config.getDuration("akka.cluster.sharding.rebalance-interval");
-    Duration interval = round.dividedBy(2); // each round has something new
+    Duration interval = round.dividedBy(2); // so that each round sees fresh data
     return new LoadMeter(
         stats,
         new PartitionShards(limits.shardCount()),

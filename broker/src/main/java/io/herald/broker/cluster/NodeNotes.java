@@ -42,8 +42,8 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * Shares a short text of each node with all others through Akka Distributed Data. Thread-safe to
- * read. Only the texts of lost nodes survive a restart.
+ * Shares a short string (a note) per node across the cluster through Akka Distributed Data. Reads
+ * are thread-safe. Only the notes of lost nodes survive a restart.
  */
 public final class NodeNotes {
   private final Cluster cluster;
@@ -51,17 +51,17 @@ public final class NodeNotes {
   private final ActorRef<Command> publisher;
   private final AtomicReference<Map<String, String>> notes = new AtomicReference<>(Map.of());
 
-  /** The ids of nodes that have left properly. There are few, and ids are never reused. */
+  /** The IDs of nodes that left gracefully. The set stays small, and IDs are never reused. */
   private final Set<String> departed = ConcurrentHashMap.newKeySet();
 
   /**
-   * Starts the exchange.
+   * Starts sharing notes.
    *
-   * @param name key of these texts, the same on all nodes
-   * @param own supplies the text of this node, once a second
-   * @param lostFile if present, the text of a node that ends without leaving stays until a node
-   *     with its address joins, or until it is {@linkplain #forget forgotten}. This node stores
-   *     these texts in the file, in case all nodes stop
+   * @param name the replication key, which must be the same on all nodes
+   * @param own supplies this node's note; called once per second
+   * @param lostFile if present, the note of a node that stops without leaving the cluster is
+   *     retained until a node with the same address joins or the note is {@linkplain #forget
+   *     forgotten}. These notes are saved in the file so that they survive a full cluster restart
    */
   public NodeNotes(
       ActorSystem<?> system, String name, Supplier<String> own, Optional<Path> lostFile) {
@@ -74,17 +74,17 @@ public final class NodeNotes {
             Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
   }
 
-  /** The text of a node; empty if it has not arrived yet. */
+  /** A node's note, or empty if it has not arrived yet. */
   public Optional<String> of(UniqueAddress node) {
     return Optional.ofNullable(notes.get().get(id(node)));
   }
 
-  /** The texts of all nodes, possibly including some that have just left. */
+  /** The notes of all nodes, possibly including some that have just left. */
   Map<String, String> all() {
     return notes.get();
   }
 
-  /** The texts of nodes that have ended without leaving, by address. */
+  /** The notes of nodes that stopped without leaving the cluster, by address. */
   public Map<String, String> lost() {
     Map<String, String> byAddress = new HashMap<>();
     lostById().forEach((id, text) -> byAddress.put(address(id), text));
@@ -109,7 +109,7 @@ public final class NodeNotes {
     return lost;
   }
 
-  /** Drops the text of a node that does not answer, on all nodes. */
+  /** Removes an unresponsive node's note on all nodes. */
   public void forget(String address) {
     publisher.tell(new Forget(address));
   }
@@ -138,9 +138,7 @@ public final class NodeNotes {
     INSTANCE
   }
 
-  /**
-   * Publishes the text of this node. On the leader, also removes the texts of nodes that have left.
-   */
+  /** Publishes this node's note. On the leader, also removes the notes of nodes that have left. */
   private static final class NotePublisher extends AbstractOnMessageBehavior<Command> {
     private static final Duration TICK = Duration.ofSeconds(1);
 
@@ -192,8 +190,8 @@ public final class NodeNotes {
     }
 
     /**
-     * Whether this node has started the cluster. Other nodes receive the texts from those that are
-     * running.
+     * Whether this node bootstrapped the cluster. Nodes that join later receive the notes from
+     * running nodes.
      */
     private boolean isFirst() {
       Member own = cluster.selfMember();
@@ -205,7 +203,9 @@ public final class NodeNotes {
       return true;
     }
 
-    /** Loads the nodes that were lost when this one last ran. Each line has an id and a text. */
+    /**
+     * Loads the nodes that were marked as lost in the previous run. Each line has an ID and a note.
+     */
     private void loadLost(Path file) {
       try {
         for (String line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
@@ -216,7 +216,8 @@ public final class NodeNotes {
         getContext()
             .getLog()
             .warn(
-                "cannot read {}; /cluster will not list the nodes that were lost before this start",
+                "cannot read {}; /cluster will not list nodes that were lost before this"
+                    + " restart",
                 file,
                 unreadable);
       }
@@ -233,8 +234,8 @@ public final class NodeNotes {
           getContext()
               .getLog()
               .warn(
-                  "cannot write {}; if all nodes stop, /cluster will not list the lost ones"
-                      + " afterwards",
+                  "cannot write {}; /cluster will not list lost nodes after a full cluster"
+                      + " restart",
                   file,
                   failure);
         }
@@ -279,14 +280,14 @@ public final class NodeNotes {
       if (cluster.selfAddress().equals(cluster.state().getLeader())) {
         removeDeparted();
       }
-      if (cluster.selfMember().status().equals(MemberStatus.up())) { // or it sees no other node
+      if (cluster.selfMember().status().equals(MemberStatus.up())) { // other nodes are not visible yet
         known.lostFile.ifPresent(this::storeLost);
       }
     }
 
     /**
-     * Removes the texts of nodes that have left. If a new node is not visible yet, it will publish
-     * its text again.
+     * Removes the notes of nodes that have left. A new node that is not visible yet will republish
+     * its note.
      */
     private void removeDeparted() {
       Set<String> members = new HashSet<>();

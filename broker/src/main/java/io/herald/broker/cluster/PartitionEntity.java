@@ -15,9 +15,9 @@ import akka.actor.typed.javadsl.StashBuffer;
 import io.herald.broker.keeper.LeaseLostException;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.partition.PartitionId;
@@ -29,7 +29,7 @@ import java.util.List;
 /**
  * Runs one partition in a cluster with a shared store, on the node that holds its lease ({@link
  * LeasedEntity}). It gets the settings from the topic, starts the {@link TopicPartition} as its
- * child and tells the other nodes its location. Messages do not pass through this actor.
+ * child and reports its location to the other nodes. Messages do not pass through this actor.
  *
  * <pre>
  * ASKING ──► STARTING ──► LIVE ──► (moved to another node)
@@ -41,24 +41,24 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   /** Commands, which may come from any node. */
   public sealed interface Command {}
 
-  /** Starts the partition if it does not run. */
+  /** Starts the partition if it is not running. */
   public enum Wake implements Command, NodeMessage {
     INSTANCE
   }
 
-  /** Answers with {@link TopicGateway.Located} as soon as the partition is ready. */
+  /** Replies with {@link TopicGateway.Located} as soon as the partition is ready. */
   public record Locate(ActorRef<TopicGateway.Located> replyTo) implements Command, NodeMessage {}
 
   /**
    * Forwards a command to the partition as soon as it is ready.
    *
-   * @param incarnation of the topic; the command is dropped if the topic has been created again
-   *     since
+   * @param incarnation the topic's incarnation; the command is dropped if the topic has since been
+   *     re-created
    */
   public record Forward(long incarnation, TopicPartition.Command command)
       implements Command, NodeMessage {}
 
-  /** Stops the partition, because another node takes over. */
+  /** Stops the partition so that it can move to another node. */
   enum Leave implements Command {
     INSTANCE
   }
@@ -89,9 +89,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
 
-  /**
-   * Maximum number of waiting commands. Further ones are dropped, and their senders repeat them.
-   */
+  /** Maximum number of stashed commands. Any more are dropped, and their senders retry. */
   private static final int STASH_MAX = 10_000;
 
   private final TopicContext shared;
@@ -101,7 +99,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final TopicSharding sharding;
   private final ActorRef<Topic.Description> descriptions;
   private final StashBuffer<Command> early;
-  private final List<ActorRef<Done>> deleters = new ArrayList<>(); // repeated until it succeeds
+  private final List<ActorRef<Done>> deleters = new ArrayList<>(); // deletion is retried until it succeeds
   private ActorRef<TopicPartition.Command> partition;
   private Topic.Described described; // null while ASKING
   private Phase phase = Phase.ASKING;
@@ -142,7 +140,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
                         context, early, shared, topic, index, ownership, sharding)));
   }
 
-  /** If the partition fails, so does this actor; it starts again when this node has the lease. */
+  /**
+   * Fails this actor if the partition fails. The actor is restarted when this node holds the
+   * lease.
+   */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal instanceof ChildFailed failed) {
@@ -162,7 +163,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   @Override
   public Behavior<Command> onMessage(Command command) {
-    if (isOfNextLife(command)) {
+    if (isForNewerIncarnation(command)) {
       sharding.tell(topic, index, command);
       return Behaviors.stopped();
     } else if (command instanceof FromTopic from) {
@@ -187,7 +188,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (isReady()) {
       onReadyCommand(command);
-    } else if (command != Wake.INSTANCE && !early.contains(command)) { // some are repeated
+    } else if (command != Wake.INSTANCE && !early.contains(command)) { // skips duplicates caused by retries
       stash(command);
     }
     return this;
@@ -202,8 +203,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       getContext()
           .getLog()
           .warn(
-              "topic {}, partition {}: too many commands are waiting for the partition to start;"
-                  + " dropped one, which its sender will repeat",
+              "topic {}, partition {}: too many commands are waiting for the partition to"
+                  + " start; dropped one, which its sender will retry",
               topic,
               index);
     } else {
@@ -213,16 +214,19 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   /**
    * Whether a command belongs to a newer incarnation of the topic. An ephemeral topic exists only
-   * in its actor, so it is created again after a move, with new partitions.
+   * in its actor, so it is re-created after a move, with new partitions.
    */
-  private boolean isOfNextLife(Command command) {
+  private boolean isForNewerIncarnation(Command command) {
     return isReady()
         && topic.isEphemeral()
         && command instanceof Forward forward
         && forward.incarnation() > described.incarnation();
   }
 
-  /** Stops, as there is no such topic; {@link LostLetters} refuses the requests that wait. */
+  /**
+   * Stops because the topic does not exist. {@link UndeliveredResponder} rejects the pending
+   * requests.
+   */
   private Behavior<Command> endWithTopic() {
     early.forEach(
         command ->
@@ -261,7 +265,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   private Behavior<Command> onPartition(Topic.Command message) {
     if (message instanceof Topic.PartitionUnreadable) {
-      return this; // gateways notice that the partition does not answer
+      return this; // gateways detect that the partition is unresponsive
     }
     if (!(message instanceof Topic.PartitionReady)) {
       sharding.tell(topic, message);
@@ -306,8 +310,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Returns a reference for the partition to confirm a step; the confirmation arrives as this
-   * command.
+   * Returns a reference that the partition uses to confirm a step. The confirmation arrives as the
+   * given command.
    */
   private ActorRef<Done> whenDone(Command command) {
     ActorRef<Command> self = getContext().getSelf();
@@ -318,7 +322,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     if (!isReady()) {
       return Behaviors.stopped();
     }
-    partition.tell(new TopicPartition.HandOver(whenDone(HasLeft.INSTANCE)));
+    partition.tell(new TopicPartition.HandOff(whenDone(HasLeft.INSTANCE)));
     return this;
   }
 }

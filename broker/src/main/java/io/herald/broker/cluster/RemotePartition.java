@@ -37,30 +37,30 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Represents a partition on another node and accepts the same commands. Appends go through an
- * {@link AppendWindow}, so that every publisher gets an answer even if the other node fails. Each
- * subscription gets a {@link RemoteConsumer}. Other commands are forwarded.
+ * A local proxy for a partition on another node. Appends go through an {@link AppendWindow}, so
+ * that every publisher gets a reply even if the other node fails. Each subscription gets a {@link
+ * RemoteConsumer}. Other commands are forwarded.
  *
- * <p>While appends wait for their answers, this actor regularly checks whether the partition's
- * actor responds; Akka answers that without the store. If the node is silent, the {@link
- * TopicGateway} offers other partitions to publishers, and this actor returns appends until the
- * node responds.
+ * <p>While appends are in flight, this actor periodically probes the partition's actor; Akka
+ * replies to the probe without involving the store. If the node is unresponsive, the {@link
+ * TopicGateway} routes publishers to other partitions, and this actor returns appends to their
+ * publishers until the node responds.
  *
- * <p>When the cluster considers the node unreachable, consumers subscribe again. Until the node is
- * back or the partition runs elsewhere, their connections give the ready count to other partitions.
+ * <p>When the cluster marks the node unreachable, consumers resubscribe. Until the node is back or
+ * the partition has moved, their connections assign the ready count to other partitions.
  *
- * <p>Stops together with the partition's actor and stores nothing.
+ * <p>Stops together with the partition's actor and persists nothing.
  */
 public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
-  private static final int SILENCE_TICKS = 4; // checks per time after which a node is silent
+  private static final int SILENCE_TICKS = 4; // probes per silence timeout
 
-  /** Tells the gateway that a partition's node has become silent, or has answered again. */
+  /** Notifies the gateway that a partition's node has stopped or resumed responding. */
   record Silence(ActorRef<TopicPartition.Command> standIn, boolean isSilent) {}
 
   private record Answered(AppendReply reply) implements TopicPartition.Command {}
 
   /** The partition's actor has responded. */
-  private enum SignOfLife implements TopicPartition.Command {
+  private enum ProbeReply implements TopicPartition.Command {
     INSTANCE
   }
 
@@ -70,8 +70,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
 
   private record Unreachable(Address node) implements TopicPartition.Command {}
 
-  /** The time for late answers from a stopped partition is over. */
-  private enum LateAnswersOver implements TopicPartition.Command {
+  /** The grace period for late replies from a stopped partition has expired. */
+  private enum LateRepliesExpired implements TopicPartition.Command {
     INSTANCE
   }
 
@@ -85,8 +85,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   private final AppendWindow appends;
   private final TimerScheduler<TopicPartition.Command> timers;
   private final ActorRef<Silence> gateway;
-  private final ActorRef<ActorIdentity> signsOfLife;
-  private long askedNanos; // time of the unanswered check; 0 = there is none
+  private final ActorRef<ActorIdentity> probeReplies;
+  private long askedNanos; // when the pending probe was sent; 0 = none
   private boolean isSilent;
   private boolean isGone;
 
@@ -103,7 +103,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     this.index = index;
     this.partition = partition;
     this.gateway = gateway;
-    this.signsOfLife = context.messageAdapter(ActorIdentity.class, identity -> SignOfLife.INSTANCE);
+    this.probeReplies =
+        context.messageAdapter(ActorIdentity.class, identity -> ProbeReply.INSTANCE);
     this.settings = RemoteSettings.of(context.getSystem().settings().config());
     ActorRef<AppendReply> answers = context.messageAdapter(AppendReply.class, Answered::new);
     this.appends = new AppendWindow(settings, answers, sender(calls, context.getSelf()));
@@ -133,8 +134,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     return new AppendWindow.Sender() {
       @Override
       public void send(Append append) {
-        if (isGone) { // meanwhile, while a call could not be sent
-          append.turnAway();
+        if (isGone) { // it stopped while a call was waiting to be sent
+          append.redirect();
         } else {
           partition.tell(append);
         }
@@ -148,8 +149,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   /**
-   * Refuses the appends in flight. Also called if the parent stops, as when this node no longer
-   * uses the topic.
+   * Fails the in-flight appends. Also called when the parent stops, for example because this node
+   * no longer uses the topic.
    */
   @Override
   public Behavior<TopicPartition.Command> onSignal(Signal signal) {
@@ -157,7 +158,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       appends.partitionGone(
           isGone
               ? "the partition has left " + node()
-              : "the connection to " + node() + " has ended");
+              : "the connection to " + node() + " was closed");
     }
     return Behaviors.unhandled();
   }
@@ -179,18 +180,18 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
               DispatcherSelector.sameAsParent());
     } else if (command == AppendTick.INSTANCE) {
       onTick();
-    } else if (command == SignOfLife.INSTANCE) {
+    } else if (command == ProbeReply.INSTANCE) {
       askedNanos = 0;
       silent(false);
-      appends.giveUpLost("the answer from " + node() + " was lost");
+      appends.failLost("the response from " + node() + " was lost");
     } else if (command instanceof Unreachable unreachable) {
       if (unreachable.node().equals(partition.path().address())) {
         endSubscriptions();
       }
     } else if (command == PartitionGone.INSTANCE) {
       return onPartitionGone();
-    } else if (command == LateAnswersOver.INSTANCE) {
-      return appends.isCalling() ? onPartitionGone() : Behaviors.stopped(); // a call has a limit
+    } else if (command == LateRepliesExpired.INSTANCE) {
+      return appends.isCalling() ? onPartitionGone() : Behaviors.stopped(); // a pending call eventually times out
     } else {
       partition.tell(command);
     }
@@ -214,18 +215,18 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     long now = System.nanoTime();
     appends.expire(
         now,
-        "no answer from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
+        "no response from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
     if (askedNanos == 0 && appends.isIdle() && !isSilent) {
       timers.cancel(AppendTick.INSTANCE);
     } else if (askedNanos == 0) {
       askedNanos = now;
-      Adapter.toClassic(partition).tell(new Identify(index), Adapter.toClassic(signsOfLife));
+      Adapter.toClassic(partition).tell(new Identify(index), Adapter.toClassic(probeReplies));
     } else if (now - askedNanos > settings.silence().toNanos()) {
       silent(true);
-      askedNanos = 0; // the check may be lost, so it is repeated
+      askedNanos = 0; // the probe may have been lost, so resend it
     }
     if (isSilent && isUnreachable()) {
-      appends.giveUpSent(node() + " does not answer");
+      appends.failInFlight(node() + " is not responding");
     }
   }
 
@@ -234,7 +235,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       isSilent = isSilentNow;
       gateway.tell(new Silence(getContext().getSelf(), isSilent));
       if (isSilent) {
-        appends.silent(node() + " does not answer");
+        appends.silent(node() + " is not responding");
       }
     }
   }
@@ -253,23 +254,23 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   /**
-   * Waits for late answers: {@link io.herald.broker.topic.LostLetters} answers commands that reach
-   * the other node after the partition has stopped, and these answers may arrive after the notice
-   * of its end.
+   * Waits for late replies. {@link io.herald.broker.topic.UndeliveredResponder} replies to commands
+   * that reach the other node after the partition has stopped, and those replies may arrive after
+   * the termination notice.
    */
   private Behavior<TopicPartition.Command> onPartitionGone() {
     isGone = true;
     timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
-    appends.turnAwayWaiting();
-    if (appends.isEmpty() || isUnreachable() || !isMember()) { // a dead node sends none
+    appends.returnWaiting();
+    if (appends.isEmpty() || isUnreachable() || !isMember()) { // a dead node sends no replies
       return Behaviors.stopped();
     }
-    timers.startSingleTimer(LateAnswersOver.INSTANCE, settings.lateAnswers());
+    timers.startSingleTimer(LateRepliesExpired.INSTANCE, settings.lateAnswers());
     return this;
   }
 
-  /** Their connections subscribe again immediately. */
+  /** Ends all subscriptions. Their connections resubscribe immediately. */
   private void endSubscriptions() {
     getContext().getChildren().forEach(getContext()::stop);
   }
@@ -279,10 +280,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   /**
-   * Connects a client of this node to a channel on another node, forwarding messages in both
-   * directions. It also detects messages lost between the nodes, such as a RDY without which the
-   * consumer would wait for ever: both ends count messages and compare the counts. If they differ,
-   * the client's connection subscribes again, and messages in flight are redelivered.
+   * Connects a local client to a channel on another node, forwarding messages in both directions.
+   * It also detects messages lost between the nodes, such as a RDY whose loss would stall the
+   * consumer forever. Both ends count messages and compare the counts. If they differ, the client's
+   * connection resubscribes, and in-flight messages are redelivered.
    *
    * <pre>
    *            ◄── Subscribed, Deliver, … ──               ◄── the same ──
@@ -290,8 +291,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
    *            ── Settle, Unsubscribe ──►                  ── the same, Check ──►
    * </pre>
    *
-   * <p>The channel sends everything to one actor reference, because only that preserves the order.
-   * So this actor accepts messages of three types.
+   * <p>The channel sends everything to one actor reference, because that is the only way to
+   * preserve order. This actor therefore accepts three message types.
    */
   static final class RemoteConsumer extends AbstractOnMessageBehavior<Object> {
     private enum Tick {
@@ -306,7 +307,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     private ActorRef<Channel.Command> channel; // null until subscribed
     private long settlements;
     private long received; // messages from the channel
-    private boolean hasEnded; // the connection has been informed
+    private boolean hasEnded; // the connection has been notified
 
     private RemoteConsumer(
         ActorContext<Object> context,
@@ -343,7 +344,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
                           context, timers, checkInterval, index, partition, subscribe)));
     }
 
-    /** Tells the connection to subscribe again, whatever the reason for the stop. */
+    /** Makes the connection resubscribe, regardless of why this actor stopped. */
     @Override
     public Behavior<Object> onSignal(Signal signal) {
       if (signal instanceof Terminated terminated) {
@@ -354,7 +355,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       return Behaviors.unhandled();
     }
 
-    /** Stops without informing the connection. */
+    /** Stops without notifying the connection. */
     private Behavior<Object> ended() {
       hasEnded = true;
       return Behaviors.stopped();

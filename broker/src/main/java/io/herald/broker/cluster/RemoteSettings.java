@@ -4,13 +4,13 @@ import com.typesafe.config.Config;
 import java.time.Duration;
 
 /**
- * Limits of communication with partitions on other nodes; see reference.conf.
+ * Limits for communicating with partitions on other nodes; see reference.conf.
  *
- * @param appendDeadline maximum time that an append waits for its answer
- * @param silence time without a sign of life after which a partition's node counts as silent
- * @param lateAnswers time to wait for late answers after the partition has stopped
- * @param windowBytes maximum size of the appends in flight to one partition
- * @param windowCount maximum number of these appends
+ * @param appendDeadline maximum time to wait for the reply to an append
+ * @param silence time without a response after which a partition's node is considered unresponsive
+ * @param lateAnswers time to wait for late replies after the partition has stopped
+ * @param windowBytes maximum total size of in-flight appends per partition
+ * @param windowCount maximum number of in-flight appends per partition
  * @param checkInterval interval between checks for lost messages
  */
 record RemoteSettings(

@@ -30,7 +30,7 @@ public final class ShardedHost implements Host {
     return false;
   }
 
-  /** Sends each partition a command, which starts it. */
+  /** Starts each partition by sending it a command. */
   @Override
   public void startPartitions(TopicState state) {
     incarnation = state.incarnation();
@@ -52,7 +52,7 @@ public final class ShardedHost implements Host {
   }
 
   @Override
-  public void sendOn(Topic.Command command) {
+  public void forward(Topic.Command command) {
     sharding.tell(name, command);
   }
 
@@ -95,7 +95,9 @@ public final class ShardedHost implements Host {
     users.forEach(user -> user.tell(new Topic.NotCreated(reason)));
   }
 
-  /** Not needed, because gateways notice that the topic does not answer. */
+  /**
+   * Does nothing, because gateways detect that the topic is unresponsive.
+   */
   @Override
   public void unreadable(String reason) {}
 

@@ -10,10 +10,10 @@ import io.herald.broker.wire.FrameSlice;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
 import io.herald.persistence.serialization.PackedMessages;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
@@ -27,9 +27,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Binary layouts of the frequent messages between nodes: appends, deliveries and the commands of
- * consumers. These are optimized for size and few copies. A released layout is never changed; a new
- * version is added instead.
+ * Binary layouts for high-volume inter-node messages: appends, deliveries and consumer commands.
+ * They minimize size and copying. Never change a released layout; add a new version instead.
  */
 final class StreamLayouts {
   private static final int BYTES_PER_COMMAND = 2; // minimum: type and one number
@@ -39,7 +38,7 @@ final class StreamLayouts {
    *
    * @param manifest identifies the type and the version of its layout
    * @param write writes all its components
-   * @param read reads them in the same order; an IllegalArgumentException refuses them
+   * @param read reads them in the same order; throws IllegalArgumentException for invalid data
    */
   record Layout<T>(
       Class<T> type,
@@ -65,7 +64,7 @@ final class StreamLayouts {
               (reply, out) -> {
                 out.unsigned(reply.token());
                 out.unsigned(reply.firstId());
-                out.flag(reply.isRepeat());
+                out.flag(reply.isDuplicate());
               },
               in -> new AppendReply.Appended(in.unsigned(), in.unsigned(), in.flag())),
           new Layout<>(
@@ -126,15 +125,15 @@ final class StreamLayouts {
             });
   }
 
-  private static void write(PublishKey key, WireWriter out) {
+  private static void write(DedupKey key, WireWriter out) {
     out.signed(key.high());
     out.signed(key.low());
   }
 
   private static PublishMetadata metadata(WireReader in, int messages) {
     String publisher = in.text();
-    Optional<PublishKey> key =
-        in.flag() ? Optional.of(new PublishKey(in.signed(), in.signed())) : Optional.empty();
+    Optional<DedupKey> key =
+        in.flag() ? Optional.of(new DedupKey(in.signed(), in.signed())) : Optional.empty();
     String audience = in.text();
     return new PublishMetadata(
         publisher,
@@ -179,13 +178,13 @@ final class StreamLayouts {
       int count = in.unsignedInt();
       int end = Math.addExact(at, in.unsignedInt());
       if (end > frames.length) {
-        throw new IllegalArgumentException("a slice reaches beyond the frames");
+        throw new IllegalArgumentException("a slice extends past the end of the frames");
       }
       slices.add(new FrameSlice(frames, at, end, count));
       at = end;
     }
     if (at != frames.length) {
-      throw new IllegalArgumentException(frames.length - at + " bytes belong to no slice");
+      throw new IllegalArgumentException(frames.length - at + " bytes are not part of any slice");
     }
     return new Deliver(partition, slices);
   }
@@ -196,10 +195,7 @@ final class StreamLayouts {
     return new Channel.Settle(consumer, settlement(in), writtenBytes);
   }
 
-  /**
-   * Writes each offset as the difference from the previous one, so that a FIN usually takes two
-   * bytes.
-   */
+  /** Delta-encodes the offsets, so that a FIN usually needs only two bytes. */
   private static void write(Settlement settlement, WireWriter out) {
     out.unsigned(settlement.size());
     long previous = 0;

@@ -35,9 +35,9 @@ import java.util.Set;
  * partitions and follows them when they move. {@link Topics}, its parent, uses it like the topic
  * itself; administrative commands are forwarded to the topic.
  *
- * <p>Publishers do not use partitions whose node is silent, unless there are no others. If the
- * topic itself does not respond, because its node has just died, this actor asks all nodes for
- * partitions of the topic and starts with those.
+ * <p>Publishers avoid partitions on unresponsive nodes unless there is no alternative. If the topic
+ * itself does not respond because its node has just died, this actor queries all nodes for the
+ * topic's partitions and starts with the ones it finds.
  *
  * <pre>
  * ATTACHING ──► SHUT ──► OPEN ──► (deleted)
@@ -47,13 +47,13 @@ import java.util.Set;
  */
 final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
-  /** Location of a ready partition; the answer to {@link PartitionEntity.Locate}. */
+  /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
   record Located(int index, ActorRef<TopicPartition.Command> partition) implements NodeMessage {}
 
   /**
-   * A partition that runs on some node; the answer to {@link TopicSharding.WhatRuns}.
+   * A partition that is running on some node; the reply to {@link TopicSharding.WhatRuns}.
    *
-   * @param spec of the topic, as the partition knows it
+   * @param spec the partition's view of the topic's settings
    */
   record Hosted(long incarnation, TopicSpec spec, Located partition) implements NodeMessage {}
 
@@ -61,7 +61,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private record PartitionEnded(int index, PartitionRef partition) {}
 
-  /** Asks again for a partition that has just ended. */
+  /** Locates a partition again after it has stopped. */
   private record LocateAgain(int index, Duration after) {}
 
   private enum Check {
@@ -69,7 +69,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private enum Phase {
-    /** The topic has not answered yet. */
+    /** The topic has not responded yet. */
     ATTACHING,
     /** No partition is reachable. */
     SHUT,
@@ -77,30 +77,32 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     OPEN
   }
 
-  /**
-   * Interval at which unanswered requests are repeated, because they can be lost while an actor
-   * moves.
-   */
+  /** Retry interval for pending requests, which can be lost while an actor moves. */
   private static final Duration CHECK = Duration.ofSeconds(1);
 
   private static final Duration FIRST_RETRY = Duration.ofMillis(40);
 
   /**
-   * Number of checks after which waiting clients are refused. Longer than a failover takes, but
-   * shorter than HTTP requests wait, whose callers would not learn the reason.
+   * Number of checks after which waiting clients are rejected. This outlasts a failover but is
+   * shorter than the HTTP request timeout, so that HTTP callers receive the reason.
    */
   private static final int SHUT_CHECKS_MAX = 25;
 
-  /** Used instead if this node cannot use the store, because then no topic can start. */
+  /** The limit while the store is unavailable to this node, in which case no topic can start. */
   private static final int SHUT_CHECKS_MAX_WITHOUT_STORE = 3;
 
-  /** Number of checks after which the log says that clients are waiting. */
+  /**
+   * Number of checks after which the node logs that clients are waiting.
+   */
   private static final int SHUT_CHECKS_QUIET = 10;
 
-  /** After a restart, thousands of topics may wait at the same time. */
+  /**
+   * Rate-limits the log, because thousands of topics may be waiting at the same time after a
+   * restart.
+   */
   private static final LogLimit SHUT_LOG = new LogLimit(Duration.ofSeconds(10));
 
-  /** Maximum number of commands that wait for the topic; further ones are refused. */
+  /** Maximum number of commands waiting for the topic. Any more are rejected. */
   private static final int STASH_MAX = 10_000;
 
   private final TopicName name;
@@ -110,15 +112,16 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private final StashBuffer<Object> early;
   private final Set<Topic.Subscribe> unlocated = new LinkedHashSet<>();
   private Phase phase = Phase.ATTACHING;
-  private boolean mayCreate; // otherwise, a topic that does not exist counts as deleted
+  private boolean mayCreate; // if false, a missing topic is treated as deleted
   private boolean isDeleting;
   private boolean isChecking;
   private int shutChecks;
   private long incarnation;
-  private ActorRef<Topic.Command> topic; // null while none is watched
+  private ActorRef<Topic.Command> topic; // null while no topic actor is watched
   private TopicSpec spec = TopicSpec.UNSPECIFIED;
   private PartitionRef[] partitions = new PartitionRef[0]; // null if not located
-  private final Set<ActorRef<TopicPartition.Command>> silent = new HashSet<>(); // of them
+  private final Set<ActorRef<TopicPartition.Command>> silent =
+      new HashSet<>(); // unresponsive partitions
 
   private TopicGateway(
       ActorContext<Object> context,
@@ -160,7 +163,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (message instanceof Topic.Attached attached) {
       return onAttached(attached);
     } else if (message instanceof Topic.Refused refused) {
-      mayCreate = false; // the client that requested its creation has been refused
+      mayCreate = false; // the client that wanted to create it was rejected
       topics.tell(new Topics.OpenRefused(name, refused.reason()));
     } else if (message instanceof Topic.NotCreated refused) {
       topics.tell(new Topics.NotCreated(name, refused.reason()));
@@ -202,7 +205,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return Behaviors.stopped();
   }
 
-  /** Refuses the waiting commands. */
+  /** Rejects the waiting commands. */
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
@@ -221,7 +224,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return Behaviors.unhandled();
   }
 
-  /** Repeats unanswered requests. */
+  /** Retries pending requests. */
   private void check() {
     if (topic == null) {
       attach();
@@ -249,7 +252,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private void logShut() {
-    String ending = SHUT_LOG.ending(System.nanoTime());
+    String ending = SHUT_LOG.suffix(System.nanoTime());
     if (ending != null) {
       getContext()
           .getLog()
@@ -257,8 +260,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
               "topic {}: {} for {} s; its clients wait while this node retries{}",
               name,
               phase == Phase.ATTACHING
-                  ? "no node has answered for it"
-                  : "no node has answered for its partitions",
+                  ? "no response from the topic"
+                  : "no response from its partitions",
               CHECK.multipliedBy(SHUT_CHECKS_QUIET).toSeconds(),
               ending);
     }
@@ -289,7 +292,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private Behavior<Object> onAttached(Topic.Attached attached) {
     if (phase != Phase.ATTACHING && attached.incarnation() != incarnation) {
-      return closed(); // it has been deleted and created again
+      return closed(); // it was deleted and re-created
     }
     incarnation = attached.incarnation();
     mayCreate = false; // it exists now
@@ -313,7 +316,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private Behavior<Object> begin(TopicSpec known) {
-    if (known.partitions() > partitions.length) { // or it is outdated
+    if (known.partitions() > partitions.length) { // otherwise it is stale
       spec = known;
       partitions = Arrays.copyOf(partitions, spec.partitions());
     }
@@ -366,7 +369,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /** The first requests are lost if sharding has not heard yet that the partition has gone. */
+  /**
+   * Retries quickly, because requests are lost until sharding detects that the partition has
+   * stopped.
+   */
   private void locateSoon(int index, Duration retry) {
     if (partitions[index] == null) {
       locate(index);
@@ -390,7 +396,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /** Informs the users of the reachable partitions. */
+  /** Notifies the topic's users of which partitions are reachable. */
   private void publish() {
     List<PartitionRef> known = Arrays.stream(partitions).filter(Objects::nonNull).toList();
     List<PartitionRef> usable =
@@ -428,7 +434,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       early.stash(command);
     } else if (command instanceof Topic.Asked asked) {
       asked.refuse(
-          new BrokerException(Reason.NOT_AVAILABLE, "topic " + name + " has not answered yet"));
+          new BrokerException(Reason.NOT_AVAILABLE, "topic " + name + " has not responded yet"));
     }
   }
 

@@ -38,7 +38,7 @@ import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.StoreParts;
+import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -99,7 +99,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
       ActorSystem<?> system,
       TopicContext shared,
       Leases leases,
-      Optional<StoreParts> parts,
+      Optional<RaftGroups> parts,
       Supplier<Optional<String>> storeTrouble) {
     this.system = system;
     this.shared = shared;
@@ -113,14 +113,14 @@ public final class TopicSharding implements Topics.ClusterTopics {
             system,
             TOPIC,
             parts.isPresent()
-                ? new ShardExtractor<>(id -> parts.get().partOf(TOPIC_LEASE + id))
+                ? new ShardExtractor<>(id -> parts.get().groupOf(TOPIC_LEASE + id))
                 : new HashCodeMessageExtractor<>(shards));
     this.partitions =
         new EntityRoute<>(
             system,
             PARTITION,
             parts.isPresent()
-                ? new ShardExtractor<>(id -> parts.get().partOf(PARTITION_LEASE + id))
+                ? new ShardExtractor<>(id -> parts.get().groupOf(PARTITION_LEASE + id))
                 : placement.extractor());
   }
 
@@ -134,7 +134,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
       ActorSystem<?> system,
       TopicContext shared,
       Leases leases,
-      Optional<StoreParts> parts,
+      Optional<RaftGroups> parts,
       Supplier<Optional<String>> storeTrouble) {
     TopicSharding started = new TopicSharding(system, shared, leases, parts, storeTrouble);
     Function<Duration, Optional<ShardAllocationStrategy>> atHome =
@@ -158,8 +158,8 @@ public final class TopicSharding implements Topics.ClusterTopics {
     NodeActors.start(
         system,
         Behaviors.<WhatRuns>receiveMessage(
-            question -> {
-              started.hosted(question.topic()).forEach(question.replyTo()::tell);
+            query -> {
+              started.hosted(query.topic()).forEach(query.replyTo()::tell);
               return Behaviors.same();
             }),
         HOSTED,
@@ -225,8 +225,8 @@ public final class TopicSharding implements Topics.ClusterTopics {
     ClusterSingleton.get(system)
         .init(
             SingletonActor.of(
-                    NodeActors.lasting(Awakener.create(store, this::wake)), "herald-awakener")
-                .withStopMessage(Awakener.Stop.INSTANCE));
+                    NodeActors.supervised(TopicLoader.create(store, this::wake)), "herald-awakener")
+                .withStopMessage(TopicLoader.Stop.INSTANCE));
   }
 
   /**
@@ -241,7 +241,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
   public CompletionStage<Done> handOver(Duration headStart) {
     List<TopicName> moving;
     synchronized (hosted) {
-      moving = hosted.keySet().stream().limit(Awakener.AT_ONCE).toList();
+      moving = hosted.keySet().stream().limit(TopicLoader.AT_ONCE).toList();
     }
     partitions.bypassRegion();
     topics.bypassRegion();
@@ -269,7 +269,7 @@ public final class TopicSharding implements Topics.ClusterTopics {
                   context.spawnAnonymous(Countdown.create(moved.size(), context.getSelf()));
               Runnable arrived = () -> count.tell(Done.getInstance());
               moved.forEach(
-                  topic -> wake(topic, Awakener.collector(context, ARRIVAL_MAX, arrived)));
+                  topic -> wake(topic, TopicLoader.collector(context, ARRIVAL_MAX, arrived)));
               return Countdown.one(done::complete);
             });
     system.systemActorOf(waiting, name, Props.empty());
@@ -308,8 +308,8 @@ public final class TopicSharding implements Topics.ClusterTopics {
                             return Behaviors.same();
                           })
                       .onAnyMessage(
-                          question -> {
-                            region.tell(question, Adapter.toClassic(context.getSelf()));
+                          query -> {
+                            region.tell(query, Adapter.toClassic(context.getSelf()));
                             return Behaviors.same();
                           })
                       .onSignal(Terminated.class, ended -> Behaviors.stopped())

@@ -26,17 +26,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * AUTH of one connection: what its client may do, and for how long (NSQ protocol, AUTH). While auth
- * servers are being asked, the connection executes nothing. A command that comes after the grant
- * has expired is held until there is a new one.
+ * The authentication state of one connection: what its client may do, and for how long (NSQ
+ * protocol, AUTH). The connection executes no commands while an auth query is pending. A command
+ * that arrives after the grant has expired is held until the grant is renewed.
  *
  * <pre>
  *   unknown ──AUTH──► asking ──grant──► granted ──a command after the ttl──► asking …
- *                        └──no grant──► refused, and the connection is closed
+ *                        └──no grant──► rejected, and the connection is closed
  * </pre>
  */
 final class Authentication {
-  /** Topics that are cached as allowed, so that their publishes need not match regexes. */
+  /** Size of the cache of authorized topics, which avoids regex matching on every publish. */
   private static final int TOPICS_MAX = 64;
 
   private final AuthServers servers;
@@ -51,13 +51,16 @@ final class Authentication {
   private AuthGrant grant;
   private long expiresNanos;
 
-  /** The question that has no answer yet; null if there is none. */
-  private CompletableFuture<AuthGrant> question;
+  /** The pending query, or null. */
+  private CompletableFuture<AuthGrant> pendingQuery;
 
-  /** The command that waits for a new grant; null if AUTH itself waits. */
+  /** The command waiting for a new grant, or null if AUTH itself is waiting. */
   private ClientCommand held;
 
-  /** Asks for {@code commonName}, that of the client's TLS certificate, each time it needs it. */
+  /**
+   * Creates the state for a new connection. {@code commonName} supplies the common name of the
+   * client's TLS certificate for each query.
+   */
   Authentication(
       AuthServers servers,
       ActorRef<ConnectionMessage> self,
@@ -73,12 +76,12 @@ final class Authentication {
     this.commonName = commonName;
   }
 
-  /** Whether the auth servers are being asked. */
+  /** Whether an auth query is pending. */
   boolean isWaiting() {
-    return question != null;
+    return pendingQuery != null;
   }
 
-  /** AUTH: asks the auth servers, with the secret in its body. */
+  /** Handles AUTH by querying the auth servers with the secret from its body. */
   void accept(Auth auth) throws ProtocolException {
     if (grant != null) {
       throw new ProtocolException(ErrorCode.E_INVALID, "AUTH already set");
@@ -127,7 +130,7 @@ final class Authentication {
     return grant.allowsPublish(DeadLetterTopic.of(sub.topic(), sub.channel(), "").value());
   }
 
-  /** Refuses a command of a client that had to authenticate first. */
+  /** Rejects a command if the client has not authenticated yet. */
   private void requireAuth(String command) throws ProtocolException {
     if (grant == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command);
@@ -167,12 +170,12 @@ final class Authentication {
     ask();
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // telling an actor cannot fail
+  @SuppressWarnings("FutureReturnValueIgnored") // sending to an actor cannot fail
   private void ask() {
     boolean tls = stats.transport().tls();
     CompletableFuture<AuthGrant> asked =
         servers.query(new AuthQuery(remoteIp, tls, commonName.get(), secret));
-    question = asked;
+    pendingQuery = asked;
     asked.whenComplete(
         (answer, failure) -> {
           if (!asked.isCancelled()) {
@@ -182,12 +185,12 @@ final class Authentication {
   }
 
   /**
-   * The auth servers have answered. The client is not told why they failed.
+   * Handles the result of the auth query. The reason for a failure is not disclosed to the client.
    *
-   * @return the command that was held; null if AUTH itself waited, which now has its reply
+   * @return the held command, or null if the query was for AUTH itself, whose reply is now queued
    */
   ClientCommand answered(Optional<AuthGrant> given) throws ProtocolException {
-    question = null;
+    pendingQuery = null;
     AuthGrant answer =
         given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
     grant = answer;
@@ -213,10 +216,10 @@ final class Authentication {
     return null;
   }
 
-  /** The connection has ended, so its question is cancelled. */
+  /** Cancels the pending query when the connection closes. */
   void ended() {
-    if (question != null) {
-      question.cancel(false);
+    if (pendingQuery != null) {
+      pendingQuery.cancel(false);
     }
   }
 

@@ -14,9 +14,9 @@ import java.util.Optional;
  * Shared by all connections of a node.
  *
  * @param version the nsqd version in the reply to IDENTIFY
- * @param requiresTls whether every command but IDENTIFY needs TLS
- * @param tls the node's certificate; empty if clients cannot have TLS
- * @param authServers authorize clients; empty if all clients may do everything
+ * @param requiresTls whether every command except IDENTIFY requires TLS
+ * @param tls the node's certificate; empty if TLS is not available
+ * @param authServers authorize clients; empty if authentication is disabled
  */
 public record ConnectionContext(
     BrokerSettings settings,

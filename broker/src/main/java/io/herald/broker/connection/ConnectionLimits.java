@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 
-/** Limits the connections of one port, in total and from each address. */
+/** Limits the connections to one port, in total and per address. */
 public final class ConnectionLimits {
   private final int connectionsMax;
   private final int perAddressMax;
@@ -24,8 +24,8 @@ public final class ConnectionLimits {
    *
    * @param connectionsMax in total; 0 = no limit
    * @param perAddressMax 0 = no limit
-   * @param makesRoom called if there are too many in total; closes one and returns true, if
-   *     possible
+   * @param makesRoom called at the total limit; returns true if it closed a connection to free a
+   *     slot
    */
   public ConnectionLimits(
       int connectionsMax,
@@ -39,10 +39,10 @@ public final class ConnectionLimits {
   }
 
   /**
-   * Admits a connection, unless a limit is reached. One that is admitted must {@link #leave} when
-   * it ends.
+   * Admits a connection unless a limit has been reached. An admitted connection must call {@link
+   * #leave} when it closes.
    *
-   * @return the reason for a refusal; empty if it is admitted
+   * @return the reason for refusing the connection, or empty if it was admitted
    */
   public Optional<Reason> enter(InetAddress address) {
     if (openByAddress.merge(address, 1, Integer::sum) > perAddressMax && perAddressMax > 0) {
@@ -59,7 +59,7 @@ public final class ConnectionLimits {
     return Optional.empty();
   }
 
-  /** An admitted connection has ended. */
+  /** Called when an admitted connection closes. */
   public void leave(InetAddress address) {
     open.decrementAndGet();
     forget(address);
@@ -73,7 +73,7 @@ public final class ConnectionLimits {
   private Optional<Reason> refused(InetAddress address, Reason reason, int limit) {
     counters.refuse(reason);
     String which = reason == Reason.TOTAL ? "are open" : "from this address are open";
-    ClientTrouble.log(
+    ClientErrorLog.log(
         NetUtil.toAddressString(address), limit + " connections " + which + ", which is the limit");
     return Optional.of(reason);
   }

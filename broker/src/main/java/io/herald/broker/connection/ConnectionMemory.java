@@ -7,30 +7,39 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /**
- * What one connection takes of {@link HeapBudget#CONNECTIONS}, even while it is idle. Sizes are
- * estimates, and include the buffers that TLS and compression keep outside of the heap. Used on the
+ * Tracks the share of {@link HeapBudget#CONNECTIONS} that one connection uses even while idle.
+ * Sizes are estimates and include the off-heap buffers for TLS and compression. Confined to the
  * connection's event loop.
  */
 final class ConnectionMemory {
-  /** Its stream, and a short command that has not arrived completely. */
+  /**
+   * Memory for the stream and a small, partially received command.
+   */
   static final int CONNECTION_BYTES = 16 << 10;
 
-  /** A subscription in one partition, here and in the channel. */
+  /**
+   * Memory for a subscription to one partition, including its state in the channel.
+   */
   static final int PARTITION_BYTES = 1 << 10;
 
   static final int TLS_BYTES = 48 << 10;
   static final int SNAPPY_BYTES = 96 << 10;
   static final int DEFLATE_BYTES = 256 << 10;
 
-  /** A character of a client's identity, with its copies while {@code /stats} is written. */
+  /**
+   * Memory per character of a client's identity, including the copies made to render {@code
+   * /stats}.
+   */
   static final int CHARACTER_BYTES = 16;
 
-  /** The same for the count of its publishes to one topic. */
+  /**
+   * Memory per topic publish counter, including the copies made to render {@code /stats}.
+   */
   static final int PUBLISH_COUNT_BYTES = 400;
 
-  static final String SHORTAGE = "this node is short of memory for connections; try again later";
+  static final String SHORTAGE = "this node is low on memory for connections; try again later";
 
-  /** What a client can make larger. */
+  /** The allocations whose size depends on client input. */
   enum Part {
     IDENTITY,
     LAYERS,
@@ -48,7 +57,10 @@ final class ConnectionMemory {
     this.budget = budget;
   }
 
-  /** Lets a part grow to this size until {@link #release}; false if it does not fit. */
+  /**
+   * Reserves the given number of bytes for a part until {@link #release}. Returns false if the
+   * budget is exhausted.
+   */
   boolean tryGrow(Part part, long bytes) {
     long more = bytes - taken.getOrDefault(part, 0L);
     if (more > 0 && budget.tryTake(more)) {
@@ -58,14 +70,14 @@ final class ConnectionMemory {
     return more <= 0;
   }
 
-  /** The same for a command, which is refused with this error if it does not fit. */
+  /** Like {@link #tryGrow}, but rejects the command with the given error on failure. */
   void require(Part part, long bytes, ErrorCode code, String command) throws ProtocolException {
     if (!tryGrow(part, bytes)) {
       throw new ProtocolException(code, command + " failed: " + SHORTAGE);
     }
   }
 
-  /** The same for memory that is already in use. */
+  /** Like {@link #tryGrow}, but for memory that is already in use. */
   void grown(Part part, long bytes) {
     long more = bytes - taken.getOrDefault(part, 0L);
     if (more > 0) {

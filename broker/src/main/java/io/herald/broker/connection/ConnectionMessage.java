@@ -18,20 +18,20 @@ public sealed interface ConnectionMessage {
 
   sealed interface AppendReply extends ConnectionMessage, NodeMessage {
 
-    /** The number that the sender gave the append. */
+    /** The token that the sender assigned to the append. */
     long token();
 
     /**
-     * The messages are stored, as durably as the node is set to.
+     * The messages are stored with the configured durability.
      *
-     * @param firstId of the first message; see {@link MessageId}
-     * @param isRepeat whether they had already been stored under the same publish key
+     * @param firstId the ID of the first message; see {@link MessageId}
+     * @param isDuplicate whether they had already been stored under the same deduplication key
      */
-    record Appended(long token, long firstId, boolean isRepeat) implements AppendReply {}
+    record Appended(long token, long firstId, boolean isDuplicate) implements AppendReply {}
 
-    /** There is no OK for the messages. */
+    /** The append was not acknowledged. */
     sealed interface Failed extends AppendReply {
-      /** The error for the publisher, over every protocol. */
+      /** The protocol-independent error for the publisher. */
       BrokerException refusal();
     }
 
@@ -52,12 +52,13 @@ public sealed interface ConnectionMessage {
     }
 
     /**
-     * The partition accepts no appends: it is moving, or its topic was deleted. Nothing is stored.
+     * The partition is not accepting appends because it is moving or its topic was deleted. Nothing
+     * was stored.
      */
     record TopicGone(long token) implements AppendReply {}
   }
 
-  /** Everything but answers to appends. */
+  /** All messages except replies to appends. */
   sealed interface Message extends ConnectionMessage {}
 
   /** Messages from a channel that the connection has subscribed to. */
@@ -67,54 +68,56 @@ public sealed interface ConnectionMessage {
 
   record OpenFailed(TopicName topic, String reason) implements Message {}
 
-  /** A topic has been given more partitions. Its consumers subscribe to them. */
+  /** Partitions were added to a topic. Its consumers subscribe to the new ones. */
   record TopicExpanded(TopicName topic, int partitions) implements Message {}
 
-  /** The partition has accepted the subscription; {@code channel} takes settlements. */
+  /** The partition has accepted the subscription. Settlements go to {@code channel}. */
   record Subscribed(int partition, ActorRef<Channel.Command> channel)
       implements Message, NodeMessage {}
 
   /**
-   * A partition's channel is moving to another node, or has failed. The connection must subscribe
-   * again, and messages in flight are delivered again.
+   * A partition's channel is moving to another node or has failed. The connection must resubscribe,
+   * and in-flight messages are redelivered.
    */
   record ChannelMoved(int partition, ActorRef<Channel.Command> channel) implements ChannelMessage {}
 
   /**
-   * The subscription is refused.
+   * The subscription was rejected.
    *
-   * @param partition the one that refuses, or {@link #WHOLE}
-   * @param isFinal whether there is no point in trying again, because the channel was deleted
+   * @param partition the rejecting partition, or {@link #WHOLE}
+   * @param isFinal whether retrying is pointless because the channel was deleted
    */
   record SubscribeFailed(int partition, String reason, boolean isFinal)
       implements Message, NodeMessage {
-    /** In place of a partition: the whole channel. */
+    /** A partition index that stands for the whole channel. */
     public static final int WHOLE = -1;
 
-    /** Refused before any partition was asked. */
+    /**
+     * Creates a rejection for a subscription that did not reach any partition.
+     */
     public SubscribeFailed(String reason) {
       this(WHOLE, reason);
     }
 
-    /** Refused for now. */
+    /** A retryable rejection. */
     public SubscribeFailed(int partition, String reason) {
       this(partition, reason, false);
     }
   }
 
-  /** Messages of one partition, as slices of complete frames, in the order of delivery. */
+  /** Messages from one partition, as slices of complete frames, in delivery order. */
   record Deliver(int partition, List<FrameSlice> slices) implements ChannelMessage {}
 
-  /** Refuses a FIN, REQ or TOUCH of messages that the client does not hold. */
+  /** Rejects a FIN, REQ or TOUCH for messages that are not in flight to this client. */
   record SettleFailed(List<Failure> failures) implements ChannelMessage {}
 
   record Failure(ErrorCode code, String text) {
 
     /**
-     * The client does not hold the message, or not any more.
+     * The message is not, or is no longer, in flight to this client.
      *
-     * @param kind of {@link Settlement}: FINISH, REQUEUE or TOUCH
-     * @param messageId negative if the client's id is not one of Herald's
+     * @param kind the {@link Settlement} kind: FINISH, REQUEUE or TOUCH
+     * @param messageId negative if the client sent an ID that is not in Herald's format
      */
     public static Failure notInFlight(byte kind, long messageId) {
       String id = messageId < 0 ? "" : MessageId.toString(messageId) + " ";
@@ -126,13 +129,13 @@ public sealed interface ConnectionMessage {
       };
     }
 
-    /** The channel may not defer more messages; the client still holds this one. */
+    /** The channel has reached its limit of deferred messages. The message stays in flight. */
     public static Failure tooManyDeferred(long messageId) {
       String text = "REQ " + MessageId.toString(messageId) + " failed too many deferred messages";
       return new Failure(ErrorCode.E_REQ_FAILED, text);
     }
 
-    /** The client may not make a dead letter of the message, which is requeued instead. */
+    /** The client is not authorized to dead-letter the message, so it is requeued instead. */
     public static Failure deadLetterDenied(long messageId) {
       return new Failure(
           ErrorCode.E_REQ_FAILED,
@@ -143,19 +146,19 @@ public sealed interface ConnectionMessage {
   }
 
   /**
-   * Answers {@link Settlement#READY_ANSWERED}: the ready count is in force. Messages that were
-   * delivered earlier have been sent earlier.
+   * Confirms {@link Settlement#READY_ANSWERED}: the ready count is in effect. All earlier
+   * deliveries precede this message.
    *
-   * @param inFlight messages of the partition that the client holds, as the channel counts them
-   * @param moreWaits whether messages wait because no consumer has room. If not, {@link MoreWaits}
-   *     follows as soon as some do
+   * @param inFlight the channel's count of this partition's messages in flight to the client
+   * @param moreWaits whether messages are waiting because no consumer has capacity. If false,
+   *     {@link MoreWaits} is sent as soon as that changes
    */
   record ReadySet(int partition, int inFlight, boolean moreWaits) implements ChannelMessage {}
 
-  /** Messages of the partition now wait because no consumer has room. */
+  /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
 
-  /** The answer of the auth servers; empty if none gave a valid one. */
+  /** The result of an auth query; empty if no server returned a valid response. */
   record AuthAnswered(Optional<AuthGrant> grant) implements Message {}
 
   /** The channel or topic was deleted: close without a frame, like nsqd. */
@@ -163,7 +166,7 @@ public sealed interface ConnectionMessage {
     INSTANCE
   }
 
-  /** The node is stopping: send the replies that are owed, CLOSE_WAIT to a consumer, and close. */
+  /** The node is stopping: send the pending replies, send CLOSE_WAIT to consumers, and close. */
   enum Drain implements Message {
     INSTANCE
   }

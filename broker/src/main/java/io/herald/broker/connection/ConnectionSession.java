@@ -60,9 +60,9 @@ import java.util.function.LongConsumer;
 import javax.net.ssl.SSLSession;
 
 /**
- * The protocol of one connection: executes the client's commands, and passes on what the broker's
- * actors send. Knows nothing of sockets: input comes through {@link #received(byte[], int, int)},
- * output goes to {@link #outbound}.
+ * The protocol state machine of one connection. It executes the client's commands and relays
+ * messages from the broker's actors. It is independent of sockets: input arrives through {@link
+ * #received(byte[], int, int)}, and output goes to {@link #outbound}.
  *
  * <pre>
  *   PUB MPUB DPUB               Publishing       one Append for each chunk and topic
@@ -76,13 +76,16 @@ final class ConnectionSession {
   private static final byte[] HEARTBEAT = FrameEncoder.response("_heartbeat_");
   private static final byte[] CLOSE_WAIT = FrameEncoder.response("CLOSE_WAIT");
 
-  /** With more bytes of unsent replies, the socket is not read. */
+  /** Reading from the socket pauses when unsent replies exceed this size. */
   private static final int REPLY_BYTES_MAX = 64 << 10;
 
-  /** While client memory is half full, commands wait if {@link #backlogBytes} is larger. */
+  /**
+   * Once client memory is at least half full, command processing pauses if {@link #backlogBytes}
+   * exceeds this limit.
+   */
   private static final int SHORT_BACKLOG_BYTES_MAX = 4 << 10;
 
-  /** So many topics in {@code pub_counts} are part of a connection's fixed memory. */
+  /** Number of {@code pub_counts} topics included in a connection's fixed memory. */
   private static final int PUBLISH_COUNTS_FREE = 8;
 
   private final ConnectionContext context;
@@ -102,19 +105,19 @@ final class ConnectionSession {
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
-  private long filterCopyBytes; // what each partition keeps of the consumer's filter
-  private PublishReservation reservation; // null unless a publish has arrived in part
+  private long filterCopyBytes; // per-partition size of the consumer's filter
+  private PublishReservation reservation; // null unless a publish is partially received
 
-  /** Number of received bytes of the magic, the first four bytes, which identify the protocol. */
+  /** Number of bytes received so far of the four-byte magic that identifies the protocol. */
   private int magicBytes;
 
   private boolean isOtherProtocol;
 
-  private boolean isPaused; // the rest of a chunk waits until the backlog is smaller
-  private boolean awaitsSubscribed; // the first answer to SUB
-  private boolean isDisconnected; // by its channel, which answers no more
-  private boolean isDrained; // because the node stops
-  private boolean hasReceivedCommand; // a complete one
+  private boolean isPaused; // the rest of the chunk waits for the backlog to shrink
+  private boolean awaitsSubscribed; // waiting for the first reply to SUB
+  private boolean isDisconnected; // disconnected by its channel, which no longer replies
+  private boolean isDrained; // drained because the node is stopping
+  private boolean hasReceivedCommand; // only complete commands count
 
   /** Whether a command was completed since {@link #reservation} was last updated. */
   private boolean isReservationStale;
@@ -124,7 +127,7 @@ final class ConnectionSession {
 
   private Closing closing = Closing.NOT_YET;
 
-  /** TLS and compression that are to be added; else null. */
+  /** The pending TLS or compression upgrade, or null. */
   private SocketFlow.Upgrade upgrade;
 
   private boolean isUpgraded;
@@ -135,7 +138,7 @@ final class ConnectionSession {
   /** How the connection will end. */
   private enum Closing {
     NOT_YET,
-    /** No more commands are executed; the client still gets the replies it is owed. */
+    /** No more commands are executed, but the client still receives its pending replies. */
     AFTER_REPLIES,
     NOW
   }
@@ -143,7 +146,7 @@ final class ConnectionSession {
   /**
    * Starts a session.
    *
-   * @param watch must call {@link #terminated} when an actor that it receives stops
+   * @param watch must call {@link #terminated} when a watched actor stops
    * @param heartbeats receives the heartbeat interval in milliseconds, now and after each chunk
    *     with an IDENTIFY; 0 = no heartbeats
    */
@@ -188,18 +191,21 @@ final class ConnectionSession {
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
-  /** The memory that this client has filled, apart from messages and a long publish. */
+  /** The memory used by this client, excluding messages and a large publish. */
   long heldBytes() {
     return unreservedBytes() + backlogBytes();
   }
 
-  /** The memory of commands that partitions and channels have not answered yet. */
+  /** The memory used by commands that are waiting for a reply from a partition or channel. */
   private long backlogBytes() {
     return publishing.unansweredBytes()
         + (subscription == null ? 0 : subscription.unacknowledgedBytes());
   }
 
-  /** Checked for each command, because a chunk of short ones takes thirty times its size. */
+  /**
+   * Whether the backlog exceeds its limit. Checked for each command, because a chunk of small
+   * commands expands to thirty times its size.
+   */
   private boolean isBacklogTooLarge() {
     return backlogBytes() > SHORT_BACKLOG_BYTES_MAX && clientMemory.isHalfFull();
   }
@@ -211,7 +217,7 @@ final class ConnectionSession {
     }
   }
 
-  /** The part of {@link #heldBytes} that no backpressure limits. */
+  /** The part of {@link #heldBytes} that is not limited by backpressure. */
   long unreservedBytes() {
     return (isReceivingLargePublish() ? 0 : decoder.bufferedBytes()) + outbound.replyBytes();
   }
@@ -220,12 +226,15 @@ final class ConnectionSession {
     return subscription != null;
   }
 
-  /** Whether the connection is to be closed as soon as {@link #outbound} is empty. */
+  /** Whether the connection should be closed as soon as {@link #outbound} is empty. */
   boolean isClosing() {
     return closing == Closing.NOW || (closing == Closing.AFTER_REPLIES && !outbound.owesReply());
   }
 
-  /** Releases the input at once, because the client may never read its last replies. */
+  /**
+   * Closes the connection. The input is released immediately, because the client may never read
+   * its last replies.
+   */
   private void close(Closing when) {
     if (closing != Closing.NOW) {
       closing = when;
@@ -234,7 +243,7 @@ final class ConnectionSession {
     endReservation();
   }
 
-  /** Bytes from the client. The array may be reused when this returns. */
+  /** Handles bytes from the client. The array may be reused after this returns. */
   void received(byte[] array, int from, int to) {
     int at = from;
     while (magicBytes < MAGIC.length && at < to) {
@@ -248,7 +257,7 @@ final class ConnectionSession {
     execute();
   }
 
-  /** The client will send no more; it may still wait for replies. */
+  /** The client has closed its output, but may still be waiting for replies. */
   void inputEnded() {
     if (phase == SessionPhase.CONNECTED) {
       close(Closing.AFTER_REPLIES);
@@ -258,14 +267,14 @@ final class ConnectionSession {
   }
 
   /**
-   * Whether a connection that ends must wait for answers before its memory is released. Otherwise,
-   * a client could fill the mailboxes of actors by reconnecting.
+   * Whether a closed connection must wait for pending replies before releasing its memory.
+   * Otherwise, a client could flood actor mailboxes by reconnecting.
    */
   boolean hasBacklog() {
     return !isDisconnected && (awaitsSubscribed || backlogBytes() > SHORT_BACKLOG_BYTES_MAX);
   }
 
-  /** Handles a message after {@link #ended}; returns whether more answers are to be awaited. */
+  /** Handles a message after {@link #ended}. Returns whether more replies are pending. */
   boolean awaitsMoreAfter(ConnectionMessage message) {
     if (message instanceof AppendReply reply) {
       publishing.forget(reply);
@@ -277,7 +286,7 @@ final class ConnectionSession {
     return hasBacklog() && message != Disconnect.INSTANCE && !(message instanceof ChannelMoved);
   }
 
-  /** Releases the memory, after {@link #ended}. */
+  /** Releases the memory. Call this after {@link #ended}. */
   void release() {
     memory.release();
   }
@@ -301,19 +310,19 @@ final class ConnectionSession {
     return hasReceivedCommand;
   }
 
-  /** Whether TLS or compression is to be added as soon as {@link #outbound} is empty. */
+  /** Whether TLS or compression should be enabled as soon as {@link #outbound} is empty. */
   boolean isUpgradeDue() {
     return upgrade != null && !outbound.owesReply();
   }
 
-  /** The TLS or compression to add. Input resumes afterwards. */
+  /** Returns the pending TLS or compression upgrade. Input resumes afterward. */
   SocketFlow.Upgrade takeUpgrade() {
     SocketFlow.Upgrade taken = upgrade;
     upgrade = null;
     return taken;
   }
 
-  /** Sends a heartbeat, which the client must answer. */
+  /** Sends a heartbeat, which the client must respond to. */
   void heartbeat() {
     if (upgrade != null) {
       return; // a frame here would reach the client in the middle of its handshake
@@ -321,7 +330,7 @@ final class ConnectionSession {
     outbound.send(HEARTBEAT);
   }
 
-  /** Whether the next command must wait for the answer to an earlier one. */
+  /** Whether the next command must wait for the reply to an earlier one. */
   private boolean isWaiting() {
     return isPaused
         || isSubscribing()
@@ -340,6 +349,7 @@ final class ConnectionSession {
 
   /** Executes all complete commands. */
   private void execute() {
+    boolean mayPause = clientMemory.isHalfFull(); // reads a shared counter, so once per chunk
     try {
       while (takesCommands()) {
         ClientCommand command = decoder.next(phase);
@@ -354,17 +364,17 @@ final class ConnectionSession {
           PublishReservation.checkUnreserved(whole, clientMemory);
         }
         execute(command);
-        isPaused = decoder.bufferedBytes() > 0 && isBacklogTooLarge();
+        isPaused = mayPause && decoder.bufferedBytes() > 0 && isBacklogTooLarge();
       }
       publishing.send();
-      if (takesCommands()) { // else it may still hold a long one
+      if (takesCommands()) { // otherwise the decoder may still hold a large publish
         expect(decoder.unfinished());
       }
     } catch (ProtocolException violation) {
       publishing.send(); // executes the commands before the invalid one
       refuse(violation);
     }
-    if (isHeartbeatStale) { // once per chunk, so that a flood of IDENTIFY is no flood of timers
+    if (isHeartbeatStale) { // once per chunk, so an IDENTIFY flood cannot flood the timers
       isHeartbeatStale = false;
       heartbeats.accept(client.heartbeatMillis());
     }
@@ -378,7 +388,10 @@ final class ConnectionSession {
     sendReplies();
   }
 
-  /** Reserves memory for an incomplete publish; refuses unauthorized clients before its body. */
+  /**
+   * Reserves memory for an incomplete publish. Rejects unauthorized clients before reading the
+   * body.
+   */
   private void expect(Unfinished publish) throws ProtocolException {
     if (publish == null || (authentication != null && !authentication.admits(publish))) {
       endReservation();
@@ -434,7 +447,7 @@ final class ConnectionSession {
     if (authentication == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_DISABLED, "AUTH disabled");
     }
-    // The secret is kept, and each query encodes it.
+    // The secret is retained, and each query makes an encoded copy.
     memory.require(Part.SECRET, 2L * auth.length(), ErrorCode.E_AUTH_FAILED, "AUTH");
     authentication.accept(auth);
   }
@@ -455,7 +468,7 @@ final class ConnectionSession {
     publishing.identified(client);
     isHeartbeatStale = true;
     if (client.featureNegotiation()) {
-      upgrade(client.features()); // may refuse, and then there is no reply
+      upgrade(client.features()); // may throw, in which case no reply is sent
       outbound.reply(
           FrameEncoder.response(
               client.reply(
@@ -473,9 +486,9 @@ final class ConnectionSession {
   }
 
   /**
-   * Prepares TLS and compression, which begin right after the reply to IDENTIFY. Input that had
-   * already arrived behind IDENTIFY goes through them, too, so commands that an attacker has
-   * injected there in the clear are never executed.
+   * Prepares TLS and compression, which start right after the reply to IDENTIFY. Input already
+   * buffered after IDENTIFY also passes through them, so plaintext commands injected by an attacker
+   * are never executed.
    */
   private void upgrade(Features features) throws ProtocolException {
     if (!features.isAny()) {
@@ -483,7 +496,7 @@ final class ConnectionSession {
     }
     if (isUpgraded) {
       throw new ProtocolException(
-          ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY failed: the connection is upgraded already");
+          ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY failed: the connection is already upgraded");
     }
     long bytes =
         (features.tls() ? ConnectionMemory.TLS_BYTES : 0L)
@@ -491,7 +504,7 @@ final class ConnectionSession {
             + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
     memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
-    endReservation(); // of an earlier publish; the upgrade waits until the client reads
+    endReservation(); // Release any reservation for an earlier publish, because the upgrade waits for the client.
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
       ServerTls tls = context.tls().orElseThrow();
@@ -516,7 +529,7 @@ final class ConnectionSession {
 
   private void notSecured(Throwable cause) {
     context.stats().connectionCounters().refuse(Reason.HANDSHAKE);
-    ClientTrouble.log(stats, HandshakeFailure.describe(cause));
+    ClientErrorLog.log(stats, HandshakeFailure.describe(cause));
   }
 
   private void subscribe(Sub sub) throws ProtocolException {
@@ -551,7 +564,9 @@ final class ConnectionSession {
     memory.require(Part.FILTER_COPIES, partitions * filterCopyBytes, ErrorCode.E_SUB_FAILED, "SUB");
   }
 
-  /** Disconnects a consumer whose filter does not fit into more partitions than SUB knew of. */
+  /**
+   * Reserves filter memory for partitions added since SUB. Disconnects the consumer if that fails.
+   */
   private boolean tryReserveFilterCopies(long partitions) {
     try {
       reserveFilterCopies(partitions);
@@ -585,35 +600,37 @@ final class ConnectionSession {
     }
   }
 
-  /** Called when the socket has taken a write, and has room for the next one. */
+  /** Called when the socket has accepted a write and is ready for the next one. */
   void written() {
     if (subscription != null) {
       subscription.written();
     }
   }
 
-  /** Whether {@link #turn} must be called after the current turn. */
-  boolean needsTurn() {
+  /** Whether {@link #tick} must be called on the next tick. */
+  boolean needsTick() {
     return isPaused
         || isReceivingLargePublish()
-        || publishing.needsTurn()
-        || (subscription != null && subscription.needsTurn());
+        || publishing.needsTick()
+        || (subscription != null && subscription.needsTick());
   }
 
-  /** Retries everything that had to wait. */
-  void turn() {
-    if (isReceivingLargePublish() && takesCommands()) { // else the client is not the slow one
+  /**
+   * Retries all waiting operations.
+   */
+  void tick() {
+    if (isReceivingLargePublish() && takesCommands()) { // otherwise the delay is not the client's fault
       try {
-        reservation.turn(decoder.bufferedBytes(), publishing.isFull());
+        reservation.tick(decoder.bufferedBytes(), publishing.isFull());
       } catch (ProtocolException late) {
         refuse(late);
       }
     }
-    if (publishing.turn()) {
+    if (publishing.tick()) {
       execute();
     }
     if (subscription != null) {
-      subscription.turn();
+      subscription.tick();
       sendSettlements();
     }
     resumeIfPaused();
@@ -674,7 +691,7 @@ final class ConnectionSession {
     if (!tryReserveFilterCopies(subscribed.partition() + 1L)) {
       return;
     }
-    if (isSubscribing()) { // the first partition answers SUB; the others join
+    if (isSubscribing()) { // the first partition triggers the reply; the others join later
       enter(SessionPhase.SUBSCRIBED);
       outbound.ok();
     }
@@ -688,13 +705,13 @@ final class ConnectionSession {
         refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
       }
     } else if (failed.isFinal()) {
-      close(Closing.NOW); // like every consumer of a channel that is deleted
+      close(Closing.NOW); // like every consumer of a deleted channel
     } else {
       subscription.refused(failed.partition());
     }
   }
 
-  /** Executes the command that was held while the auth servers were asked. */
+  /** Executes the command that was held during the auth query. */
   private void onAuthAnswered(AuthAnswered answered) {
     try {
       long grantBytes = answered.grant().map(AuthGrant::heapBytes).orElse(0L);
@@ -722,7 +739,7 @@ final class ConnectionSession {
   }
 
   private void refuse(ProtocolException violation) {
-    ClientTrouble.log(stats, violation.getMessage());
+    ClientErrorLog.log(stats, violation.getMessage());
     close(Closing.AFTER_REPLIES);
     if (!violation.isSilent()) {
       outbound.reply(FrameEncoder.error(violation.getMessage()));

@@ -33,12 +33,12 @@ import scala.Tuple2;
 import scala.runtime.BoxedUnit;
 
 /**
- * One TCP connection: bytes from the socket in, bytes for the socket out. To the rest of the broker
- * it is the actor that represents the client. {@link ConnectionSession} implements the protocol.
- * This class is responsible for time and the socket: backpressure, heartbeats, timeouts and
- * closing.
+ * The stream stage for one TCP connection, which reads from and writes to the socket. To the rest
+ * of the broker, it is the actor that represents the client. {@link ConnectionSession} implements
+ * the protocol. This class handles backpressure, heartbeats, timeouts and closing.
  *
- * <p>Its state is not stored. When a connection ends, its channel requeues the messages in flight.
+ * <p>Its state is not persisted. When a connection closes, its channel requeues the in-flight
+ * messages.
  */
 final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String BEAT = "beat";
@@ -48,30 +48,30 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String TURN = "turn";
   private static final String UNREAD = "unread";
 
-  /** How much may wait in the socket's output buffer. */
+  /** Limits for the socket's output buffer. */
   static final WriteBufferWaterMark WATER_MARKS = new WriteBufferWaterMark(64 << 10, 256 << 10);
 
-  /** The same for consumers while {@link DeliveryMemory} is short. */
+  /** The limits for consumers while {@link DeliveryMemory} is low. */
   private static final WriteBufferWaterMark SHORT_WATER_MARKS =
       new WriteBufferWaterMark(4 << 10, 8 << 10);
 
   private static final Duration UNREAD_CHECK = Duration.ofSeconds(1);
 
-  /** How long a consumer may read nothing while messages for others wait for memory. */
+  /** How long a consumer may go without reading while other deliveries are waiting for memory. */
   private static final Duration READ_PAUSE_MAX = Duration.ofSeconds(5);
 
   /** How long a client has to read its last replies; it may have disabled heartbeats. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
-  /** How long a connection that has ended waits for answers, which may have been lost. */
+  /** How long a closed connection waits for replies, which may have been lost. */
   private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(30);
 
-  /** The length of a turn, after which a session retries and {@link ReadyShares} rotates. */
-  private static final Duration TURN_TIME = Duration.ofMillis(100);
+  /** The tick interval. On each tick, the session retries and {@link ReadyShares} rotates. */
+  private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
   /**
    * Input is copied into this array, because the decoder needs an array and Netty's buffers are
-   * outside of the heap.
+   * off-heap.
    */
   private static final FastThreadLocal<byte[]> INPUT =
       new FastThreadLocal<>() {
@@ -92,7 +92,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
   /**
    * Runs {@code firstCommandReceived} when the client has sent its first complete command, and
-   * {@code stopped} when the connection holds no more memory.
+   * {@code stopped} when the connection has released its memory.
    */
   ConnectionStage(
       ConnectionContext context,
@@ -132,7 +132,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private long countedMessageBytes; // see DeliveryMemory
     private boolean isCheckingUnread;
     private boolean hasShortWaterMarks;
-    private boolean isEnded; // and waits for the answers to its backlog
+    private boolean isEnded; // ended, but still waiting for replies to its backlog
 
     Logic() {
       super(shape());
@@ -205,7 +205,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         return;
       }
       if (key.equals(TURN)) {
-        session.turn();
+        session.tick();
         proceed();
         return;
       }
@@ -227,18 +227,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     /**
-     * Closes the socket immediately and without an error frame, like nsqd. It fails the stage,
+     * Closes the socket immediately without an error frame, like nsqd. This fails the stage,
      * because completing it would wait until the client has read everything.
      */
     private void abort(String reason) {
-      ClientTrouble.log(stats, reason);
+      ClientErrorLog.log(stats, reason);
       if (!isClosed(out)) {
         fail(out, new TimeoutException(reason));
       }
       end();
     }
 
-    /** Ends the connection. The stage stays until actors have answered what it has sent them. */
+    /**
+     * Closes the connection. The stage keeps running until its pending requests to actors complete.
+     */
     private void end() {
       if (isEnded) {
         return;
@@ -263,7 +265,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     private void onUnreadCheck() {
       isCheckingUnread = false;
-      countMessages(); // the socket may have sent them since
+      countMessages(); // the socket may have sent them by now
       if (countedMessageBytes > 0
           && System.nanoTime() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
           && DeliveryMemory.isWanted()) {
@@ -271,14 +273,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
     }
 
-    private void evict(String behaviour) {
+    private void evict(String behavior) {
       context.stats().connectionCounters().refuse(Reason.MEMORY);
-      abort(behaviour + " while this node was short of memory");
+      abort(behavior + " while this node was low on memory");
     }
 
     private void onFirstCommandDeadline() {
       context.stats().connectionCounters().refuse(Reason.FIRST_COMMAND);
-      abort("sent no whole command within --first-command-timeout");
+      abort("sent no complete command within --first-command-timeout");
     }
 
     private void onFirstCommand() {
@@ -287,7 +289,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       firstCommandReceived.run();
     }
 
-    /** Ticks at half the interval, so that silence is noticed soon after two intervals. */
+    /** Ticks at half the interval, so that an idle client is detected soon after two intervals. */
     private void scheduleHeartbeats(long intervalMillis) {
       if (intervalMillis == beatMillis) {
         return;
@@ -301,7 +303,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
     }
 
-    /** Called after every event: writes, reads or closes, whatever is possible now. */
+    /** Called after every event to write, read or close, as far as currently possible. */
     private void proceed() {
       if (isEnded) {
         return;
@@ -322,8 +324,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       } else if (session.wantsInput() && !hasBeenPulled(in) && !isClosed(in)) {
         pull(in);
       }
-      if (session.needsTurn() && !isTimerActive(TURN)) {
-        scheduleOnce(TURN, TURN_TIME);
+      if (session.needsTick() && !isTimerActive(TURN)) {
+        scheduleOnce(TURN, TICK_INTERVAL);
       }
       count();
     }
@@ -335,9 +337,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
       count(session.heldBytes() + (session.isConsumer() ? 0 : unsentBytes()));
       if (countedBytes > before
-          && session.unreservedBytes() >= ClientMemory.SHORT_BYTES
+          && session.unreservedBytes() >= ClientMemory.SMALL_BYTES
           && memory.isOverdrawn()) {
-        evict("left a long command unfinished, or its replies unread,");
+        evict("left a large command incomplete or its replies unread");
       }
     }
 
@@ -348,7 +350,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         isCheckingUnread = true;
         scheduleOnce(UNREAD, UNREAD_CHECK);
       }
-      if (hasShortWaterMarks != DeliveryMemory.isShort()) {
+      if (hasShortWaterMarks != DeliveryMemory.isLow()) {
         hasShortWaterMarks = !hasShortWaterMarks;
         socket
             .config()

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The open connections of a node, and the memory that they share with those of HTTP. */
+/** A node's open TCP connections, and the memory budget that they share with HTTP connections. */
 public final class Connections {
   private static final Duration POLL = Duration.ofMillis(20);
   private static final SecureRandom SECRETS = new SecureRandom();
@@ -23,8 +23,8 @@ public final class Connections {
   private final ClientMemory memory;
 
   /**
-   * Ids are unique in the cluster, because channels know connections of all nodes by them: the
-   * upper half is random for each run of a node. Ids are positive.
+   * IDs are positive and unique across the cluster, because channels use them to identify
+   * connections on any node. The upper half is chosen randomly each time a node starts.
    */
   private final AtomicLong lastId =
       new AtomicLong((long) (new SecureRandom().nextInt() & Integer.MAX_VALUE) << Integer.SIZE);
@@ -37,12 +37,12 @@ public final class Connections {
     return memory;
   }
 
-  /** An id that no other connection of the cluster has had. */
+  /** Returns an ID that is unique across the cluster. */
   long nextId() {
     return lastId.incrementAndGet();
   }
 
-  /** The same, but nobody can guess it. */
+  /** Like {@link #nextId}, but unguessable. */
   static long nextSecretId() {
     return SECRETS.nextLong() & Long.MAX_VALUE;
   }
@@ -55,11 +55,11 @@ public final class Connections {
     open.remove(id);
   }
 
-  /** Completes when all connections have ended, or after {@code patience}. */
-  public CompletionStage<Done> whenEmpty(ActorSystem<?> system, Duration patience) {
+  /** Completes when all connections have closed, or when the timeout expires. */
+  public CompletionStage<Done> whenEmpty(ActorSystem<?> system, Duration timeout) {
     return Source.tick(Duration.ZERO, POLL, Done.getInstance())
         .takeWhile(tick -> !open.isEmpty())
-        .takeWithin(patience)
+        .takeWithin(timeout)
         .runWith(Sink.ignore(), system);
   }
 

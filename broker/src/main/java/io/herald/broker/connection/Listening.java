@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Listens for clients, both of NSQ's protocol and of HTTP. */
+/** Listens for NSQ protocol and HTTP clients. */
 public final class Listening {
   private static final int FILE_TYPE = 0170000; // stat.h: S_IFMT
   private static final int SOCKET = 0140000; // S_IFSOCK
@@ -34,10 +34,10 @@ public final class Listening {
   private Listening() {}
 
   /**
-   * Starts to listen; port 0 takes a free port. A unix socket that a crashed node has left is
+   * Starts listening. Port 0 selects a free port. A stale Unix socket left by a crashed node is
    * replaced.
    *
-   * @param accept receives each connection on its event loop. Nothing is read from it automatically
+   * @param accept receives each connection on its event loop. Auto-read is disabled
    * @return the listening channel; fails if the address cannot be bound
    */
   public static CompletionStage<Channel> start(
@@ -71,7 +71,7 @@ public final class Listening {
     binding.addListener(
         done -> {
           if (done.isSuccess()) {
-            binding.channel().pipeline().addLast(new AcceptTrouble());
+            binding.channel().pipeline().addLast(new AcceptErrorHandler());
             bound.complete(binding.channel());
           } else {
             bound.completeExceptionally(done.cause());
@@ -80,12 +80,12 @@ public final class Listening {
     return bound;
   }
 
-  /** The port of a listening channel, even if port 0 was requested; -1 for a unix socket. */
+  /** The port of a listening channel, even if port 0 was requested; -1 for a Unix socket. */
   public static int port(Channel listening) {
     return listening.localAddress() instanceof InetSocketAddress bound ? bound.getPort() : -1;
   }
 
-  /** A client's address. That of a unix socket has none, but is on this machine. */
+  /** A client's address. Unix socket clients have none and are treated as local. */
   public static InetSocketAddress peer(Channel socket) {
     return socket.remoteAddress() instanceof InetSocketAddress remote
         ? remote
@@ -96,17 +96,17 @@ public final class Listening {
    * Logs that connections cannot be accepted, usually because too many files are open. Netty
    * retries.
    */
-  private static final class AcceptTrouble extends ChannelInboundHandlerAdapter {
+  private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Listening.class);
     private static final LogLimit LIMIT = new LogLimit(Duration.ofSeconds(10));
 
     @Override
     public void exceptionCaught(ChannelHandlerContext listener, Throwable trouble) {
-      String ending = LIMIT.ending(System.nanoTime());
+      String ending = LIMIT.suffix(System.nanoTime());
       if (ending != null) {
         LOG.warn(
-            "cannot accept new connections to {} for now: {}; if this persists, raise the limit of"
-                + " open files (ulimit -n){}",
+            "cannot accept new connections on {}: {}; if this persists, raise the open"
+                + " file limit (ulimit -n){}",
             listener.channel().localAddress(),
             trouble.getMessage(),
             ending);
@@ -115,8 +115,8 @@ public final class Listening {
   }
 
   /**
-   * Deletes a socket file without a listener, which a killed process leaves behind. Any other file
-   * stays and is refused here, because Netty's own transports would replace it.
+   * Deletes a stale socket file left behind by a killed process. Any other file causes an error
+   * here, because the native Netty transports would overwrite it.
    *
    * @throws BindException if the path is in use
    */

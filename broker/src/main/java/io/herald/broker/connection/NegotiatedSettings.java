@@ -20,13 +20,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a client has negotiated with IDENTIFY, and the JSON of both sides (NSQ protocol, IDENTIFY).
+ * The settings that a client negotiated with IDENTIFY, and the JSON request and response (NSQ
+ * protocol, IDENTIFY).
  *
  * @param featureNegotiation whether the reply to IDENTIFY is JSON
  * @param heartbeatMillis time between heartbeats; 0 = no heartbeats
  * @param messageTimeoutMillis how long the client may hold a message
- * @param outputBufferMillis how long the server may hold output back; 0 = not at all
- * @param messageIds whether an OK contains the message id
+ * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
+ * @param messageIds whether an OK contains the message ID
  */
 record NegotiatedSettings(
     ClientIdentity identity,
@@ -48,15 +49,15 @@ record NegotiatedSettings(
   private static final int SAMPLE_RATE_MAX = 99;
   private static final int TAG_LENGTH_MAX = 100;
 
-  /** Limit for all identity fields together, because they stay in memory. */
+  /** Limit on the combined length of the identity fields, which stay in memory. */
   private static final int IDENTITY_LENGTH_MAX = 1024;
 
   private static final ObjectReader REQUESTS = StrictJson.readerFor(Request.class);
 
   /**
-   * TLS and compression that a client is granted.
+   * The TLS and compression settings granted to a client.
    *
-   * @param deflateLevel from 1 (fast) to 9 (small); also set if deflate is off
+   * @param deflateLevel from 1 (fast) to 9 (small); set even if deflate is off
    */
   record Features(boolean tls, boolean snappy, boolean deflate, int deflateLevel) {
     private static final int DEFLATE_LEVEL_DEFAULT = 6;
@@ -85,12 +86,11 @@ record NegotiatedSettings(
   }
 
   /**
-   * The settings after an IDENTIFY with this body. Settings that it does not mention stay
-   * unchanged.
+   * Applies an IDENTIFY body. Settings that it omits stay unchanged.
    *
    * @param tlsOffered whether the node has a certificate
-   * @throws ProtocolException E_BAD_BODY if the body is no JSON or a value is out of range;
-   *     E_IDENTIFY_FAILED if the client asks for two compressions
+   * @throws ProtocolException E_BAD_BODY if the body is not JSON or a value is out of range;
+   *     E_IDENTIFY_FAILED if the client requests both compression algorithms
    */
   NegotiatedSettings identify(
       byte[] array, int from, int length, BrokerSettings broker, boolean tlsOffered)
@@ -99,7 +99,7 @@ record NegotiatedSettings(
   }
 
   /**
-   * The filter for a SUB. It is first compiled here, when the client is authenticated.
+   * The filter for a SUB. Compilation is delayed until now, after the client has authenticated.
    *
    * @throws ProtocolException E_BAD_BODY if its pattern is invalid or too large
    */
@@ -112,7 +112,7 @@ record NegotiatedSettings(
     }
   }
 
-  /** The JSON that answers IDENTIFY. */
+  /** The JSON response to IDENTIFY. */
   String reply(BrokerSettings broker, String version, boolean authRequired) {
     ObjectNode reply =
         JsonNodeFactory.instance
@@ -141,7 +141,10 @@ record NegotiatedSettings(
     return reply.toString();
   }
 
-  /** The client's JSON. Unknown keys and the case of keys are ignored; wrong types are not. */
+  /**
+   * The client's JSON. Unknown keys are ignored and keys are case-insensitive, but wrong types are
+   * errors.
+   */
   record Request(
       @JsonProperty("client_id") String clientId,
       @JsonProperty("hostname") String hostname,
@@ -173,7 +176,7 @@ record NegotiatedSettings(
       }
     }
 
-    /** Checks in nsqd's order, because the client receives the first error. */
+    /** Validates in the same order as nsqd, because the client sees only the first error. */
     NegotiatedSettings applyTo(
         NegotiatedSettings current, BrokerSettings broker, boolean tlsOffered)
         throws ProtocolException {
@@ -223,7 +226,7 @@ record NegotiatedSettings(
           features(broker, tlsOffered));
     }
 
-    /** The value, or the current one if the client has sent 0 or none. */
+    /** The requested value, or the current one if the client sent 0 or omitted it. */
     private static long chosen(String what, long value, long current, long min, long max)
         throws ProtocolException {
       return value == 0 ? current : inRange(what, value, min, max);
@@ -240,9 +243,10 @@ record NegotiatedSettings(
               orElse(topologyRegion, ""));
       if (identity.length() > IDENTITY_LENGTH_MAX) {
         throw badBody(
-            "IDENTIFY client_id, hostname, user_agent, topology_zone and topology_region have "
+            "IDENTIFY client_id, hostname, user_agent, topology_zone and"
+                + " topology_region have "
                 + identity.length()
-                + " characters together, more than "
+                + " characters in total; the limit is "
                 + IDENTITY_LENGTH_MAX);
       }
       return identity;
@@ -262,8 +266,8 @@ record NegotiatedSettings(
     }
 
     /**
-     * Grants nothing to a client without feature negotiation, because it would not receive the
-     * reply.
+     * Negotiates the features. A client without feature negotiation gets none, because it would
+     * not receive the reply.
      */
     private Features features(BrokerSettings broker, boolean tlsOffered) throws ProtocolException {
       if (!featureNegotiation) {
@@ -294,11 +298,11 @@ record NegotiatedSettings(
   }
 
   /**
-   * Youzan's filter.
+   * The filter format of Youzan's NSQ.
    *
-   * @param type 1 = the header is equal to the data, 2 = it contains the regular expression, 3 = it
-   *     matches the pattern, 4 = the headers in the list are equal; then {@code key} is {@code any}
-   *     or {@code all}
+   * @param type 1 = the header equals the data, 2 = it contains a match for the regular expression,
+   *     3 = it matches the pattern, 4 = the listed headers equal their values, with {@code key} set
+   *     to {@code any} or {@code all}
    */
   record ExtFilter(
       @JsonProperty("type") int type,
@@ -313,7 +317,7 @@ record NegotiatedSettings(
     record Pair(
         @JsonProperty("filter_ext_key") String key, @JsonProperty("filter_data") String data) {}
 
-    /** Youzan's client for Java always sends one. */
+    /** Whether the filter is empty. Youzan's Java client always sends a filter. */
     boolean isNone() {
       return type == 0 || (type < LIST && orElse(key, "").isEmpty() && orElse(data, "").isEmpty());
     }

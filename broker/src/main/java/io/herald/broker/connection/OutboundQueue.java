@@ -14,30 +14,31 @@ import java.util.Deque;
 import java.util.function.Function;
 
 /**
- * The output for the client: frames that wait for the socket, and replies that have to wait for
- * earlier ones.
+ * The output for the client: frames waiting for the socket, and replies waiting for earlier ones.
  *
  * <pre>
  *   messages, heartbeats ─────────────────────────► frames ──► socket
  *   replies ──► owed ── all before it are known ──────┘
  * </pre>
  *
- * <p>Clients such as go-nsq assume that replies come in the order of their commands, but partitions
- * answer in any order. So a reply waits until all earlier ones are known. Consecutive publishes of
- * one append share an entry.
+ * <p>Clients such as go-nsq assume that replies arrive in command order, but partitions respond in
+ * any order. A reply therefore waits until all earlier ones are known. Consecutive publishes in one
+ * append share an entry.
  *
  * <p>Frames are slices of arrays that other classes own and share. Their bytes are copied only
- * once, into the buffer that is written to the socket. While a client does not read, small slices
- * are copied at once, because each would keep its whole array in memory.
+ * once, into the buffer that is written to the socket. While a client is not reading, small slices
+ * are copied immediately, because each would keep its whole array in memory.
  */
 public final class OutboundQueue {
   private static final int WRITE_BYTES_MAX = 256 * 1024;
   private static final int OKS_AT_ONCE = 1024;
 
-  /** Heap for a reply beside its text. */
+  /** Heap overhead per reply, excluding its content. */
   private static final int REPLY_BYTES = 100;
 
-  /** The part of its array that a waiting slice has at least. */
+  /**
+   * A queued slice is copied if it is smaller than 1/n of its backing array.
+   */
   private static final int ARRAY_SHARE = 4;
 
   private static final byte[] OK = FrameEncoder.response("OK");
@@ -54,13 +55,13 @@ public final class OutboundQueue {
     private boolean settled;
     private String failure;
     private long firstId;
-    private boolean isRepeat;
+    private boolean isDuplicate;
 
-    /** The append is stored, or was before, under the same publish key. */
+    /** The append was stored, either now or earlier under the same deduplication key. */
     public void stored(long id, boolean wasStoredBefore) {
       settled = true;
       firstId = id;
-      isRepeat = wasStoredBefore;
+      isDuplicate = wasStoredBefore;
     }
 
     /** The append has failed; {@code reason} also states whether it may have been stored. */
@@ -70,12 +71,12 @@ public final class OutboundQueue {
     }
   }
 
-  /** Either a frame, or the answers to publishes of one append. */
+  /** Either a frame or the replies to the publishes in one append. */
   private static final class Reply {
     final Ticket ticket;
     final ErrorCode failureCode;
     final byte[] frame;
-    final Function<Ticket, byte[]> answer; // once it is stored; null = OKs
+    final Function<Ticket, byte[]> answer; // builds the reply once the append is stored; null = plain OKs
     int oks;
 
     Reply(Ticket ticket, ErrorCode failureCode, byte[] frame, Function<Ticket, byte[]> answer) {
@@ -100,8 +101,8 @@ public final class OutboundQueue {
   }
 
   /**
-   * Adds the reply to a publish whose client wants to know where its message is stored (Youzan's
-   * NSQ). All numbers are big-endian:
+   * Adds the reply to a publish whose client requested the message's location (Youzan's NSQ). All
+   * numbers are big-endian:
    *
    * <pre>
    *  0    2            10         18                        26                  30
@@ -110,7 +111,7 @@ public final class OutboundQueue {
    * └────┴────────────┴──────────┴─────────────────────────┴───────────────────┘
    * </pre>
    *
-   * @param index of the message in its append
+   * @param index the message's position in its append
    */
   void publishTraced(Ticket ticket, ErrorCode failureCode, int index, long traceId, int bodyBytes) {
     publish(
@@ -128,15 +129,15 @@ public final class OutboundQueue {
   }
 
   /**
-   * Adds the reply to a publish for a client that has asked for details, in ASCII:
+   * Adds the reply to a publish for a client that requested details, in ASCII:
    *
    * <pre>
    *   OK 00001555e0fe6000 duplicate not ordered
    *      └── if it wants ids ─────┘ └── if the topic is unordered
    * </pre>
    *
-   * @param index of the first message in its append; negative = without an id
-   * @param isUnordered whether a partition key was given to a topic without order
+   * @param index the first message's position in its append; negative = omit the ID
+   * @param isUnordered whether a partition key was given to an unordered topic
    */
   void publishDetailed(Ticket ticket, ErrorCode failureCode, int index, boolean isUnordered) {
     publish(
@@ -144,17 +145,17 @@ public final class OutboundQueue {
         failureCode,
         stored -> {
           String id = index < 0 ? "" : " " + MessageId.toString(stored.firstId + index);
-          String repeat = index >= 0 && stored.isRepeat ? " duplicate" : "";
+          String repeat = index >= 0 && stored.isDuplicate ? " duplicate" : "";
           return ("OK" + id + repeat + (isUnordered ? " not ordered" : "")).getBytes(US_ASCII);
         });
   }
 
   private void publish(Ticket ticket, ErrorCode failureCode, Function<Ticket, byte[]> answer) {
-    replyBytes += REPLY_BYTES; // unlike plain OKs, these take memory one by one
+    replyBytes += REPLY_BYTES; // unlike plain OKs, each of these uses memory
     owed.addLast(new Reply(ticket, failureCode, null, answer));
   }
 
-  /** Adds a reply that is already known, such as that of IDENTIFY. */
+  /** Adds a reply that is already known, such as the reply to IDENTIFY. */
   void reply(byte[] frame) {
     replyBytes += frame.length + REPLY_BYTES;
     owed.addLast(new Reply(null, null, frame, null));
@@ -165,15 +166,15 @@ public final class OutboundQueue {
     reply(OK);
   }
 
-  /** Whether a reply is not known yet. */
+  /** Whether any reply is still pending. */
   public boolean owesReply() {
     return !owed.isEmpty();
   }
 
   /**
-   * Sends all replies before the first one that is not known yet.
+   * Sends all replies up to the first pending one.
    *
-   * @return false if a publish has failed. Its error must be the last reply of the connection
+   * @return false if a publish has failed. Its error must be the last reply on the connection
    */
   public boolean sendReplies() {
     for (Reply head = owed.peekFirst(); head != null; head = owed.peekFirst()) {
@@ -199,35 +200,38 @@ public final class OutboundQueue {
     return true;
   }
 
-  /** Sends a frame that is no reply, such as a heartbeat. */
+  /** Sends a frame that is not a reply, such as a heartbeat. */
   void send(byte[] frame) {
     replyBytes += frame.length + REPLY_BYTES;
     frames.addLast(new FrameSlice(frame, 0, frame.length, 0));
   }
 
-  /** Sends messages, or OKs if the slice counts none. */
+  /** Sends messages, or OKs if the slice's message count is zero. */
   void send(FrameSlice slice) {
     boolean isSmall = slice.sizeBytes() < slice.array().length / ARRAY_SHARE;
     frames.addLast(isSmall && slice.count() > 0 && !frames.isEmpty() ? slice.copied() : slice);
     messageBytes += slice.count() > 0 ? slice.sizeBytes() : 0;
   }
 
-  /** The heap taken by messages that the client has not read. */
+  /** The heap used by messages that the client has not read. */
   long messageBytes() {
     return messageBytes;
   }
 
-  /** The heap taken by replies that the client has not read, apart from OKs, which take none. */
+  /** The heap used by replies that the client has not read. Plain OKs use none. */
   long replyBytes() {
     return replyBytes;
   }
 
-  /** Whether nothing waits for the socket. */
+  /** Whether there is nothing to write to the socket. */
   boolean isEmpty() {
     return frames.isEmpty();
   }
 
-  /** Takes the next write: whole slices up to 256 KiB together, or a single larger one. */
+  /**
+   * Removes the next write from the queue: whole slices totaling up to 256 KiB, or a single larger
+   * slice.
+   */
   ByteBuf nextWrite(ByteBufAllocator allocator) {
     int size = 0;
     for (FrameSlice slice : frames) {

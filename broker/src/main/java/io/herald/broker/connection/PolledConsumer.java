@@ -44,55 +44,59 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Takes messages from a channel for a client without a connection, such as {@code curl}. To the
- * channel it is a consumer like any other, with a ready count of what the client wants.
+ * Fetches messages from a channel for a connectionless client such as {@code curl}. The channel
+ * sees an ordinary consumer whose ready count is the number of messages requested.
  *
  * <pre>
- * RECEIVING ──the first messages, or none in time──► CLOSING ──all sent has arrived──► answer
+ * RECEIVING ──the first messages, or none in time──► CLOSING ──all sent has arrived──► reply
  *    HOLDING ◄── there are some ────────────────────────────────────────────────────────┘
  *       └──── all are finished, requeued or timed out ──► stopped
  * </pre>
  *
- * <p>So the answer contains every message in flight. The client settles it through any node, which
- * asks the channel ({@link io.herald.broker.request.Change.SettleMessages}) and not this actor. If
- * this node dies, the channel delivers the messages again, as after the end of a connection.
+ * <p>The response therefore contains every in-flight message. The client can settle them through
+ * any node, which contacts the channel ({@link io.herald.broker.request.Change.SettleMessages})
+ * rather than this actor. If this node dies, the channel redelivers the messages, as it does when a
+ * connection closes.
  */
 public final class PolledConsumer extends AbstractBehavior<Object> {
-  /** The length of a turn of {@link ReadyShares}. */
-  private static final Duration TURN_TIME = Duration.ofMillis(100);
+  /** The tick interval of {@link ReadyShares}. */
+  private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /** Time after the first message in which others may arrive from further partitions. */
+  /** How long to wait after the first message for more from other partitions. */
   private static final Duration GATHER_TIME = Duration.ofMillis(20);
 
-  /** Time limit for the answer of a node that may have sent more messages. */
-  private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(2);
+  /** Timeout for the reply from a node that may have sent more messages. */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
-  /** Heap for one polled consumer, here and in its channel. */
+  /** Heap usage of one polled consumer, including its state in the channel. */
   private static final int HELD_BYTES = 16 << 10;
 
-  /** After so many bytes of messages, no more are requested. */
-  private static final int ANSWER_BYTES = 4 << 20;
+  /** No more messages are requested once they total this many bytes. */
+  private static final int RESPONSE_BYTES = 4 << 20;
 
-  /** Number of copies of a message in memory until the response is built: itself and its JSON. */
+  /**
+   * Number of copies of a message in memory until the response is built: the original and its JSON.
+   */
   private static final int COPIES = 2;
 
   /**
    * A client's request.
    *
-   * @param max the largest number of messages, at least 1
-   * @param patience how long to wait for the first one
-   * @param messageTimeout time after which unfinished messages are delivered again; empty = the
-   *     node's setting
-   * @param responded completes when the response is built, or has failed. Until then, the messages
-   *     count as unwritten deliveries, so that channels send no faster than responses are encoded
+   * @param max the maximum number of messages, at least 1
+   * @param maxWait how long to wait for the first one
+   * @param messageTimeout time after which unfinished messages are redelivered; empty = the node's
+   *     setting
+   * @param responded completes when the response is built or has failed. Until then, the messages
+   *     count as unwritten deliveries, which keeps channels from sending faster than responses are
+   *     encoded
    */
   public record ReceiveRequest(
       TopicName topic,
       ChannelName channel,
       int max,
-      Duration patience,
+      Duration maxWait,
       Optional<Duration> messageTimeout,
       ClientStats client,
       CompletionStage<?> responded) {
@@ -101,26 +105,26 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       Duration longest = settings.maxMsgTimeout();
       Duration timeout = messageTimeout.orElse(settings.msgTimeout());
       if (timeout.compareTo(longest) > 0) {
-        String message = "timeout: must be at most %s, the setting --max-msg-timeout";
+        String message = "timeout: must be at most %s (--max-msg-timeout)";
         throw new BrokerException(Reason.INVALID, message.formatted(GoDuration.format(longest)));
       }
       return new ReceiveRequest(
-          topic, channel, max, patience, Optional.of(timeout), client, responded);
+          topic, channel, max, maxWait, Optional.of(timeout), client, responded);
     }
   }
 
   /**
    * A message for the client.
    *
-   * @param holder proves to {@link io.herald.broker.request.Change.SettleMessages} that the client
-   *     has received the message, because nobody can guess it
-   * @param attempts how often it has been delivered, this time included
+   * @param holder an unguessable token that proves to {@link
+   *     io.herald.broker.request.Change.SettleMessages} that the client received the message
+   * @param attempts the number of deliveries, including this one
    * @param headers as JSON; empty = none
    */
   public record Received(
       long id, long holder, long timestampNanos, int attempts, String headers, byte[] body) {
 
-    /** From a frame in {@link Headers.Layout#ALWAYS}. */
+    /** Parses a frame in the {@link Headers.Layout#ALWAYS} layout. */
     private static Received of(long holder, byte[] frames, int at) {
       int from = at + MessageFrame.HEADER_BYTES;
       ByteBuffer rest = ByteBuffer.wrap(frames, from, MessageFrame.next(frames, at) - from);
@@ -159,7 +163,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     final ActorRef<Channel.Command> channel;
     int unanswered;
     int inFlight;
-    long unreportedBytes; // of messages that the channel counts as not written
+    long unreportedBytes; // bytes that the channel still counts as unwritten
 
     Link(ActorRef<Channel.Command> channel) {
       this.channel = channel;
@@ -173,7 +177,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final long id;
   private final int partitions;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
-  private final ReadyShares shares = new ReadyShares(this::share); // while it receives
+  private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
   private long messageBytes;
   private long countedBytes; // see ClientMemory.recount
@@ -222,17 +226,17 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
               }
             });
     shares.ready(request.max());
-    timers.startSingleTimer(Timer.TOO_LATE, request.patience());
+    timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
   }
 
   /**
    * Creates the consumer for one request.
    *
-   * @param partitions of the topic, as far as known. They are charged at once, because many more
-   *     requests can arrive before the first has subscribed
-   * @param answer receives the messages, or none if there are none in time; fails with a {@link
-   *     BrokerException}. If it is cancelled, the channel gets its messages back
-   * @throws BrokerException if it asks for too long a timeout, or the node is short of memory
+   * @param partitions the topic's known partition count. Their memory is reserved immediately,
+   *     because many more requests can arrive before the first has subscribed
+   * @param answer completes with the messages (none on a timeout), or fails with a {@link
+   *     BrokerException}. Canceling it returns the messages to the channel
+   * @throws BrokerException if the requested timeout is too long or the node is low on memory
    */
   public static Behavior<Object> create(
       BrokerSettings settings,
@@ -242,13 +246,13 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       int partitions,
       CompletableFuture<List<Received>> answer) {
     ReceiveRequest allowed = request.within(settings);
-    if (connections.memory().isShort()) {
+    if (connections.memory().isLow()) {
       throw new BrokerException(
           Reason.TOO_MANY_CONSUMERS,
-          "this node is short of memory for its clients; finish some messages first");
+          "this node is low on memory for clients; finish some messages first");
     }
     long counted = connections.memory().recount(0, heldBytes(partitions));
-    // Akka keeps this function as long as the actor lives, and must not keep the messages.
+    // Akka retains this function for the actor's lifetime, so it must not reference the messages.
     var handOver = new AtomicReference<>(answer);
     return Behaviors.setup(
         context ->
@@ -274,7 +278,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> onStopped() {
-    // An HTTP client cannot disconnect from its messages; it can only let them time out.
+    // An HTTP client has no connection to close, so its messages can only time out.
     links.values().forEach(link -> link.channel.tell(new Channel.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
@@ -295,7 +299,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
     } else if (message instanceof ChannelMoved moved) {
-      links.remove(moved.partition()); // its next owner delivers again what was in flight
+      links.remove(moved.partition()); // the next owner redelivers the in-flight messages
       shares.leave(moved.partition());
       if (phase == Phase.RECEIVING) {
         close(); // the client's next request finds the partition
@@ -312,7 +316,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, reason));
       return Behaviors.stopped();
     } else if (message == Drain.INSTANCE) {
-      return Behaviors.stopped(); // HTTP is closed, so no client can finish messages here any more
+      return Behaviors.stopped(); // the HTTP port is closed, so no client can finish messages here
     }
     return proceed();
   }
@@ -355,7 +359,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     }
   }
 
-  /** From now on, the HTTP connection counts the messages. */
+  /**
+   * Hands the memory accounting for the messages over to the HTTP connection.
+   */
   private void onResponded() {
     hasResponded = true;
     messageBytes = 0;
@@ -367,7 +373,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private void onTimer(Timer timer) {
     if (timer == Timer.TURN) {
-      shares.turn();
+      shares.tick();
     } else if (timer == Timer.CHECK) {
       links.values().forEach(link -> ready(link, 0, true));
     } else if (phase == Phase.RECEIVING) {
@@ -378,12 +384,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> proceed() {
-    boolean isEnough = messages.size() >= request.max() || messageBytes >= ANSWER_BYTES;
+    boolean isEnough = messages.size() >= request.max() || messageBytes >= RESPONSE_BYTES;
     if (phase == Phase.RECEIVING && isEnough) {
       close();
     }
-    if (phase == Phase.RECEIVING && shares.needsTurn() && !timers.isTimerActive(Timer.TURN)) {
-      timers.startSingleTimer(Timer.TURN, TURN_TIME);
+    if (phase == Phase.RECEIVING && shares.needsTick() && !timers.isTimerActive(Timer.TURN)) {
+      timers.startSingleTimer(Timer.TURN, TICK_INTERVAL);
     }
     if (phase == Phase.RECEIVING || links.values().stream().anyMatch(link -> link.unanswered > 0)) {
       return this;
@@ -393,7 +399,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       timers.cancel(Timer.TOO_LATE);
       timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
       answer.complete(List.copyOf(messages));
-      answer = CompletableFuture.completedFuture(List.of()); // or this actor would keep them
+      answer =
+          CompletableFuture.completedFuture(List.of()); // so that this actor does not retain them
       messages.clear();
       ActorRef<Object> self = getContext().getSelf();
       var unused =
@@ -404,12 +411,13 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   /**
-   * Sets the ready count to 0. Each partition's answer shows that all of its messages have arrived.
+   * Sets the ready count to 0. Each partition's reply confirms that all of its messages have
+   * arrived.
    */
   private void close() {
     phase = Phase.CLOSING;
     timers.cancel(Timer.TURN);
-    timers.startSingleTimer(Timer.TOO_LATE, CLOSE_PATIENCE);
+    timers.startSingleTimer(Timer.TOO_LATE, CLOSE_TIMEOUT);
     links.values().forEach(link -> ready(link, 0, true));
   }
 

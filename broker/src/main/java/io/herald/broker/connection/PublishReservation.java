@@ -9,34 +9,38 @@ import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;
 
 /**
- * Reserves memory for a large publish while it arrives on one connection. The socket is read only
- * when all of it fits. While other clients wait for memory, a slow sender is refused. Turns are
- * those of {@link ConnectionStage}, ten a second.
+ * Reserves memory for a large publish while it is being received. The socket is read only once the
+ * whole publish fits. Slow senders are rejected while other clients are waiting for memory. Time is
+ * measured in {@link ConnectionStage} ticks, ten per second.
  */
 final class PublishReservation {
-  /** After this time, a client is refused instead of waiting for memory. */
-  private static final int WAIT_TURNS_MAX = 300;
+  /** How long a client may wait for memory before it is rejected. */
+  private static final int WAIT_TICKS_MAX = 300;
 
-  /** Minimum bytes per turn while other clients wait: half a megabit a second. */
-  private static final int TURN_BYTES_MIN = 6400;
+  /** Minimum bytes per tick while other clients are waiting (0.5 Mbit/s). */
+  private static final int TICK_BYTES_MIN = 6400;
 
-  /** A sender may fall behind that rate by two seconds, however fast it was before. */
-  private static final int CREDIT_BYTES_MAX = 20 * TURN_BYTES_MIN;
+  /**
+   * A sender may fall behind that rate by at most two seconds, no matter how fast it was before.
+   */
+  private static final int CREDIT_BYTES_MAX = 20 * TICK_BYTES_MIN;
 
-  /** A message with headers counts as so many, because they are copied from map to map. */
+  /**
+   * A message with headers counts as this many messages, because headers are copied between maps.
+   */
   private static final int HEADERS_WEIGHT = 16;
 
   private static final String SHORTAGE =
-      "this node is short of memory for its clients; nothing is stored, try again later";
+      "this node is low on memory for clients; nothing is stored, try again later";
 
   private final ClientMemory memory;
 
   /** Null while the publish is small. */
-  private HeapBudget.Place place;
+  private HeapBudget.Reservation reservation;
 
   private Unfinished publish;
-  private int waitedTurns;
-  private int receivedBytes; // at the previous turn
+  private int waitedTicks;
+  private int receivedBytes; // at the previous tick
   private int creditBytes = CREDIT_BYTES_MAX;
 
   PublishReservation(ClientMemory memory) {
@@ -46,22 +50,22 @@ final class PublishReservation {
   /**
    * Called after each chunk of input that ends within the publish.
    *
-   * @param arriving the publish whose end has not arrived
-   * @param isNewcomer whether the client has not sent a whole command yet
-   * @throws ProtocolException if there is no memory for it
+   * @param arriving the incomplete publish
+   * @param isFirstCommand whether the client has not sent a complete command yet
+   * @throws ProtocolException if there is not enough memory
    */
-  void expect(Unfinished arriving, boolean isNewcomer) throws ProtocolException {
+  void expect(Unfinished arriving, boolean isFirstCommand) throws ProtocolException {
     publish = arriving;
     long messages = weighted(arriving.messages(), arriving.prefix());
     long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), messages);
-    if (bytes <= ClientMemory.SHORT_BYTES) {
+    if (bytes <= ClientMemory.SMALL_BYTES) {
       end();
     } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
       String weight = "; a message with headers counts as " + HEADERS_WEIGHT;
       throw refusal(
           ClientMemory.TOO_MANY_MESSAGES + (messages > arriving.messages() ? weight : ""));
-    } else if (place != null) {
-      require(place.covers(bytes)); // it is larger than first announced
+    } else if (reservation != null) {
+      require(reservation.covers(bytes)); // it is larger than initially announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
       throw refusal(
           "%s of %s do not fit into the %s of memory for clients; restart the node with a larger HERALD_HEAP"
@@ -70,19 +74,19 @@ final class PublishReservation {
                   ByteSize.format(arriving.bodyBytes()),
                   ByteSize.format(memory.bytesMax())));
     } else {
-      require(!memory.publishes().refuses(bytes) && !(isNewcomer && memory.isHalfFull()));
-      place = memory.publishes().enter(bytes, () -> {}); // seen at the next turn
+      require(!memory.publishes().rejects(bytes) && !(isFirstCommand && memory.isHalfFull()));
+      reservation = memory.publishes().enter(bytes, () -> {}); // picked up on the next tick
     }
   }
 
   /**
-   * Checks a publish that has arrived in one chunk, and so has no reservation.
+   * Checks a publish that arrived in one chunk and therefore has no reservation.
    *
-   * @throws ProtocolException if it is large, and memory is overdrawn
+   * @throws ProtocolException if it is large and the memory budget is exceeded
    */
   static void checkUnreserved(Publish whole, ClientMemory memory) throws ProtocolException {
     long bytes = ClientMemory.ofPublish(whole.bodyBytes(), weighted(whole.count(), whole.prefix()));
-    if (bytes > ClientMemory.SHORT_BYTES && memory.isOverdrawn()) {
+    if (bytes > ClientMemory.SMALL_BYTES && memory.isOverdrawn()) {
       throw new ProtocolException(whole.kind().failure(), whole.word() + " failed: " + SHORTAGE);
     }
   }
@@ -91,34 +95,36 @@ final class PublishReservation {
     return prefix == BodyPrefix.NOTHING ? messages : messages * HEADERS_WEIGHT;
   }
 
-  /** Whether the next part of it may be read. */
+  /** Whether more of the publish may be read. */
   boolean hasRoom() {
-    return place == null || place.isAdmitted();
+    return reservation == null || reservation.isAdmitted();
   }
 
-  /** Whether memory is reserved or awaited; then {@link #turn} must be called. */
+  /** Whether a reservation is held or pending. If so, {@link #tick} must be called. */
   boolean isActive() {
-    return place != null;
+    return reservation != null;
   }
 
   /**
-   * Enforces the time limits; called once per turn.
+   * Enforces the time limits; called once per tick.
    *
    * @param bufferedBytes how much of the publish has arrived
-   * @param isPaused whether the node does not read the socket, because of earlier publishes
-   * @throws ProtocolException if the client has waited for too long, or sends too slowly while
-   *     others wait
+   * @param isPaused whether reading is paused because of earlier publishes
+   * @throws ProtocolException if the client has waited too long, or sends too slowly while others
+   *     are waiting
    */
-  void turn(int bufferedBytes, boolean isPaused) throws ProtocolException {
-    if (!place.isAdmitted()) {
-      require(++waitedTurns < WAIT_TURNS_MAX);
+  void tick(int bufferedBytes, boolean isPaused) throws ProtocolException {
+    if (!reservation.isAdmitted()) {
+      require(++waitedTicks < WAIT_TICKS_MAX);
       return;
     }
-    int gained = bufferedBytes - receivedBytes - (isPaused ? 0 : TURN_BYTES_MIN);
+    int gained = bufferedBytes - receivedBytes - (isPaused ? 0 : TICK_BYTES_MIN);
     receivedBytes = bufferedBytes;
     creditBytes = Math.max(0, Math.min(CREDIT_BYTES_MAX, creditBytes + gained));
-    if (creditBytes == 0 && !isPaused && memory.isCrowded()) {
-      throw refusal("it arrives too slowly while others wait for memory; nothing is stored");
+    if (creditBytes == 0 && !isPaused && memory.hasWaiters()) {
+      throw refusal(
+          "the body is arriving too slowly while other clients wait for memory;"
+              + " nothing is stored");
     }
   }
 
@@ -129,15 +135,15 @@ final class PublishReservation {
   }
 
   private ProtocolException refusal(String why) {
-    end(); // once is enough, and the connection may last until earlier publishes are stored
+    end(); // fail only once; the connection may stay open for earlier publishes
     return new ProtocolException(publish.kind().failure(), publish.command() + " failed: " + why);
   }
 
-  /** Releases the memory: the publish has arrived, or the connection has ended. */
+  /** Releases the memory when the publish is complete or the connection has closed. */
   void end() {
-    if (place != null) {
-      place.close();
-      place = null;
+    if (reservation != null) {
+      reservation.close();
+      reservation = null;
     }
   }
 }

@@ -16,7 +16,7 @@ import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.error.ErrorCode;
-import io.herald.protocol.error.PartitionAway;
+import io.herald.protocol.error.PartitionUnavailable;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -31,32 +31,33 @@ import java.util.Map;
 
 /**
  * The publishing half of a connection. The PUBs, MPUBs and DPUBs of one chunk of input become one
- * {@link Append} for each topic, and the answers to appends become the client's OKs.
+ * {@link Append} per topic, and the append replies become the client's OKs.
  *
  * <pre>
  *   accept ──► Collector ── send ──► Append ──► TopicPartition ──► Appended ──► OK
  *                                       ▲              │
- *                                       └─ TopicGone ◄─┘  the partition has moved: sent again
+ *                                       └─ TopicGone ◄─┘  the partition has moved: resent
  * </pre>
  *
  * <p>Messages from one connection to one partition keep their order ({@link Destination}), even if
- * the partition moves. New publishes wait until the partition's old actor has answered all earlier
- * appends. Those that it has not stored are then sent to the new actor, in their order. A publish
- * with a publish key always becomes an append of its own, because it may be a repetition that must
- * not be stored again.
+ * the partition moves. New publishes wait until the partition's old actor has replied to all
+ * earlier appends. Any that it did not store are then resent to the new actor in order. A publish
+ * with a deduplication key always becomes a separate append, because it may be a duplicate that
+ * must not be stored again.
  */
 final class Publishing {
-  /** Limit of published bytes without an answer; beyond it, the socket is not read. */
+  /** Reading from the socket pauses when unacknowledged publishes exceed this size. */
   private static final int UNANSWERED_BYTES_MAX = 1 << 20;
 
-  /** Estimated memory of an append beside its messages, here and in the partition. */
+  /** Estimated memory overhead of an append, excluding its messages, here and in the partition. */
   private static final int APPEND_BYTES = 512;
 
   /**
-   * Turns after which a publish is refused whose partition is unavailable, if another publish key
-   * would lead to another one. Longer than a partition takes to move, or to be replaced.
+   * Ticks after which a publish to an unavailable partition is rejected, if a different
+   * deduplication key would select a different partition. This is longer than a partition takes to
+   * move or fail over.
    */
-  private static final int AWAY_TURNS_MAX = 25;
+  private static final int UNAVAILABLE_TICKS_MAX = 25;
 
   private final TopicDirectory directory;
   private final ActorRef<Topics.Command> topics;
@@ -67,56 +68,62 @@ final class Publishing {
   private final ClientStats stats;
   private final PublishMetadata metadata;
 
-  private String clientId = ""; // on an ordered topic, clients of one name share a partition
+  private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
 
   private boolean warnsUser;
   private boolean wantsIds;
 
-  /** The messages of the current chunk of input; one collector becomes one append. */
+  /** The messages in the current input chunk. Each collector becomes one append. */
   private final List<Collector> collectors = new ArrayList<>();
 
-  /** The command that has to wait, and with it all input after it; null if there is none. */
+  /** The blocked command, which also blocks all later input; null if there is none. */
   private Publish held;
 
   private WaitsFor heldFor = WaitsFor.ANSWERS;
-  private int turnsHeld; // for a partition
+  private int ticksHeld; // while waiting for a partition
 
-  /** That partition, if the held command could reach another by another publish key; else null. */
-  private PartitionAway away;
+  /** The unavailable partition, if a different deduplication key could avoid it; otherwise null. */
+  private PartitionUnavailable unavailable;
 
-  /** Appends without an answer by token, in the order in which they were sent. */
+  /** In-flight appends by token, in send order. */
   private final Map<Long, Unanswered> unanswered = new LinkedHashMap<>();
 
   private final Map<Destination, Route> routes = new HashMap<>();
   private long lastToken;
   private long unansweredBytes;
-  private long collectedBytes; // what the collectors will add to that
+  private long collectedBytes; // bytes that the collectors will add to unansweredBytes
   private int outdatedRoutes;
 
-  /** The event that the held command waits for. */
+  /** The event that the held command is waiting for. */
   private enum WaitsFor {
-    /** The answers to earlier appends. */
+    /**
+     * Waiting for the replies to earlier appends.
+     */
     ANSWERS,
-    /** The opening of the topic. */
+    /**
+     * Waiting for the topic to open.
+     */
     TOPIC,
-    /** The return of the only possible partition. Checked once a turn. */
+    /**
+     * Waiting for the only eligible partition to become available. Checked on every tick.
+     */
     PARTITION
   }
 
   /**
-   * Where publishes go. Those to the same destination are stored in their order.
+   * The target of a publish. Publishes to the same destination are stored in order.
    *
    * @param partition the result of {@link PartitionChoice}, which may be {@link
    *     PartitionChoice#ANY}
    */
   private record Destination(TopicName topic, int partition) {}
 
-  /** The partition to which the unanswered appends for a destination were sent. */
+  /** The partition that a destination's in-flight appends were sent to. */
   private static final class Route {
     final Destination destination;
     ActorRef<TopicPartition.Command> partition;
     int unanswered;
-    int toResend; // unanswered ones that the partition has refused with TopicGone
+    int toResend; // appends that the partition rejected with TopicGone
     RouteState state = RouteState.IN_USE;
 
     Route(Destination destination, ActorRef<TopicPartition.Command> partition) {
@@ -127,9 +134,9 @@ final class Publishing {
 
   private enum RouteState {
     IN_USE,
-    /** The partition has answered that it is gone, and the topic is being opened again. */
+    /** The partition reported that it is gone, and the topic is being reopened. */
     REOPENING,
-    /** The directory still lists the partition that is gone. Checked once a turn. */
+    /** The directory still lists the stopped partition. Checked on every tick. */
     OUTDATED
   }
 
@@ -192,8 +199,8 @@ final class Publishing {
   }
 
   /**
-   * Queues the OK. It may contain the id of the first message, at index {@code first} of its
-   * append, and a warning that a partition key does not order these messages.
+   * Queues the OK. It may include the ID of the first message (at index {@code first} in its
+   * append) and a warning that the partition key does not order these messages.
    */
   private void answer(Publish command, Collector collector, int first) {
     ErrorCode failure = command.kind().failure();
@@ -214,7 +221,10 @@ final class Publishing {
     }
   }
 
-  /** The collector for the publish; null if it must wait, and sets {@link #heldFor} then. */
+  /**
+   * The collector for the publish. If the publish must wait, sets {@link #heldFor} and returns
+   * null.
+   */
   private Collector collector(Publish command) {
     TopicName name = command.topic();
     PublishOptions options = command.options();
@@ -246,9 +256,9 @@ final class Publishing {
     PartitionRef partition = topic.partition(index, connection);
     if (partition == null) {
       heldFor = WaitsFor.PARTITION;
-      away =
-          PartitionChoice.isByPublishKey(topic.spec(), options)
-              ? new PartitionAway(index, topic.spec().partitions())
+      unavailable =
+          PartitionChoice.isByDedupKey(topic.spec(), options)
+              ? new PartitionUnavailable(index, topic.spec().partitions())
               : null;
       return null;
     }
@@ -276,7 +286,9 @@ final class Publishing {
     return null;
   }
 
-  /** The destination's newest collector; null if there is none, or if it has a publish key. */
+  /**
+   * The destination's newest collector; null if there is none, or if it has a deduplication key.
+   */
   private Collector openFor(Destination destination) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
@@ -287,7 +299,7 @@ final class Publishing {
     return null;
   }
 
-  /** Sends the collected messages to their partitions. The input may be reused afterwards. */
+  /** Sends the collected messages to their partitions. The input may be reused afterward. */
   void send() {
     for (Collector collector : collectors) {
       Append append =
@@ -312,22 +324,24 @@ final class Publishing {
     collectedBytes = 0;
   }
 
-  /** Estimated memory of all publishes that have been accepted and not answered. */
+  /** Estimated memory of all accepted publishes that have not been acknowledged. */
   long unansweredBytes() {
     return unansweredBytes + collectedBytes + (held == null ? 0 : sizeBytes(held));
   }
 
-  /** Whether too much is unanswered, so that the socket must not be read. */
+  /**
+   * Whether so much data is unacknowledged that reading from the socket must pause.
+   */
   boolean isFull() {
     return unansweredBytes > UNANSWERED_BYTES_MAX || (unansweredBytes > 0 && memory.isHalfFull());
   }
 
-  /** Whether a command is held. Later commands must not be executed then. */
+  /** Whether a command is held, in which case later commands must not be executed. */
   boolean isWaiting() {
     return held != null;
   }
 
-  /** Tries the held command again; returns whether it succeeded. */
+  /** Retries the held command and returns whether it succeeded. */
   boolean resume() {
     if (held == null || heldFor == WaitsFor.TOPIC) {
       return false;
@@ -336,11 +350,11 @@ final class Publishing {
     held = null;
     accept(command);
     send();
-    turnsHeld = held == null ? 0 : turnsHeld;
+    ticksHeld = held == null ? 0 : ticksHeld;
     return held == null;
   }
 
-  /** Handles an answer after the connection has ended: nothing is sent again. */
+  /** Handles a reply after the connection has closed. Nothing is resent. */
   void forget(AppendReply reply) {
     Unanswered answered = unanswered.get(reply.token());
     if (answered != null) {
@@ -348,7 +362,7 @@ final class Publishing {
     }
   }
 
-  /** Drops the held command, because the connection has ended. */
+  /** Drops the held command when the connection closes. */
   void ended() {
     held = null;
     for (Unanswered waiting : List.copyOf(unanswered.values())) {
@@ -365,7 +379,7 @@ final class Publishing {
     }
     Route route = answered.route;
     if (reply instanceof AppendReply.TopicGone) {
-      // The partition moves or the topic was deleted. Like in nsqd, publishing creates it again.
+      // The partition is moving or the topic was deleted. As in nsqd, publishing re-creates it.
       route.toResend += answered.needsResend ? 0 : 1;
       answered.needsResend = true;
       if (route.state == RouteState.IN_USE) {
@@ -374,7 +388,7 @@ final class Publishing {
     } else {
       settle(answered, reply);
     }
-    sendAgainIfDue(route);
+    resendIfDue(route);
   }
 
   private void settle(Unanswered answered, AppendReply reply) {
@@ -389,7 +403,7 @@ final class Publishing {
     if (reply instanceof AppendReply.Failed failed) {
       answered.ticket.failed(failed.refusal().getMessage());
     } else if (reply instanceof AppendReply.Appended appended) {
-      answered.ticket.stored(appended.firstId(), appended.isRepeat());
+      answered.ticket.stored(appended.firstId(), appended.isDuplicate());
     }
   }
 
@@ -405,28 +419,29 @@ final class Publishing {
   }
 
   /**
-   * Sends appends again once the old actor has answered them all. Earlier, the order could change.
+   * Resends appends once the old actor has replied to all of them. Resending earlier could reorder
+   * them.
    */
-  private void sendAgainIfDue(Route route) {
+  private void resendIfDue(Route route) {
     boolean isDue = route.toResend > 0 && route.toResend == route.unanswered;
     if (isDue && route.state != RouteState.REOPENING) {
-      sendAgain(route, false);
+      resend(route, false);
     }
   }
 
   /**
    * Sends the route's appends to the current actor of their partition.
    *
-   * @param toTheSame whether to send them even if this is the actor that has not stored them
+   * @param allowSameActor whether to send them even to the actor that already rejected them
    */
-  private void sendAgain(Route route, boolean toTheSame) {
+  private void resend(Route route, boolean allowSameActor) {
     OpenTopic topic = directory.find(route.destination.topic());
     if (topic == null) {
       reopen(route);
       return;
     }
     PartitionRef partition = topic.partition(route.destination.partition(), connection);
-    if (partition == null || (partition.actor().equals(route.partition) && !toTheSame)) {
+    if (partition == null || (partition.actor().equals(route.partition) && !allowSameActor)) {
       enter(route, RouteState.OUTDATED);
       return;
     }
@@ -443,10 +458,10 @@ final class Publishing {
 
   void opened(TopicName topic) {
     unblock(topic);
-    routesTo(topic).forEach(this::sendAgainIfDue);
+    routesTo(topic).forEach(this::resendIfDue);
   }
 
-  /** Handles that the topic cannot be opened: all publishes that wait for it fail. */
+  /** Fails all publishes that are waiting for a topic that cannot be opened. */
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
     for (Unanswered waiting : List.copyOf(unanswered.values())) {
@@ -464,7 +479,7 @@ final class Publishing {
     refused.failed(reason);
     outbound.publish(refused, held.kind().failure());
     held = null;
-    turnsHeld = 0;
+    ticksHeld = 0;
   }
 
   private void unblock(TopicName topic) {
@@ -484,31 +499,37 @@ final class Publishing {
         .toList();
   }
 
-  /** Whether {@link #turn} is to be called in a while. */
-  boolean needsTurn() {
+  /** Whether {@link #tick} must be called on the next tick. */
+  boolean needsTick() {
     return outdatedRoutes > 0 || (held != null && heldFor == WaitsFor.PARTITION);
   }
 
-  /** Retries what waits for a partition; returns whether the held command has its reply. */
-  boolean turn() {
+  /**
+   * Retries publishes that are waiting for a partition. Returns whether the held command now has a
+   * reply.
+   */
+  boolean tick() {
     for (Route route : routes.values()) {
       if (route.state == RouteState.OUTDATED) {
-        sendAgain(route, true);
+        resend(route, true);
       }
     }
     if (held == null || heldFor != WaitsFor.PARTITION) {
       return false;
     }
-    turnsHeld++;
-    if (!resume() && heldFor == WaitsFor.PARTITION && away != null && turnsHeld >= AWAY_TURNS_MAX) {
-      refuseHeld(away.toString());
+    ticksHeld++;
+    if (!resume()
+        && heldFor == WaitsFor.PARTITION
+        && unavailable != null
+        && ticksHeld >= UNAVAILABLE_TICKS_MAX) {
+      refuseHeld(unavailable.toString());
     }
     return held == null;
   }
 
   /**
    * Messages from one chunk of input that become one append. Their bodies stay in the chunk until
-   * all are known. Then they are copied into frames, in an array of exactly the right size.
+   * all have been collected, and are then copied into frames in an array of exactly the right size.
    */
   private static final class Collector implements ClientCommand.BodyVisitor {
     final Destination destination;
@@ -537,7 +558,7 @@ final class Publishing {
       this.partition = partition;
     }
 
-    /** Adds a message. All bodies of one chunk lie in the same array. */
+    /** Adds a message. All bodies of one chunk are in the same array. */
     @Override
     public void body(byte[] source, int from, int length) {
       array = source;

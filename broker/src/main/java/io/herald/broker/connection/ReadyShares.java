@@ -7,11 +7,11 @@ import java.util.List;
  * Divides a connection's ready count (RDY) among the partitions it consumes from, so that it never
  * has more messages in flight than it asked for. A single partition gets the whole ready count.
  *
- * <p>The <em>bound</em> of a partition is the most it may have in flight: the ready count it was
- * given or, after that was lowered, what it may have sent before it knew. The bounds never add up
- * to more than the ready count. So a share is lowered first, and others get the difference only
- * when the channel has answered how much it has in flight. Only the channel can count these,
- * because the connection is not informed of timeouts.
+ * <p>The <em>bound</em> of a partition is the most it can have in flight: its assigned ready count
+ * or, after a decrease, whatever it may have sent before it saw the decrease. The bounds never add
+ * up to more than the ready count. A share is therefore lowered first, and the difference is
+ * reassigned only after the channel has reported its in-flight count. Only the channel has that
+ * count, because the connection is not notified of timeouts.
  *
  * <pre>
  *   connection                         channel
@@ -20,26 +20,26 @@ import java.util.List;
  *       │ ◄─── 7 in flight, more waits ─── │  bound: 7, and 5 once two are finished
  * </pre>
  *
- * <p>At first all shares are equal. Later they move to partitions that have messages waiting: every
- * other partition keeps a share of one, and these divide the rest. If the ready count is smaller
- * than the number of partitions, the others keep nothing, and those with messages take turns.
+ * <p>Shares start out equal and then shift to partitions with a backlog: each idle partition keeps
+ * a share of one, and the busy partitions split the rest. If the ready count is less than the
+ * number of partitions, idle partitions get nothing and busy ones take turns.
  *
- * <p>Has no clock: its owner decides how long a turn is. Not thread-safe.
+ * <p>This class has no clock; its owner sets the tick interval. Not thread-safe.
  */
 public final class ReadyShares {
-  /** Turns after which an unanswered ready count is sent again. */
-  private static final int TIMEOUT_TURNS = 100;
+  /** Ticks after which an unconfirmed ready count is resent. */
+  private static final int TIMEOUT_TICKS = 100;
 
   private final Output output;
   private final List<Share> shares = new ArrayList<>();
   private int readyCount;
-  private int wanting; // shares that want more
+  private int wanting; // number of shares that need more
   private int first; // the share that is served first if there is not enough for all
 
   /** Sends ready counts to channels. */
   @FunctionalInterface
   public interface Output {
-    /** Sends a partition its ready count. If it must answer, {@link #readySet} follows. */
+    /** Sends a ready count to a partition. If a reply is requested, {@link #readySet} follows. */
     void ready(int partition, int count, boolean toBeAnswered);
   }
 
@@ -48,13 +48,13 @@ public final class ReadyShares {
     int target; // the ready count it should have
     int given; // the last ready count that was sent to it
     int bound; // the most it may have in flight
-    int inFlight; // by its last answer
+    int inFlight; // as of its last reply
     int unanswered;
     int turnsUnanswered;
-    boolean isAsked; // at least once, or it would not report waiting messages
-    boolean wants; // has messages waiting for room
-    boolean hasNoneWaiting; // has reported since then that none wait
-    boolean isTouched; // has had deliveries or settlements since it was asked last
+    boolean isAsked; // must be queried at least once, or it never reports waiting messages
+    boolean wants; // has messages waiting for capacity
+    boolean hasNoneWaiting; // has since reported that none are waiting
+    boolean isTouched; // had deliveries or settlements since the last query
 
     Share(int partition) {
       this.partition = partition;
@@ -76,7 +76,7 @@ public final class ReadyShares {
     apply();
   }
 
-  /** Removes a partition, with everything it had in flight. */
+  /** Removes a partition and its in-flight messages. */
   public void leave(int partition) {
     Share gone = find(partition);
     if (gone != null) {
@@ -88,7 +88,7 @@ public final class ReadyShares {
     }
   }
 
-  /** RDY. */
+  /** Handles RDY. */
   public void ready(int count) {
     readyCount = count;
     if (shares.size() == 1) {
@@ -105,7 +105,9 @@ public final class ReadyShares {
     }
   }
 
-  /** A settlement of the partition's messages is about to be sent. */
+  /**
+   * Called before a settlement is sent to the partition.
+   */
   public void settling(int partition) {
     if (shares.size() > 1) {
       Share share = touch(partition);
@@ -115,11 +117,14 @@ public final class ReadyShares {
     }
   }
 
-  /** Repeats a partition's ready count, so that it answers once it has executed all before it. */
+  /**
+   * Resends a partition's ready count, so that it replies once it has executed all earlier
+   * commands.
+   */
   void requestAnswer(int partition) {
     Share share = find(partition);
     sendReady(share, share.given);
-    share.isAsked = shares.size() > 1; // the answer of a single partition is ignored
+    share.isAsked = shares.size() > 1; // with a single partition, the reply is ignored
   }
 
   private Share touch(int partition) {
@@ -131,9 +136,9 @@ public final class ReadyShares {
   }
 
   /**
-   * A channel has answered.
+   * Handles a channel's reply.
    *
-   * @param moreWaits whether more messages wait for room
+   * @param moreWaits whether more messages are waiting for capacity
    */
   public void readySet(int partition, int inFlight, boolean moreWaits) {
     Share share = find(partition);
@@ -143,7 +148,7 @@ public final class ReadyShares {
     share.unanswered--;
     share.turnsUnanswered = 0;
     if (share.unanswered > 0 || shares.size() == 1) {
-      return; // outdated: it has been sent another ready count since
+      return; // stale: a newer ready count has been sent
     }
     share.inFlight = inFlight;
     share.bound = Math.max(share.given, inFlight);
@@ -155,7 +160,9 @@ public final class ReadyShares {
     apply();
   }
 
-  /** Messages have begun to wait for room. */
+  /**
+   * Records that the partition now has messages waiting for capacity.
+   */
   public void moreWaits(int partition) {
     Share share = find(partition);
     if (share != null) {
@@ -173,7 +180,10 @@ public final class ReadyShares {
     }
   }
 
-  /** If there is enough for all, shares move only at the end of a turn, or they would flutter. */
+  /**
+   * Records that a partition has no waiting messages. If the ready count is large enough for all
+   * partitions, shares are rebalanced only on a tick, to prevent flapping.
+   */
   private void noneWaits(Share share) {
     share.hasNoneWaiting = true;
     if (share.wants && isScarce()) {
@@ -190,8 +200,8 @@ public final class ReadyShares {
     wanting--;
   }
 
-  /** Whether {@link #turn} must be called at the end of the current turn. */
-  public boolean needsTurn() {
+  /** Whether {@link #tick} must be called on the next tick. */
+  public boolean needsTick() {
     return shares.size() > 1 && readyCount > 0 && (wanting > 0 || isShort());
   }
 
@@ -204,7 +214,7 @@ public final class ReadyShares {
     return false;
   }
 
-  public void turn() {
+  public void tick() {
     if (shares.size() < 2) {
       return;
     }
@@ -223,7 +233,7 @@ public final class ReadyShares {
     shares.forEach(this::askAgain);
   }
 
-  /** Passes the first place on to those that were not served. */
+  /** Gives priority to the partitions that were not served. */
   private void rotate() {
     int served = 0;
     for (int n = 0; n < shares.size(); n++) {
@@ -234,10 +244,10 @@ public final class ReadyShares {
     }
   }
 
-  /** Asks a partition for its state if that may have changed. */
+  /** Queries a partition's state if it may have changed. */
   private void askAgain(Share share) {
     if (share.unanswered > 0) {
-      if (++share.turnsUnanswered < TIMEOUT_TURNS) {
+      if (++share.turnsUnanswered < TIMEOUT_TICKS) {
         return;
       }
       share.unanswered = 0;
@@ -275,7 +285,7 @@ public final class ReadyShares {
     return shares.get((first + n) % shares.size());
   }
 
-  /** Lowers shares at once, and raises others as far as the bounds leave room. */
+  /** Lowers shares immediately and raises others as far as the bounds allow. */
   private void apply() {
     if (shares.size() == 1) {
       if (shares.get(0).given != readyCount) {

@@ -38,12 +38,13 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * A socket as a stream of bytes, with backpressure both ways: the socket is read once per pull, and
- * written to only while its output buffer is below the high-water mark. Everything written in one
- * turn of the event loop goes out in one flush at the end of the turn.
+ * A socket as a stream of bytes, with backpressure in both directions. The socket is read once per
+ * pull, and written only while its output buffer is below the high-water mark. All writes in one
+ * event loop iteration are flushed together at the end of it.
  *
- * <p>The flow runs on the event loop of its socket. When its input completes, it closes the socket
- * once everything written has gone out, or after a while; when its input fails, at once.
+ * <p>The flow runs on its socket's event loop. When its input completes, it closes the socket after
+ * all output has been sent or a timeout expires. When its input fails, it closes the socket
+ * immediately.
  */
 final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>> {
 
@@ -54,10 +55,11 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   record Bytes(ByteBuf bytes) implements Output {}
 
   /**
-   * Puts TLS or compression between the socket and the connection.
+   * Inserts TLS or compression between the socket and the connection.
    *
    * @param layers in the order in which they are added: TLS before compression
-   * @param received input that arrived behind the client's request. It has to pass the new layers
+   * @param received input that arrived after the client's request and must pass through the new
+   *     layers
    */
   record Upgrade(List<TransportLayer> layers, byte[] received) implements Output {}
 
@@ -65,15 +67,15 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private static final int RECEIVE_BYTES_INITIAL = 2 * 1024;
   private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
 
-  /** The largest chunk a socket is read in. */
+  /** The maximum size of one socket read. */
   static final int RECEIVE_BYTES_MAX = 64 * 1024;
 
   /** How long a peer may take to read the last frames. */
   private static final long LINGER_MILLIS = 5000;
 
   /**
-   * Time for the client to switch to compression after the last uncompressed bytes. The greeting
-   * waits for so long, unless the client or the connection sends something earlier.
+   * Time for the client to switch to compression after the last uncompressed bytes. The greeting is
+   * delayed this long unless either side sends something first.
    */
   private static final long SWITCH_MILLIS = 10;
 
@@ -88,7 +90,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private final ClientMemory memory;
   private final Bridge bridge = new Bridge();
 
-  /** Takes a connection that is being set up, on its event loop. */
+  /** Wraps a connection during its setup. Call this on its event loop. */
   SocketFlow(Channel channel, ClientMemory memory) {
     this.channel = channel;
     this.memory = memory;
@@ -105,15 +107,15 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     return new Logic();
   }
 
-  /** Sizes the chunks in which a socket is read, one for each read. HTTP ports use it, too. */
+  /** Sizes the buffer for each socket read. Also used for HTTP ports. */
   static AdaptiveRecvByteBufAllocator receiveBuffers() {
     AdaptiveRecvByteBufAllocator buffers =
         new AdaptiveRecvByteBufAllocator(
             RECEIVE_BYTES_MIN, RECEIVE_BYTES_INITIAL, RECEIVE_BYTES_MAX) {
           @Override
-          @SuppressWarnings("deprecation") // the allocator still returns it
+          @SuppressWarnings("deprecation") // the allocator API still uses the deprecated type
           public Handle newHandle() {
-            return new SparingHandle((ExtendedHandle) super.newHandle());
+            return new LowMemoryHandle((ExtendedHandle) super.newHandle());
           }
         };
     buffers.maxMessagesPerRead(1);
@@ -121,13 +123,14 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /**
-   * Reads small chunks while client memory is half full, because many clients may have to wait. The
-   * same with very many connections: with io_uring, even an idle one holds a buffer for its read.
+   * Reads small chunks while client memory is half full, because many clients may have to wait. It
+   * also does so when there are very many connections, because with io_uring even an idle
+   * connection holds a read buffer.
    */
-  private static final class SparingHandle extends DelegatingHandle implements ExtendedHandle {
+  private static final class LowMemoryHandle extends DelegatingHandle implements ExtendedHandle {
     private final ExtendedHandle usual;
 
-    SparingHandle(ExtendedHandle usual) {
+    LowMemoryHandle(ExtendedHandle usual) {
       super(usual);
       this.usual = usual;
     }
@@ -153,7 +156,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
+  @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
   private final class Logic extends GraphStageLogic implements InHandler, OutHandler {
     private AsyncCallback<Boolean> onArrival;
     private AsyncCallback<Boolean> onWritable;
@@ -162,8 +165,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     private boolean arrivalAnnounced;
 
     /**
-     * Whether a greeting waits for the client to switch to compression. Some clients would read it
-     * together with the uncompressed reply.
+     * Whether a greeting is waiting for the client to switch to compression. Some clients would
+     * otherwise read it together with the uncompressed reply.
      */
     private boolean isGreetingHeld;
 
@@ -191,7 +194,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
     }
 
-    /** Passes input on. Like a socket, it reports the end of the input only to a reader. */
+    /** Pushes input downstream. Like a socket, it reports end of input only on a read. */
     private void pushInput() {
       arrivalAnnounced = false;
       if (!channel.isActive()) {
@@ -236,7 +239,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
     }
 
-    /** A closed socket drops its output, or the connection would wait for it with unread input. */
+    /**
+     * Pulls output if the socket is writable. A closed socket discards output, so that the
+     * connection does not block on a write while it still has unread input.
+     */
     private void pullIfWritable() {
       boolean takesOutput = channel.isWritable() || !channel.isActive();
       if (!closing && takesOutput && !hasBeenPulled(toSocket) && !isClosed(toSocket)) {
@@ -272,7 +278,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         pullIfWritable();
         return;
       } else if (!channel.isActive()) {
-        completeStage(); // the rest of the input needs layers that cannot be added any more
+        completeStage(); // the remaining input needs layers that can no longer be added
         return;
       } else if (write instanceof Bytes output) {
         greet();
@@ -293,7 +299,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
           channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, MILLISECONDS);
       channel
           .closeFuture()
-          .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
+          .addListener(
+              closed -> linger.cancel(false)); // otherwise the timer would keep this in memory
       completeStage();
     }
 
@@ -307,25 +314,25 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
 
     /**
-     * Ignored: a connection that ends cancels its input first, while its last frames are still on
-     * their way here. The completion of {@code toSocket} closes the socket.
+     * Ignored, because a closing connection cancels its input while its last frames are still in
+     * transit. The completion of {@code toSocket} closes the socket.
      */
     @Override
     public void onDownstreamFinish(Throwable cause) {}
   }
 
   /**
-   * Receives Netty's callbacks, which may enter the stage only through its mailbox. Input can
-   * arrive before the stage runs, and without having been requested: one read can return several
-   * TLS records, and when a client hangs up, io_uring and epoll read everything that it has sent.
+   * Receives Netty callbacks, which may enter the stage only through its mailbox. Input can arrive
+   * before the stage runs or without being requested: one read can return several TLS records, and
+   * when a client hangs up, io_uring and epoll read everything that it sent.
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // closing needs no answer
+  @SuppressWarnings("FutureReturnValueIgnored") // the result of closing does not matter
   private final class Bridge extends ChannelInboundHandlerAdapter {
     private final Deque<ByteBuf> arrived = new ArrayDeque<>();
     private long arrivedBytes;
     private long countedBytes; // see ClientMemory.recount
 
-    /** The client has sent everything it will send. */
+    /** The client has closed its output. */
     private boolean inputEnded;
 
     private boolean isStopped;
@@ -334,8 +341,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     private Logic logic;
 
     /**
-     * Sends input through layers that have been added since it arrived. Otherwise, commands that an
-     * attacker has put behind IDENTIFY in the clear would count as received through TLS.
+     * Replays input through layers that were added after it arrived. Otherwise, plaintext commands
+     * that an attacker injected after IDENTIFY would be treated as received over TLS.
      */
     void receiveAgain(ByteBuf received) {
       List<ByteBuf> behind = List.copyOf(arrived);
@@ -355,9 +362,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
 
     /**
-     * Ends the output, and closes the socket when the client has closed it, too. Closed at once, a
-     * socket with unread input would be reset, and the client might never see the last frames:
-     * those with the error.
+     * Shuts down the output, and closes the socket once the client has closed its side. Closing a
+     * socket with unread input immediately would reset it, and the client might never see the final
+     * error frame.
      */
     void hangUp() {
       if (inputEnded || !(channel instanceof DuplexChannel socket)) {
@@ -407,7 +414,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         arrived.addLast(chunk);
         long waitingBytes = arrivedBytes;
         count(chunk.readableBytes());
-        if (memory.refusesUnrequested(waitingBytes, chunk.readableBytes())) {
+        if (memory.rejectsUnrequested(waitingBytes, chunk.readableBytes())) {
           stop();
           context.close();
         }
@@ -431,7 +438,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
 
     @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
-      if (event == ChannelInputShutdownEvent.INSTANCE && isShakingHands(context)) {
+      if (event == ChannelInputShutdownEvent.INSTANCE && isHandshaking(context)) {
         // The handshake can never complete, and closing through TLS would wait for it.
         context.pipeline().firstContext().close();
       } else if (event == ChannelInputShutdownEvent.INSTANCE
@@ -441,7 +448,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
     }
 
-    private boolean isShakingHands(ChannelHandlerContext context) {
+    private boolean isHandshaking(ChannelHandlerContext context) {
       SslHandler tls = context.pipeline().get(SslHandler.class);
       return tls != null && !tls.handshakeFuture().isDone();
     }
@@ -452,8 +459,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
   }
 
-  /** Reads what a client still sends after its last answer, until it closes the connection. */
-  @SuppressWarnings("FutureReturnValueIgnored") // closing needs no answer
+  /**
+   * Discards anything that a client sends after the last response, until it closes the connection.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // the result of closing does not matter
   private static final class Discarding extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object message) {

@@ -28,45 +28,49 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * The consuming half of a connection. A channel is one actor for each partition of its topic, on
- * this node or another, and the connection talks to all of them.
+ * The consuming half of a connection. A channel has one actor per partition, on any node, and the
+ * connection talks to all of them.
  *
  * <pre>
  *   Channel ──── Deliver ────► OutboundQueue ──► client
- *   Channel ◄─── Settle ◄───── Settlement ◄───── FIN REQ TOUCH    by the partition in the message id
+ *   Channel ◄─── Settle ◄───── Settlement ◄───── FIN REQ TOUCH    by the partition in the message ID
  *                                         ◄───── RDY              divided by {@link ReadyShares}
  * </pre>
  *
- * <p>When a partition moves, its messages in flight are delivered again by its next owner. The
- * connection subscribes there; until it has, FIN, REQ and TOUCH of these messages are refused as if
- * they had timed out.
+ * <p>When a partition moves, its next owner redelivers the in-flight messages. Until the connection
+ * has resubscribed, FIN, REQ and TOUCH for these messages are rejected as if they had timed out.
  *
- * <p>Mailboxes have no limit, so the socket is not read while the channels are far behind ({@link
- * #isFull}). A channel's answer to a ready count acknowledges all commands before it.
+ * <p>Mailboxes are unbounded, so the socket is not read while the channels are far behind ({@link
+ * #isFull}). A channel's reply to a ready count acknowledges all earlier commands.
  */
 public final class Subscription {
-  /** Limit for {@link #startAgain}. */
+  /**
+   * Maximum number of retries by {@link #startAgain}.
+   */
   private static final int RESTARTS_MAX = 5;
 
-  /** Turns from a refused subscription to the next attempt. */
-  private static final int RETRY_TURNS = 10;
+  /** Ticks to wait before retrying a rejected subscription. */
+  private static final int RETRY_TICKS = 10;
 
-  /** So many attempts follow each other at once, because most moves take less than a second. */
+  /** Number of immediate retries, because most moves take less than a second. */
   private static final int QUICK_RETRIES = 10;
 
-  /** Turns after which an unanswered subscription counts as lost, and is tried again. */
-  private static final int TIMEOUT_TURNS = 100;
+  /** Ticks after which an unconfirmed subscription is considered lost and retried. */
+  private static final int TIMEOUT_TICKS = 100;
 
-  /** Estimated memory of a settlement without commands, in a channel's mailbox. */
+  /** Estimated memory of an empty settlement in a channel's mailbox. */
   private static final int SETTLEMENT_BYTES = 256;
 
-  /** The same for one command, whose answer may be an error. */
+  /** Estimated memory of one command, including a possible error reply. */
   private static final int COMMAND_BYTES = 64;
 
-  /** After so many bytes of settlements, the channels are asked to acknowledge them. */
+  /** An acknowledgment is requested from the channels after this many bytes of settlements. */
   private static final int UNREQUESTED_BYTES_MAX = 256 << 10;
 
-  /** Leaves room for 2,500 single FINs to a partition that is unreachable for a while. */
+  /**
+   * Maximum size of unacknowledged commands. Allows 2,500 individual FINs to a temporarily
+   * unreachable partition.
+   */
   private static final int UNACKNOWLEDGED_BYTES_MAX = 5 * UNREQUESTED_BYTES_MAX;
 
   private static final int NO_READY_COUNT = -1;
@@ -80,13 +84,13 @@ public final class Subscription {
   private final Deque<Run> unwritten = new ArrayDeque<>();
   private Link[] links = new Link[1]; // by partition
   private int unsubscribed; // links without a channel
-  private int retryInTurns; // 0 = nothing to retry
-  private int quickRetries; // left since a partition has moved
+  private int retryInTicks; // 0 = nothing to retry
+  private int quickRetries; // remaining since the last partition move
   private int restarts;
   private boolean isStopped;
   private int nextReadyCount = NO_READY_COUNT; // the last RDY of the current chunk
-  private long unacknowledgedBytes; // of all links
-  private long unrequestedBytes; // the part of them for which no answer is on its way
+  private long unacknowledgedBytes; // total across all links
+  private long unrequestedBytes; // the portion with no acknowledgment requested yet
 
   /** One partition's channel. */
   private static final class Link {
@@ -101,9 +105,9 @@ public final class Subscription {
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
     long writtenBytes; // not reported to the channel yet
-    long unrequestedBytes; // of commands since the last ready count that must be answered
+    long unrequestedBytes; // size of the commands since the last acknowledgment request
 
-    /** For each answer that is due, the bytes that it acknowledges. */
+    /** The bytes that each pending reply will acknowledge. */
     final Deque<Long> requestedBytes = new ArrayDeque<>(1);
 
     Link(int partition, ActorRef<Channel.Command> channel) {
@@ -122,7 +126,10 @@ public final class Subscription {
     }
   }
 
-  /** Expects a call of {@link #terminated} for each channel that it passes to {@code watch}. */
+  /**
+   * Creates a subscription. The caller must call {@link #terminated} when a channel passed to
+   * {@code watch} stops.
+   */
   Subscription(
       ConnectionContext context,
       Sub sub,
@@ -144,7 +151,7 @@ public final class Subscription {
       forgetUnacknowledged(before);
       shares.leave(partition); // its new channel has no ready count yet
     }
-    retryInTurns = unsubscribed > 0 ? retryInTurns : 0;
+    retryInTicks = unsubscribed > 0 ? retryInTicks : 0;
     link(partition, subscribed.channel());
     if (isRemote(subscribed.channel())) {
       watch.accept(subscribed.channel());
@@ -190,12 +197,15 @@ public final class Subscription {
     return unacknowledgedBytes;
   }
 
-  /** Whether executed commands may be charged to {@link ClientMemory}, for lack of an answer. */
+  /**
+   * Whether executed commands may still be charged to {@link ClientMemory} because they are
+   * unacknowledged.
+   */
   private boolean needsAnswers() {
-    return unrequestedBytes >= ClientMemory.SHORT_BYTES;
+    return unrequestedBytes >= ClientMemory.SMALL_BYTES;
   }
 
-  /** Makes the next {@link #send} ask the channels to acknowledge all commands. */
+  /** Makes the next {@link #send} request an acknowledgment of all commands. */
   void requestAnswers() {
     for (Link link : links) {
       if (link != null && link.unrequestedBytes > 0) {
@@ -210,7 +220,7 @@ public final class Subscription {
     unacknowledgedBytes += bytes;
   }
 
-  /** Handles an answer after the connection has ended. */
+  /** Handles a reply after the connection has closed. */
   void acknowledged(int partition) {
     acknowledged(link(partition));
   }
@@ -239,7 +249,9 @@ public final class Subscription {
     outbound.reply(FrameEncoder.error(failure.code() + " " + failure.text()));
   }
 
-  /** A channel has moved to another node or failed, perhaps before it answered the subscription. */
+  /**
+   * A channel has moved to another node or failed, possibly before it confirmed the subscription.
+   */
   private void moved(int partition, ActorRef<Channel.Command> channel) {
     Link link = link(partition);
     if (link == null || (link.channel == null && !channel.equals(link.gone))) {
@@ -256,8 +268,8 @@ public final class Subscription {
     unsubscribed++;
     shares.leave(partition);
     if (!isStopped) {
-      subscribeAgain(partition);
-      retryInTurns = retryInTurns > 0 ? retryInTurns : TIMEOUT_TURNS;
+      resubscribe(partition);
+      retryInTicks = retryInTicks > 0 ? retryInTicks : TIMEOUT_TICKS;
       quickRetries = QUICK_RETRIES;
     }
   }
@@ -271,15 +283,15 @@ public final class Subscription {
     }
   }
 
-  private void subscribeAgain(int partition) {
+  private void resubscribe(int partition) {
     context.topics().tell(new Topics.Resubscribe(sub.topic(), sub.channel(), partition, consumer));
   }
 
   /**
-   * Repeats a SUB that has crossed the deletion of an ephemeral topic, which has just lost its
-   * previous consumer. The SUB then creates the topic again.
+   * Retries a SUB that raced with the deletion of an ephemeral topic after its last consumer left.
+   * The retry re-creates the topic.
    *
-   * @return false if the client must be refused instead
+   * @return false if the client must be rejected instead
    */
   boolean startAgain() {
     if (!sub.topic().isEphemeral() || restarts == RESTARTS_MAX) {
@@ -290,14 +302,14 @@ public final class Subscription {
     return true;
   }
 
-  /** A partition has refused the subscription; it is tried again in a while. */
+  /** Schedules a retry after a partition has rejected the subscription. */
   void refused(int partition) {
     if (partition != SubscribeFailed.WHOLE && link(partition) == null) {
       link(partition, null);
       unsubscribed++;
     }
     if (unsubscribed > 0 && !isStopped) {
-      retryInTurns = quickRetries > 0 ? 1 : RETRY_TURNS;
+      retryInTicks = quickRetries > 0 ? 1 : RETRY_TICKS;
       quickRetries = Math.max(0, quickRetries - 1);
     }
   }
@@ -306,19 +318,19 @@ public final class Subscription {
     return !isStopped && topic.equals(sub.topic());
   }
 
-  /** The topic has been given more partitions: subscribes to the new ones. */
+  /** Subscribes to partitions that were added to the topic. */
   void expanded(int partitions) {
     for (int partition = 0; partition < partitions; partition++) {
       if (link(partition) == null) {
         link(partition, null);
         unsubscribed++;
-        subscribeAgain(partition);
-        retryInTurns = retryInTurns > 0 ? retryInTurns : TIMEOUT_TURNS;
+        resubscribe(partition);
+        retryInTicks = retryInTicks > 0 ? retryInTicks : TIMEOUT_TICKS;
       }
     }
   }
 
-  /** FIN, REQ or TOUCH, by its kind in {@link Settlement}. */
+  /** Handles FIN, REQ or TOUCH, identified by its {@link Settlement} kind. */
   void settle(byte kind, long messageId, long argument, String why) {
     Link link = messageId == MessageId.NONE ? null : link(MessageId.partition(messageId));
     if (link == null || link.channel == null) {
@@ -333,12 +345,14 @@ public final class Subscription {
     return partition < links.length ? links[partition] : null;
   }
 
-  /** RDY. Only the last of a chunk is applied, because each is a command to every partition. */
+  /**
+   * Handles RDY. Only the last one in a chunk is applied, because each is sent to every partition.
+   */
   void ready(int count) {
     nextReadyCount = count;
   }
 
-  /** CLS: the client wants no more messages, and may still finish those it has. */
+  /** Handles CLS: delivery stops, but the client can still finish its in-flight messages. */
   void stop() {
     isStopped = true;
     nextReadyCount = 0;
@@ -358,7 +372,7 @@ public final class Subscription {
   private void delivered(Deliver deliver) {
     Link link = link(deliver.partition());
     if (link == null || link.channel == null) {
-      return; // its channel has ended since; the next one delivers these messages again
+      return; // its channel has since stopped; the next one redelivers these messages
     }
     shares.delivered(deliver.partition());
     Run run = unwritten.peekLast();
@@ -373,8 +387,7 @@ public final class Subscription {
   }
 
   /**
-   * Counts written bytes. A channel stops delivering when too many bytes are unwritten, so it gets
-   * a report whenever some have been written.
+   * Reports written bytes to the channels, which pause delivery when too many bytes are unwritten.
    */
   void written() {
     accountWritten();
@@ -386,8 +399,8 @@ public final class Subscription {
   }
 
   /**
-   * Assigns the written bytes to partitions. That works because messages are written in the order
-   * of {@link #unwritten}.
+   * Attributes written bytes to partitions, relying on messages being written in the order of
+   * {@link #unwritten}.
    */
   private void accountWritten() {
     long bytes = outbound.takeMessageBytesWritten();
@@ -403,24 +416,24 @@ public final class Subscription {
     }
   }
 
-  /** Whether {@link #turn} must be called after the current turn. */
-  boolean needsTurn() {
-    return retryInTurns > 0 || shares.needsTurn() || needsAnswers();
+  /** Whether {@link #tick} must be called on the next tick. */
+  boolean needsTick() {
+    return retryInTicks > 0 || shares.needsTick() || needsAnswers();
   }
 
-  /** Ends a turn of {@link ReadyShares}, and retries subscriptions that are due. */
-  void turn() {
-    shares.turn();
+  /** Advances {@link ReadyShares} by one tick and retries subscriptions that are due. */
+  void tick() {
+    shares.tick();
     if (needsAnswers()) {
       requestAnswers();
     }
-    if (retryInTurns > 0 && --retryInTurns == 0 && !isStopped) {
+    if (retryInTicks > 0 && --retryInTicks == 0 && !isStopped) {
       for (Link link : links) {
         if (link != null && link.channel == null) {
-          subscribeAgain(link.partition);
+          resubscribe(link.partition);
         }
       }
-      retryInTurns = unsubscribed > 0 ? TIMEOUT_TURNS : 0;
+      retryInTicks = unsubscribed > 0 ? TIMEOUT_TICKS : 0;
     }
   }
 
@@ -443,7 +456,7 @@ public final class Subscription {
     }
   }
 
-  /** Sends a settlement. The channel owns it afterwards, so the next commands need a new one. */
+  /** Sends a settlement. The channel takes ownership of it, so later commands need a new one. */
   private void sendSettlement(Link link) {
     accountWritten();
     if (link.channel != null) {
@@ -463,19 +476,19 @@ public final class Subscription {
   }
 
   /**
-   * The FIN, REQ, TOUCH and RDY commands of one chunk, in order. They are kept in arrays, so that a
-   * thousand FINs are one message to the channel.
+   * The FIN, REQ, TOUCH and RDY commands of one chunk, in order. They are stored in arrays, so that
+   * a thousand FINs become a single message to the channel.
    */
   public static final class Settlement {
     public static final byte FINISH = 0;
 
     /**
-     * REQ of {@link #offset} after {@link #argument} milliseconds or {@link #NEVER}, because of
-     * {@link #why}.
+     * REQ of {@link #offset} with reason {@link #why} and a delay of {@link #argument}
+     * milliseconds, or {@link #NEVER}.
      */
     public static final byte REQUEUE = 1;
 
-    /** Instead of the delay of a REQ: the message becomes a dead letter. */
+    /** A special REQ delay that dead-letters the message. */
     public static final long NEVER = -1;
 
     public static final byte TOUCH = 2;
@@ -484,7 +497,7 @@ public final class Subscription {
     public static final byte READY = 3;
 
     /**
-     * RDY {@link #argument}, which the channel must answer. Used by connections to several
+     * RDY {@link #argument}, which the channel must confirm. Used by connections to several
      * partitions, and for backpressure.
      */
     public static final byte READY_ANSWERED = 4;
@@ -495,7 +508,9 @@ public final class Subscription {
     private Map<Integer, String> whys = Map.of();
     private int size;
 
-    /** Adds a command; {@code offset} is −1 if the client's message id is not one of Herald's. */
+    /**
+     * Adds a command; {@code offset} is −1 if the client's message ID is not in Herald's format.
+     */
     public void add(byte kind, long offset, long argument) {
       if (size == kinds.length) {
         kinds = Arrays.copyOf(kinds, 2 * size);
@@ -529,7 +544,7 @@ public final class Subscription {
       return kinds[n];
     }
 
-    /** The message of the {@code n}th command. */
+    /** The message offset of the {@code n}th command. */
     public long offset(int n) {
       return offsets[n];
     }
@@ -539,7 +554,7 @@ public final class Subscription {
       return whys.getOrDefault(n, "");
     }
 
-    /** The delay of a REQ in milliseconds or the count of a RDY; else 0. */
+    /** The delay of a REQ in milliseconds or the count of a RDY; otherwise 0. */
     public long argument(int n) {
       return arguments == null || n >= arguments.length ? 0 : arguments[n];
     }

@@ -12,7 +12,7 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.HeapBudget;
 import io.herald.config.OpenFileLimit;
-import io.herald.lookup.tcp.Newcomers;
+import io.herald.lookup.tcp.PendingConnections;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
 import io.netty.bootstrap.ServerBootstrap;
@@ -29,8 +29,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Accepts NSQ's clients, over TCP or a unix socket. Each gets a stream on the event loop of its
- * socket: {@link SocketFlow} joined with {@link ConnectionStage}.
+ * Accepts NSQ clients over TCP or a Unix socket. Each client gets a stream on its socket's event
+ * loop: a {@link SocketFlow} joined with a {@link ConnectionStage}.
  */
 public final class TcpListener {
   private static final int BACKLOG = 1024;
@@ -41,14 +41,14 @@ public final class TcpListener {
     this.channel = channel;
   }
 
-  /** The port that is in use, even if port 0 was requested; -1 for a unix socket. */
+  /** The bound port, even if port 0 was requested; -1 for a Unix socket. */
   public int port() {
     return Listening.port(channel);
   }
 
-  /** Accepts no more connections; open ones stay. */
+  /** Stops accepting connections. Existing connections stay open. */
   public CompletionStage<Void> unbind() {
-    if (!channel.isOpen()) { // and its event loop, which would complete the future, may have ended
+    if (!channel.isOpen()) { // its event loop, which completes the future, may have stopped
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> unbound = new CompletableFuture<>();
@@ -57,19 +57,19 @@ public final class TcpListener {
   }
 
   /**
-   * Starts to listen; port 0 takes a free port. Fails if the address is in use. A unix socket that
-   * a crashed node has left is replaced.
+   * Starts listening. Port 0 selects a free port. Fails if the address is in use. A stale Unix
+   * socket left by a crashed node is replaced.
    */
   public static CompletionStage<TcpListener> bind(
       ActorSystem<?> system, EventLoops loops, SocketAddress address, ConnectionContext context) {
     Materializer materializer = SystemMaterializer.get(system).materializer();
-    Newcomers newcomers = new Newcomers();
+    PendingConnections pending = new PendingConnections();
     ConnectionLimits limits =
         new ConnectionLimits(
             connectionsMax(context.settings().maxConnections()),
             context.settings().maxConnectionsPerAddress(),
             context.stats().connectionCounters(),
-            newcomers::closeOldest);
+            pending::closeOldest);
     ServerBootstrap server =
         loops
             .server(address)
@@ -79,17 +79,18 @@ public final class TcpListener {
             address,
             BACKLOG,
             socket -> {
-              if (admits(limits, socket) && fits(socket, newcomers, context)) {
-                Runnable closer = () -> displace(socket, context);
-                newcomers.add(closer);
-                socket.closeFuture().addListener(closed -> newcomers.remove(closer));
+              if (admits(limits, socket) && fits(socket, pending, context)) {
+                Runnable closer = () -> evict(socket, context);
+                pending.add(closer);
+                socket.closeFuture().addListener(closed -> pending.remove(closer));
                 try {
-                  stream(socket, loops, context, () -> newcomers.remove(closer)).run(materializer);
+                  stream(socket, loops, context, () -> pending.remove(closer)).run(materializer);
                 } catch (IllegalStateException failure) {
                   if (!materializer.isShutdown()) {
                     throw failure;
                   }
-                  var unused = socket.close(); // the cluster has removed this node, and it stops
+                  var unused =
+                      socket.close(); // this node was removed from the cluster and is stopping
                 }
               }
             })
@@ -97,8 +98,8 @@ public final class TcpListener {
   }
 
   /**
-   * The limit of connections. Beyond the process's limit of open files, they could not be refused
-   * with a reason, and the store could not open its files.
+   * The effective connection limit. If connections exhausted the process's open file limit, clients
+   * could not be sent an error, and the store could not open its files.
    *
    * @param configured 0 = no limit
    */
@@ -107,51 +108,58 @@ public final class TcpListener {
     return configured == 0 ? possible : Math.min(configured, possible);
   }
 
-  /** Whether the connection is admitted. If not, it gets an error and is closed. */
+  /** Whether the connection is admitted. If not, it is closed with an error. */
   private static boolean admits(ConnectionLimits limits, Channel socket) {
     InetAddress address = Listening.peer(socket).getAddress();
     Optional<Reason> refused = limits.enter(address);
     if (refused.isPresent()) {
-      turnAway(socket, refused.get());
+      refuse(socket, refused.get());
       return false;
     }
     socket.closeFuture().addListener(closed -> limits.leave(address));
     return true;
   }
 
-  /** Reserves a connection's memory. Without any, it gets an error and is closed. */
-  private static boolean fits(Channel socket, Newcomers newcomers, ConnectionContext context) {
+  /**
+   * Reserves a connection's memory. If none is available, the connection is closed with an error.
+   */
+  private static boolean fits(
+      Channel socket, PendingConnections pending, ConnectionContext context) {
     HeapBudget budget = HeapBudget.CONNECTIONS;
     if (!budget.tryTake(CONNECTION_BYTES)) {
-      if (!newcomers.closeOldest()) {
+      if (!pending.closeOldest()) {
         context.stats().connectionCounters().refuse(Reason.MEMORY);
-        ClientTrouble.log(
+        ClientErrorLog.log(
             NetUtil.toSocketAddressString(Listening.peer(socket)),
-            "refused, because connections fill their memory budget; raise HERALD_HEAP");
-        turnAway(socket, Reason.MEMORY);
+            "refused because the memory budget for connections is exhausted; raise"
+                + " HERALD_HEAP");
+        refuse(socket, Reason.MEMORY);
         return false;
       }
-      budget.add(CONNECTION_BYTES); // in place of the one that is closing
+      budget.add(CONNECTION_BYTES); // takes the place of the connection being closed
     }
     return true;
   }
 
-  /** Releases what {@link #fits} has reserved. The stream may end before its socket, or after. */
+  /**
+   * Releases the memory reserved by {@link #fits}. The stream and its socket may close in either
+   * order.
+   */
   private static void releaseWhenClosed(Channel socket) {
     socket.closeFuture().addListener(closed -> HeapBudget.CONNECTIONS.add(-CONNECTION_BYTES));
   }
 
-  /** Closes a connection without a command, because another one needs its place. */
-  private static void displace(Channel socket, ConnectionContext context) {
+  /** Evicts a connection that has not sent a command, to free a slot for a new one. */
+  private static void evict(Channel socket, ConnectionContext context) {
     context.stats().connectionCounters().refuse(Reason.TOTAL);
-    ClientTrouble.log(
+    ClientErrorLog.log(
         NetUtil.toSocketAddressString(Listening.peer(socket)),
         "sent no command yet, and all connections are in use (--max-connections)");
-    turnAway(socket, Reason.TOTAL);
+    refuse(socket, Reason.TOTAL);
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // it is closed, whether the error arrives or not
-  private static void turnAway(Channel socket, Reason reason) {
+  @SuppressWarnings("FutureReturnValueIgnored") // closed whether or not the error arrives
+  private static void refuse(Channel socket, Reason reason) {
     byte[] frame = FrameEncoder.error(ErrorCode.E_TOO_MANY_CONNECTIONS + " " + words(reason));
     socket.writeAndFlush(Unpooled.wrappedBuffer(frame)).addListener(ChannelFutureListener.CLOSE);
   }

@@ -21,17 +21,20 @@ import java.util.random.RandomGenerator;
  * stored.
  *
  * <p>Not thread-safe. It has no clock; callers pass the wall-clock time in milliseconds, which
- * should not go backwards. It handles offsets, not message bodies. The package description shows
+ * should not go backwards. It works with offsets, not message bodies. The package description shows
  * the states of a message.
  */
 public final class ChannelLedger {
-  /** The highest number of attempts, because the protocol has an unsigned 16-bit field. */
+  /** The maximum attempt count, because the protocol field is an unsigned 16-bit integer. */
   public static final int ATTEMPTS_MAX = 65_535;
 
-  /** Shortest time between two checks for timeouts, each of which scans the unfinished messages. */
+  /** Minimum time between timeout checks, each of which scans the unfinished messages. */
   static final long SCAN_GAP_MILLIS = 20;
 
-  /** An unfinished message in the stored cursor, of which there are two versions during a flush. */
+  /**
+   * Heap size of an unfinished message in the stored cursor, which exists in two versions during a
+   * flush.
+   */
   private static final int STORED_MESSAGE_BYTES = 48;
 
   private static final int CANCELLED_BYTES = 96;
@@ -42,18 +45,18 @@ public final class ChannelLedger {
    */
   @FunctionalInterface
   public interface Filters {
-    /** All filters, as bits. */
+    /** All filters, as a bit mask. */
     long ALL = -1;
 
     Filters NONE = offset -> ALL;
 
     /**
-     * The filters that the message passes, one bit for each. Called only for a message that is
-     * being offered or redelivered.
+     * The filters that the message passes, as a bit mask. Called only for a message that is being
+     * offered or redelivered.
      */
     long passed(long offset);
 
-    /** Whether the filters have used up their time for now; messages then stay where they are. */
+    /** Whether the filters have exhausted their time budget for now; if so, messages wait. */
     default boolean isPaused() {
       return false;
     }
@@ -76,18 +79,18 @@ public final class ChannelLedger {
   /** Receives the events of every message while tracing is enabled. */
   @FunctionalInterface
   public interface MessageObserver {
-    long NOBODY = 0;
+    long NO_CONSUMER = 0;
 
     /**
-     * Receives an event of a message.
+     * Receives an event for a message.
      *
-     * @param consumer the consumer that held it, or {@link #NOBODY}
+     * @param consumer the consumer that held it, or {@link #NO_CONSUMER}
      */
-    void happened(MessageEvent what, long offset, long consumer, int attempts);
+    void onEvent(MessageEvent what, long offset, long consumer, int attempts);
   }
 
   final Limits limits;
-  final UnfinishedMessages messages; // LedgerView and LedgerBooks read these, too
+  final UnfinishedMessages messages; // also read by LedgerView and LedgerCounts
   final Redeliveries redeliveries;
   final CursorChanges changes;
   final Dispatcher dispatcher;
@@ -119,9 +122,10 @@ public final class ChannelLedger {
   // ---- consumers
 
   /**
-   * Adds a consumer, with ready count 0, that receives messages only if no nearer one has capacity.
+   * Adds a consumer with ready count 0. It receives messages only if no nearer consumer has
+   * capacity.
    *
-   * @param sampleRate percent of the messages it takes, 1..99; 0 = all
+   * @param sampleRate percentage of messages that it receives, 1..99; 0 = all
    */
   public void addConsumer(
       long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity) {
@@ -129,8 +133,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Removes a consumer and requeues its messages at once; nsqd waits for their timeout. They count
-   * as failed, because one of them may have crashed the consumer.
+   * Removes a consumer and requeues its messages immediately (nsqd waits for their timeout). They
+   * count as failed, because one of them may have crashed the consumer.
    *
    * @return the number of messages that it held
    */
@@ -139,8 +143,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Removes a consumer whose node, or the connection to it, has failed. Its messages are requeued
-   * and do not count as failed.
+   * Removes a consumer whose node has failed or become unreachable. Its messages are requeued and
+   * do not count as failed.
    *
    * @return the number of messages that it held
    */
@@ -173,12 +177,12 @@ public final class ChannelLedger {
     dispatcher.find(consumer).filter = filter;
   }
 
-  /** Whether messages wait that this consumer may want. */
+  /** Whether any waiting messages may match this consumer's filter. */
   public boolean isAnyWaitingFor(long consumer) {
     return redeliveries.isAnyFor(dispatcher.find(consumer).filter);
   }
 
-  /** Handles RDY, the number of messages that the consumer may hold at once. */
+  /** Handles RDY, the number of messages that the consumer may have in flight. */
   public void ready(long consumer, int count) {
     dispatcher.ready(consumer, count);
   }
@@ -193,14 +197,12 @@ public final class ChannelLedger {
     window.pause(nowPaused);
   }
 
-  /** Limits how many messages may be delivered now, whatever consumers have capacity for. */
+  /** Limits how many messages may be delivered now, regardless of consumer capacity. */
   public void allow(int deliveries) {
     window.allow(deliveries);
   }
 
-  /**
-   * Sets the number of failed deliveries after which a message becomes a dead letter; 0 = never.
-   */
+  /** Sets the number of failed deliveries after which a message is dead-lettered; 0 = never. */
   public void limitAttempts(int max) {
     redeliveries.limitAttempts(max);
   }
@@ -211,8 +213,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets the longest delay that a client can have asked for. A due time that is further ahead comes
-   * from a wrong clock, so its message is due now.
+   * Sets the maximum delay that a client can have requested. A due time beyond that must come from
+   * an incorrect clock, so the message becomes due immediately.
    */
   public void limitDelays(long maxMillis, long nowMillis) {
     redeliveries.limitDelays(maxMillis, nowMillis, changes);
@@ -221,12 +223,15 @@ public final class ChannelLedger {
 
   // ---- memory
 
-  /** Limits how many more messages the ledger takes; it gives up none that it has. */
+  /**
+   * Limits how many more messages the ledger accepts; messages that it already tracks are
+   * unaffected.
+   */
   public void limitMemory(MemoryPressure pressure) {
     redeliveries.pressure = pressure;
   }
 
-  /** An estimate of the heap that this ledger and its stored cursor take; costs constant time. */
+  /** Estimates the heap usage of this ledger and its stored cursor, in constant time. */
   public long heapBytes() {
     return messages.heapBytes()
         + redeliveries.heapBytes()
@@ -238,7 +243,7 @@ public final class ChannelLedger {
   }
 
   /** Whether new messages wait because of {@link #limitMemory}. */
-  public boolean isShortOfMemory() {
+  public boolean isLowOnMemory() {
     return redeliveries.roomForNew() <= 0;
   }
 
@@ -253,17 +258,17 @@ public final class ChannelLedger {
    * Offers the next unread messages. Delivers as many as consumers have capacity for. Deferred
    * messages are set aside until they are due, which needs no capacity.
    *
-   * <p>It may take fewer messages than the capacity allows. It stops when too many messages are
-   * unfinished, not counting deferred ones, and at a message that the sampling consumers with
-   * capacity skip while the others have none. In that case, offer again after the next change;
-   * redeliveries may use the remaining capacity. In an ordered topic, it takes at most one message,
-   * and none while another is unfinished.
+   * <p>It may accept fewer messages than the capacity allows. It stops when too many messages
+   * are unfinished, not counting deferred ones. It also stops at a message if all consumers with
+   * capacity skip it because of sampling. In that case, offer again after the next change;
+   * redeliveries may use the remaining capacity. In an ordered topic, it accepts at most one
+   * message, and none while another is unfinished.
    *
-   * <p>Expired and cancelled messages count as taken and need no capacity.
+   * <p>Expired and cancelled messages count as accepted and need no capacity.
    *
    * @param baseOffset must be {@link #readOffset}
-   * @param publishedMillis when all of them were published
-   * @return the number of messages taken
+   * @param publishedMillis the publish time of all these messages
+   * @return the number of messages accepted
    */
   public int offer(
       long baseOffset,
@@ -274,7 +279,7 @@ public final class ChannelLedger {
       DeliverySink sink) {
     if (baseOffset != messages.end()) {
       throw new IllegalArgumentException(
-          "offered " + baseOffset + " where " + messages.end() + " is next");
+          "offered offset " + baseOffset + ", but the next offset is " + messages.end());
     }
     return window.isPaused()
         ? 0
@@ -290,8 +295,8 @@ public final class ChannelLedger {
   }
 
   /** Skips unread messages that are for another channel; they count as finished. */
-  public void passOver(long upTo) {
-    newMessages.passOver(upTo);
+  public void skipForeign(long upTo) {
+    newMessages.skipForeign(upTo);
   }
 
   // ---- redeliveries
@@ -304,10 +309,9 @@ public final class ChannelLedger {
 
   /**
    * Takes messages for redelivery, so that the caller can fetch their bytes. Takes at most as many
-   * as can be delivered and, while new messages are waiting, only those whose turn it is; {@link
-   * Redeliveries} has the rule. Offer new messages next, and then call this again. Report each
-   * message with {@link #redeliver}, {@link #giveBack} or {@link #skip}; until then it uses
-   * capacity.
+   * as can be delivered and, while new messages are waiting, only the redeliveries' fair share (see
+   * {@link Redeliveries}). Offer new messages next, and then call this again. Report each message
+   * with {@link #redeliver}, {@link #putBack} or {@link #skip}; until then it uses capacity.
    */
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
@@ -332,8 +336,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Checks a fetched message as if it were new, because a power cut can destroy what the channel
-   * knew about it. Defers it if it is not due yet, and skips it if it is for another channel.
+   * Checks a fetched message as if it were new, because the channel's state for it can be lost in a
+   * power failure. Defers it if it is not due yet, and skips it if it is for another channel.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
    * @return whether it can be delivered now
@@ -350,7 +354,7 @@ public final class ChannelLedger {
         || messages.attempts(slot) > 0) {
       return true;
     }
-    redeliveries.deferAnew(offset, dueMillis);
+    redeliveries.deferAsNew(offset, dueMillis);
     changes.changed(offset);
     return false;
   }
@@ -373,7 +377,7 @@ public final class ChannelLedger {
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
     }
-    if (deadLetters.isSpent(slots.failures[index])) {
+    if (deadLetters.isExhausted(slots.failures[index])) {
       deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
       return Redelivery.SPENT;
     }
@@ -402,7 +406,7 @@ public final class ChannelLedger {
   }
 
   /** Returns a message to the head of the queue, because it could not be fetched. */
-  public void giveBack(long offset) {
+  public void putBack(long offset) {
     int slot = messages.find(offset);
     if (messages.state(slot) == FETCHING) {
       redeliveries.putBack(offset, slot);
@@ -420,20 +424,20 @@ public final class ChannelLedger {
     return true;
   }
 
-  /** The messages that have reached the limit of attempts. */
+  /** The messages that have reached the attempt limit. */
   public PendingDeadLetters deadLetters() {
     return deadLetters;
   }
 
-  /** The deferred messages that wait in the log. The counts of the ledger do not include them. */
+  /** The deferred messages that wait in the log. The ledger's counts do not include them. */
   public ParkedMessages parked() {
     return parked;
   }
 
-  /** Defers a message that was taken from {@link #deadLetters}, and forgets its attempts. */
-  public void beginAnew(long offset, long dueMillis) {
-    if (deadLetters.isUnderWay(offset)) {
-      redeliveries.deferAnew(offset, dueMillis);
+  /** Defers a message that was taken from {@link #deadLetters} and resets its attempt count. */
+  public void deferAsNew(long offset, long dueMillis) {
+    if (deadLetters.isInProgress(offset)) {
+      redeliveries.deferAsNew(offset, dueMillis);
       changes.changed(offset);
     }
   }
@@ -488,20 +492,19 @@ public final class ChannelLedger {
   }
 
   /**
-   * Handles REQ with a reason for the failure. In an ordered topic everything waits for this
-   * message, so it is redelivered after a second at most, and after twice as long each further
-   * time.
+   * Handles REQ with a reason for the failure. In an ordered topic this message blocks all others,
+   * so its delay is capped at one second, and the cap doubles with each further failure.
    *
-   * @param attemptsMax number of failed deliveries after which the message becomes a dead letter,
-   *     in addition to {@link #limitAttempts}
-   * @param why for the dead letter
+   * @param attemptsMax number of failed deliveries after which the message is dead-lettered, in
+   *     addition to {@link #limitAttempts}
+   * @param why the reason to record in the dead letter
    */
   public boolean requeue(
       long consumer, long offset, long delayMillis, int attemptsMax, String why, long nowMillis) {
     boolean isDone =
         window.requeue(consumer, offset, delayMillis, attemptsMax, !why.isEmpty(), nowMillis);
     if (isDone && !why.isEmpty()) {
-      deadLetters.because(offset, why, redeliveries.pressure);
+      deadLetters.recordReason(offset, why, redeliveries.pressure);
     }
     return isDone;
   }
@@ -511,7 +514,7 @@ public final class ChannelLedger {
     return window.holds(consumer, offset);
   }
 
-  /** Handles TOUCH: restarts the timeout, but at most until max-msg-timeout after the delivery. */
+  /** Handles TOUCH: restarts the timeout, up to a maximum of max-msg-timeout after delivery. */
   public boolean touch(long consumer, long offset, long nowMillis) {
     return window.touch(consumer, offset, nowMillis);
   }
@@ -528,8 +531,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * When to call {@link #expire} and try to deliver again. Long.MAX_VALUE means never, and 0 means
-   * soon, because redeliveries may use capacity that new messages could not use.
+   * When to call {@link #expire} and retry delivery. Long.MAX_VALUE means never, and 0 means soon,
+   * because redeliveries may use capacity that new messages could not use.
    */
   public long nextWakeMillis() {
     if (isAllInFlight()) {
@@ -570,11 +573,11 @@ public final class ChannelLedger {
   }
 
   /**
-   * Moves the channel to {@code offset}. All messages below it count as finished, all others as
-   * unread, so that they are delivered as attempt 1. Messages in flight are released: their FIN
-   * fails, unless the consumer receives the message again.
+   * Moves the channel to {@code offset}. All messages below it count as finished, and all others as
+   * unread, so they are delivered as attempt 1. In-flight messages are released: their FIN fails,
+   * unless the consumer receives the message again.
    *
-   * <p>Call this only when the move has been stored and no flush is in progress, because the flush
+   * <p>Call this only when the seek has been stored and no flush is in progress, because the flush
    * would restore the old position.
    */
   public void seek(long offset) {
@@ -653,7 +656,10 @@ public final class ChannelLedger {
     return messages.count(DEFERRED);
   }
 
-  /** Whether consumers hold all unfinished messages: none is waiting, deferred or a dead letter. */
+  /**
+   * Whether all unfinished messages are in flight, so that none is waiting, deferred or being
+   * dead-lettered.
+   */
   public boolean isAllInFlight() {
     return window.count() == messages.count() && parked.isEmpty();
   }
@@ -696,22 +702,22 @@ public final class ChannelLedger {
     return window.finishes;
   }
 
-  /** Unfinished messages that the channel lost since it was created. */
+  /** Number of unfinished messages that the channel has dropped since it was created. */
   public long droppedCount() {
     return changes.droppedCount();
   }
 
-  /** Messages that moved to the dead-letter topic since the channel was created. */
+  /** Number of messages dead-lettered since the channel was created. */
   public long deadLetteredCount() {
     return changes.dead.count();
   }
 
-  /** Messages for other channels that this channel skipped since it was created. */
+  /** Number of messages for other channels that this channel has skipped since it was created. */
   public long skippedCount() {
     return changes.skipped.count();
   }
 
-  /** Messages that expired since the channel was created. */
+  /** Number of messages that have expired since the channel was created. */
   public long expiredCount() {
     return changes.expired.count();
   }

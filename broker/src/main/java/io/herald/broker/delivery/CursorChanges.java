@@ -21,7 +21,10 @@ import java.util.function.LongSupplier;
  * If it fails, its changes become part of the next one.
  */
 final class CursorChanges {
-  /** Changed messages in one flush: about 3 MiB at most, which every store accepts in one write. */
+  /**
+   * Maximum number of changed messages per flush: at most about 3 MiB, which every store accepts in
+   * one write.
+   */
   static final int CHANGED_MAX = 200_000;
 
   private final ChannelLedger ledger;
@@ -33,7 +36,7 @@ final class CursorChanges {
   final RetiredOffsets skipped;
   private long flushedFloor;
   private long flushedReadTo;
-  private CursorAdvanced underWay; // null = none
+  private CursorAdvanced inProgress; // null = none
   private boolean isDirty;
   private long droppedCount;
   private long flushedDroppedCount;
@@ -74,7 +77,7 @@ final class CursorChanges {
     }
   }
 
-  /** A finished message has moved to the dead-letter topic. */
+  /** Records that a finished message was dead-lettered. */
   void dead(long offset) {
     dead.add(offset, offset + 1);
     observe(MessageEvent.DEAD_LETTERED, offset, offset + 1);
@@ -85,20 +88,20 @@ final class CursorChanges {
     observe(MessageEvent.EXPIRED, from, to);
   }
 
-  /** Finished or dropped messages are for another channel. */
+  /** Records that these finished or dropped messages were for another channel. */
   void skipped(long from, long to) {
     skipped.add(from, to);
   }
 
   private void observe(MessageEvent what, long from, long to) {
-    observe(what, from, to, MessageObserver.NOBODY, 0);
+    observe(what, from, to, MessageObserver.NO_CONSUMER, 0);
   }
 
-  /** Reports an event of all these messages to the observer, if there is one. */
+  /** Reports an event for each of these messages to the observer, if there is one. */
   void observe(MessageEvent what, long from, long to, long consumer, int attempts) {
     if (observer != null) {
       for (long offset = from; offset < to; offset++) {
-        observer.happened(what, offset, consumer, attempts);
+        observer.onEvent(what, offset, consumer, attempts);
       }
     }
   }
@@ -108,7 +111,7 @@ final class CursorChanges {
     isDirty = true;
   }
 
-  /** Messages were dropped before a client finished them. */
+  /** Records that messages were dropped before a client finished them. */
   void dropped(long count) {
     droppedCount += count;
   }
@@ -123,7 +126,9 @@ final class CursorChanges {
         || !isFlushedTo(ledger.ackFloor(), messages.end());
   }
 
-  /** Includes the stored cursor's copy of the retired offsets. */
+  /**
+   * Estimated heap usage, including the stored cursor's copy of the retired offsets.
+   */
   long heapBytes() {
     long longs = finished.bits.length + 2L * finished.starts.length + changed.offsets.length;
     return Long.BYTES * longs + dead.heapBytes() + expired.heapBytes() + skipped.heapBytes();
@@ -135,15 +140,15 @@ final class CursorChanges {
 
   /** Starts a flush; returns null if nothing has changed or a flush is in progress. */
   CursorAdvanced begin(Counters counters) {
-    if (underWay != null) {
+    if (inProgress != null) {
       return null;
     }
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
-      // The position follows when all are stored: a message below it that is not listed counts as
-      // due.
+      // Store the position only after all changed messages, because an unlisted message below it
+      // counts as due.
       OffsetRanges none = OffsetRanges.EMPTY;
-      underWay =
+      inProgress =
           new CursorAdvanced(
               flushedFloor,
               none,
@@ -154,7 +159,7 @@ final class CursorChanges {
               flushedDroppedCount,
               none,
               flushedReadTo);
-      return underWay;
+      return inProgress;
     }
     isDirty = false;
     long floor = ledger.ackFloor();
@@ -169,7 +174,7 @@ final class CursorChanges {
     if (isFlushedTo(floor, readTo) && isNothingListed && isNothingRetired) {
       return null;
     }
-    underWay =
+    inProgress =
         new CursorAdvanced(
             floor,
             ranges,
@@ -182,12 +187,12 @@ final class CursorChanges {
             flushedReadTo,
             counters,
             parked);
-    return underWay;
+    return inProgress;
   }
 
   /** Restarts at an offset that has been stored; no flush may be in progress. */
   void restartedAt(long offset) {
-    if (underWay != null) {
+    if (inProgress != null) {
       throw new IllegalStateException("a flush is in progress");
     }
     finished.clear();
@@ -201,31 +206,31 @@ final class CursorChanges {
   }
 
   void confirmed() {
-    if (underWay != null) {
-      flushedFloor = underWay.ackFloor();
-      flushedReadTo = underWay.readTo();
-      flushedDroppedCount = underWay.dropped();
-      underWay = null;
+    if (inProgress != null) {
+      flushedFloor = inProgress.ackFloor();
+      flushedReadTo = inProgress.readTo();
+      flushedDroppedCount = inProgress.dropped();
+      inProgress = null;
     }
   }
 
   void failed() {
-    if (underWay == null) {
+    if (inProgress == null) {
       return;
     }
     isDirty = true;
-    OffsetRanges ranges = underWay.finished();
+    OffsetRanges ranges = inProgress.finished();
     for (int i = 0; i < ranges.rangeCount(); i++) {
       finished.add(ranges.start(i), ranges.end(i));
     }
-    for (int i = 0; i < underWay.pending().size(); i++) {
-      changed.add(underWay.pending().offset(i));
+    for (int i = 0; i < inProgress.pending().size(); i++) {
+      changed.add(inProgress.pending().offset(i));
     }
-    ledger.parked.unstored(underWay.parked().covered());
-    dead.failed(underWay.dead());
-    expired.failed(underWay.expired());
-    skipped.failed(underWay.skipped());
-    underWay = null;
+    ledger.parked.unstored(inProgress.parked().covered());
+    dead.failed(inProgress.dead());
+    expired.failed(inProgress.expired());
+    skipped.failed(inProgress.skipped());
+    inProgress = null;
   }
 
   /** Replaces a large buffer whose content is no longer needed. */
@@ -368,8 +373,8 @@ final class CursorChanges {
   }
 
   /**
-   * Offsets whose attempts, failures or due time changed since the last flush. A message that is
-   * finished after its first delivery is never added.
+   * Offsets whose attempt count, failure count or due time changed since the last flush. A message
+   * that is finished after its first delivery is never added.
    */
   static final class ChangedOffsets {
     private final UnfinishedMessages messages;
@@ -430,13 +435,13 @@ final class CursorChanges {
   }
 
   /**
-   * Offsets that ended in a particular way, for example as dead letters, and those of them that are
-   * not stored yet.
+   * Offsets with a particular outcome, such as dead-lettered. Also tracks which of them are not
+   * stored yet.
    */
   static final class RetiredOffsets {
     OffsetTally known; // all except the new ones
     private long knownCount; // cached, because the channel publishes it after every event
-    private OffsetRanges unstored = OffsetRanges.EMPTY; // their flush has failed
+    private OffsetRanges unstored = OffsetRanges.EMPTY; // offsets from a failed flush
     private long[] starts = new long[1];
     private long[] ends = new long[1];
     private int fresh;
@@ -482,7 +487,7 @@ final class CursorChanges {
       unstored = unstored.union(drained);
     }
 
-    /** Removes the offsets from {@code offset} on, because the channel was moved back. */
+    /** Removes the offsets at or after {@code offset}, because the channel was rewound. */
     void restartedAt(long offset) {
       OffsetRanges kept = freshRanges().within(Long.MIN_VALUE, offset);
       fresh = 0;

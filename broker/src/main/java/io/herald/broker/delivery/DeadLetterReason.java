@@ -1,14 +1,14 @@
 package io.herald.broker.delivery;
 
-/** Why the last attempt to deliver a message failed, before it became a dead letter. */
+/** Why the last delivery attempt failed before a message was dead-lettered. */
 public enum DeadLetterReason {
   TIMED_OUT("timed out"),
   REQUEUED("requeued"),
   LEFT("consumer left"),
-  /** The node stopped, or the limit was set after that many attempts. */
+  /** The node stopped, or the limit was set after the message had already reached it. */
   NOT_FINISHED("not finished");
 
-  /** The text in dead letters. */
+  /** The string that is recorded in dead letters. */
   final String words;
 
   DeadLetterReason(String words) {

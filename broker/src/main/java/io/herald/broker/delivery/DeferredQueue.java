@@ -15,7 +15,7 @@ final class DeferredQueue {
     return size;
   }
 
-  /** When the first message is due, in milliseconds since 1970; Long.MAX_VALUE if there is none. */
+  /** When the first message is due, in epoch milliseconds; Long.MAX_VALUE if there is none. */
   long nextDueMillis() {
     return size == 0 ? Long.MAX_VALUE : dues[0];
   }
@@ -104,7 +104,10 @@ final class DeferredQueue {
     reorder();
   }
 
-  /** Gives each entry the due time that {@code change} returns for its offset and due time. */
+  /**
+   * Sets each entry's due time to the value that {@code change} returns for its offset and due
+   * time.
+   */
   void changeDues(LongBinaryOperator change) {
     for (int i = 0; i < size; i++) {
       dues[i] = change.applyAsLong(offsets[i], dues[i]);

@@ -8,19 +8,22 @@ import java.util.Map;
  * Distributes messages among the consumers that have capacity.
  *
  * <p>A batch is divided into one contiguous run per consumer, in proportion to their capacities.
- * Each batch starts with another consumer, so that single messages are distributed in turn. If a
- * consumer samples or filters, messages are distributed one by one. The nearest consumers come
- * first; others get what exceeds the capacity of those.
+ * Each batch starts with a different consumer, so that single messages are distributed round-robin.
+ * If a consumer samples or filters, messages are distributed one by one. The nearest consumers come
+ * first; the others receive the overflow.
  */
 @SuppressWarnings("EnumOrdinal") // only an index, in the order of preference
 final class Dispatcher {
-  /** Instead of filters: all consumers whose filter a message passes sample, and none takes it. */
+  /**
+   * Used in place of a filter mask: every consumer whose filter matches the message uses sampling
+   * and skips it.
+   */
   private static final long SAMPLED_AWAY = Long.MIN_VALUE;
 
-  private final long sampleSeed; // determines which messages sampling consumers take
+  private final long sampleSeed; // determines which messages sampling consumers receive
   private final Map<Long, ConsumerShare> byId = new HashMap<>();
   private ConsumerShare[] bySlot = new ConsumerShare[8];
-  private final Ring[] rings = {new Ring(), new Ring(), new Ring()}; // by proximity
+  private final Ring[] rings = {new Ring(), new Ring(), new Ring()}; // indexed by proximity
   private long spare; // capacity of all consumers
   private int sampling; // number of sampling consumers
   private int sampleRateMax;
@@ -31,7 +34,7 @@ final class Dispatcher {
     this.sampleSeed = sampleSeed;
   }
 
-  /** The consumers of one proximity. */
+  /** The consumers with the same proximity. */
   static final class Ring {
     private long[] open = new long[1]; // one bit per slot, set if its consumer has capacity
     private int next; // the slot to start with
@@ -40,13 +43,13 @@ final class Dispatcher {
 
   static final class ConsumerShare {
     final long id;
-    final int slot; // index in the dispatcher; identifies the consumer of messages in flight
+    final int slot; // index in the dispatcher; identifies the consumer of in-flight messages
     final long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
-    final Ring ring; // the consumers that are as near
+    final Ring ring; // the consumers with the same proximity
 
-    int filter; // its number; 0 = none
-    int readyCount; // RDY: the limit of inFlight
+    int filter; // filter number; 0 = none
+    int readyCount; // RDY: the upper limit for inFlight
     int inFlight;
     boolean held; // whether its output buffer is full
 
@@ -71,8 +74,8 @@ final class Dispatcher {
     void drop(long offset);
 
     /**
-     * Lets others overtake a message that no consumer with capacity wants; returns whether there is
-     * room for that.
+     * Sets aside a message that no consumer with capacity wants, so that others can overtake it;
+     * returns whether there was space for it.
      */
     boolean setAside(long offset, long passed);
   }
@@ -97,7 +100,7 @@ final class Dispatcher {
     countSampling();
   }
 
-  /** The consumer with this id, or null. */
+  /** The consumer with this ID, or null. */
   ConsumerShare find(long id) {
     return byId.get(id);
   }
@@ -125,10 +128,7 @@ final class Dispatcher {
     return filters.isPaused();
   }
 
-  /**
-   * The filters of consumers that want a message, as bits: of those that it passes, the ones that
-   * do not sample it away.
-   */
+  /** A bit mask of the filters that match a message and whose sampling does not skip it. */
   long wanted(long offset, boolean firstDelivery) {
     long passed = filters.passed(offset);
     if (!isFiltering() || !firstDelivery || sampling == 0 || passed == 0) {
@@ -141,7 +141,7 @@ final class Dispatcher {
     return (passed & takers) == 0 ? SAMPLED_AWAY : passed & takers;
   }
 
-  /** How many messages the consumers with this filter could take. */
+  /** How many messages the consumers with this filter could receive. */
   int spare(int filter) {
     int sum = 0;
     for (ConsumerShare consumer : byId.values()) {
@@ -179,7 +179,7 @@ final class Dispatcher {
   /**
    * Distributes consecutive new messages.
    *
-   * @param room the number that may be delivered, at most {@link #spare}
+   * @param room the number of messages that may be delivered, at most {@link #spare}
    * @return the number delivered or dropped
    */
   int share(long firstOffset, int count, int room, Allotment allotment) {
@@ -202,8 +202,8 @@ final class Dispatcher {
   }
 
   /**
-   * Selects the consumer for a single message and counts it as in flight; null if none that wants
-   * it has capacity.
+   * Selects the consumer for a single message and counts the message as in flight; null if no
+   * matching consumer has capacity.
    *
    * @param wanted see {@link #wanted}
    */
@@ -224,14 +224,16 @@ final class Dispatcher {
     return null;
   }
 
-  /** Whether a message is finished without delivery, because no consumer would take it. */
+  /** Whether a message is finished without delivery, because no consumer would accept it. */
   boolean isUnwanted(long offset, boolean firstDelivery, long wanted) {
     return isFiltering()
         ? wanted == SAMPLED_AWAY || (wanted == 0 && finishesUnwanted)
         : firstDelivery && isSampledAway(offset);
   }
 
-  /** Whether the first delivery of a message waits for a consumer that does not sample it away. */
+  /**
+   * Whether the first delivery of a message waits for a consumer whose sampling does not skip it.
+   */
   boolean isHeldBySampling(long offset) {
     return sampling > 0
         && !isFiltering()
@@ -245,9 +247,9 @@ final class Dispatcher {
   }
 
   /**
-   * Whether a consumer takes this message: {@code rate} percent of all (NSQ's sample_rate), or
-   * every one if it is 0. That depends on a hash of the offset. So it is the same when a message is
-   * offered again, and the rate stays exact.
+   * Whether a consumer's sample includes this message. The sample is {@code rate} percent of all
+   * messages (NSQ's sample_rate), or every message if the rate is 0. The result depends on a hash
+   * of the offset, so it does not change when a message is offered again, and the rate stays exact.
    */
   private boolean takesSample(int rate, long offset) {
     return rate == 0 || percentile(offset) < rate;
@@ -268,7 +270,7 @@ final class Dispatcher {
     while (true) {
       ConsumerShare consumer = bySlot[slot];
       int spareHere = consumer.spare();
-      // Rounded up, so that batches smaller than the number of consumers are distributed, too.
+      // Rounded up, so that batches smaller than the number of consumers are also distributed.
       long product = (long) left * spareHere;
       int share = (int) ((product + spareLeft - 1) / spareLeft);
       update(consumer, consumer.readyCount, consumer.inFlight + share, consumer.held);

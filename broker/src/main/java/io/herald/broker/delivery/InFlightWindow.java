@@ -9,14 +9,14 @@ import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.timeline.MessageEvent;
 
 /**
- * The messages that consumers hold, and how many more they may receive now. Messages leave when
- * they are finished, requeued or timed out, or when their consumer disconnects.
+ * The messages that consumers hold, and how many more they may receive now. Messages are removed
+ * when they are finished, requeued or timed out, or when their consumer disconnects.
  *
- * <p>There is no timer or heap for timeouts. The window knows the earliest possible deadline, and
- * scans the unfinished messages only after it has passed.
+ * <p>There is no timer or heap for timeouts. The window tracks the earliest possible deadline,
+ * and scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
-  /** Longest delay after the first failure in an ordered topic. */
+  /** Maximum delay after the first failure in an ordered topic. */
   private static final long ORDERED_DELAY_MILLIS = 1_000;
 
   private static final int ORDERED_DOUBLINGS_MAX = 20;
@@ -30,12 +30,14 @@ final class InFlightWindow {
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
   private long lastScanMillis;
   private boolean paused;
-  private int allowance = Integer.MAX_VALUE; // deliveries until the next call of allow
-  long timeouts; // number since the start, as those of requeues and finishes
+  private int allowance = Integer.MAX_VALUE; // deliveries allowed until the next call to allow
+  long timeouts; // total since startup, like the requeue and finish counts
   long requeues;
   long finishes;
 
-  /** Takes the parts of the ledger that exist already. */
+  /**
+   * Creates the window. Uses only ledger components that have already been initialized.
+   */
   InFlightWindow(ChannelLedger ledger) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;
@@ -57,12 +59,12 @@ final class InFlightWindow {
     paused = nowPaused;
   }
 
-  /** Limits the capacity until the next call, whatever consumers ask for. */
+  /** Limits the capacity until the next call, regardless of the consumers' ready counts. */
   void allow(int deliveries) {
     allowance = deliveries;
   }
 
-  /** Whether nothing may be delivered now, whatever consumers have capacity for. */
+  /** Whether delivery is currently blocked, regardless of consumer capacity. */
   boolean isClosed() {
     return paused || allowance <= 0;
   }
@@ -91,8 +93,8 @@ final class InFlightWindow {
   }
 
   /**
-   * Adds a redelivered message for a consumer, whose count already includes it; returns its
-   * attempts.
+   * Adds a redelivered message and returns its attempt count. The consumer's in-flight count must
+   * already include the message.
    */
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
@@ -144,7 +146,7 @@ final class InFlightWindow {
     if (failures >= attemptsMax) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
-    } else if (delay <= 0 || deadLetters.isSpent(failures)) {
+    } else if (delay <= 0 || deadLetters.isExhausted(failures)) {
       release(offset, slots, i, DeadLetterReason.REQUEUED, now);
     } else if (redeliveries.hasRoomToDefer(limits.maxDeferred())) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
@@ -172,7 +174,7 @@ final class InFlightWindow {
     return true;
   }
 
-  /** Requeues messages that have timed out; returns their number. */
+  /** Requeues messages that have timed out; returns how many were requeued. */
   int expire(long now) {
     if (now < deadlineBound) {
       return 0;

@@ -5,9 +5,9 @@ import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import java.util.Arrays;
 
 /**
- * A read-only view of a ledger: the state of any message, and lists of messages in a given state. A
- * list costs as much as its length; for messages in flight, all unfinished messages before the last
- * listed one are scanned.
+ * A read-only view of a ledger: the state of any message, and lists of messages in a given state.
+ * The cost of a list is proportional to its length; for in-flight messages, all unfinished messages
+ * before the last listed one are scanned.
  */
 public final class LedgerView {
   private final ChannelLedger ledger;
@@ -45,7 +45,7 @@ public final class LedgerView {
     return ledger.changes.expired.contains(offset) ? MessageState.EXPIRED : MessageState.FINISHED;
   }
 
-  /** Up to {@code max} offsets in flight, in ascending order. */
+  /** Up to {@code max} in-flight offsets, in ascending order. */
   public long[] inFlight(int max) {
     return messages.first(Math.min(max, ledger.window.count()), MessageSlots.IN_FLIGHT);
   }
@@ -57,7 +57,7 @@ public final class LedgerView {
 
   /**
    * Up to {@code max} offsets that can be redelivered now: those being fetched, then the waiting
-   * ones in order. Unread messages follow from {@link ChannelLedger#readOffset} on.
+   * ones in order. Unread messages follow, starting at {@link ChannelLedger#readOffset}.
    */
   public long[] waiting(int max) {
     int fetchingMax = Math.min(max, messages.count(MessageSlots.FETCHING));
@@ -68,8 +68,8 @@ public final class LedgerView {
     return both;
   }
 
-  public LedgerBooks books() {
-    return new LedgerBooks.Audit(ledger).books();
+  public LedgerCounts counts() {
+    return new LedgerCounts.Audit(ledger).counts();
   }
 
   private static Place place(byte state) {
@@ -78,7 +78,7 @@ public final class LedgerView {
       case MessageSlots.WAITING -> Place.WAITING;
       case MessageSlots.FETCHING -> Place.FETCHING;
       case MessageSlots.DEFERRED -> Place.DEFERRED;
-      case MessageSlots.SPENT, MessageSlots.BURYING -> Place.BURYING;
+      case MessageSlots.SPENT, MessageSlots.DEAD_LETTERING -> Place.DEAD_LETTERING;
       default -> Place.FINISHED;
     };
   }
@@ -88,9 +88,9 @@ public final class LedgerView {
    *
    * @param attempts number of deliveries, up to 65,535; 0 if no longer known
    * @param consumer the consumer that holds it; 0 unless it is in flight
-   * @param sinceMillis when it was delivered, in milliseconds since 1970; 0 unless it is in flight
-   * @param untilMillis when it times out (in flight) or is due (deferred), in milliseconds since
-   *     1970; otherwise 0
+   * @param sinceMillis when it was delivered, in epoch milliseconds; 0 unless it is in flight
+   * @param untilMillis when it times out (in flight) or is due (deferred), in epoch milliseconds;
+   *     otherwise 0
    */
   public record MessageState(
       Place place, int attempts, long consumer, long sinceMillis, long untilMillis) {
@@ -106,10 +106,9 @@ public final class LedgerView {
       IN_FLIGHT,
       DEFERRED,
       /** Being moved to the dead-letter topic. */
-      BURYING,
+      DEAD_LETTERING,
       /**
-       * Will not be delivered again: finished by a client, emptied, or skipped by sampling
-       * consumers.
+       * Will not be redelivered: finished by a client, emptied, or skipped by sampling consumers.
        */
       FINISHED,
       DEAD_LETTERED,

@@ -3,9 +3,10 @@ package io.herald.broker.delivery;
 /**
  * The limits of a channel, and whether it delivers in order.
  *
- * @param maxDeferred largest number of messages that are deferred by REQ; more are refused
- * @param maxMsgTimeoutMillis longest time in flight that TOUCH can achieve (NSQ's max-msg-timeout)
- * @param maxReqTimeoutMillis longer delays of REQ are reduced to this (NSQ's max-req-timeout)
+ * @param maxDeferred maximum number of messages deferred by REQ; further deferrals are rejected
+ * @param maxMsgTimeoutMillis maximum time in flight, including extensions by TOUCH (NSQ's
+ *     max-msg-timeout)
+ * @param maxReqTimeoutMillis longer REQ delays are capped at this value (NSQ's max-req-timeout)
  * @param isOrdered whether a message is delivered only after the previous one is finished
  */
 public record Limits(
@@ -16,11 +17,12 @@ public record Limits(
     Parking parking) {
 
   /**
-   * How many messages that were published as deferred are in memory; see {@link ParkedMessages}.
+   * Limits how many messages published as deferred are held in memory; see {@link ParkedMessages}.
    *
-   * @param after with this many in memory, further ones are parked
-   * @param loadedMax parked ones are loaded ahead of their time until this many are in memory
-   * @param spanOffsets offsets in one span, all of which are read again to load some of them
+   * @param after once this many are in memory, further messages are parked
+   * @param loadedMax parked messages are preloaded until this many are in memory
+   * @param spanOffsets number of offsets per span; the whole span is reread to load any of its
+   *     messages
    */
   public record Parking(int after, int loadedMax, int spanOffsets) {
     public static final Parking DEFAULT = new Parking(2048, 65_536, 4096);

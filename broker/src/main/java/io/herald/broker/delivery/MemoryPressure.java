@@ -1,26 +1,37 @@
 package io.herald.broker.delivery;
 
 /**
- * How full the node's memory for channels is, and how many messages one channel may then hold in
- * each partition. Deferred messages are limited first, so that they leave room for deliveries.
- * Small channels are limited last, so that a large one cannot stop them.
+ * How full the node's memory budget for channels is, and how many messages one channel may hold per
+ * partition at that level. Deferred messages are limited first, to leave memory for deliveries.
+ * Small channels are limited last, so that a large channel cannot starve them.
  */
 public enum MemoryPressure {
   /** Up to half of the budget is in use. */
   NONE(Integer.MAX_VALUE, Integer.MAX_VALUE),
-  /** Up to three quarters. */
+  /** Up to three quarters of the budget is in use. */
   MODERATE(4096, Integer.MAX_VALUE),
-  /** Up to all of it. */
+  /** Up to the whole budget is in use. */
   HIGH(4096, 4096),
-  /** Up to one and a half times the budget. */
+  /**
+   * Up to one and a half times the budget is in use.
+   */
   EXCEEDED(64, 64),
-  /** More, because thousands of channels each hold a little. */
+  /**
+   * More than one and a half times the budget is in use, because thousands of channels each hold
+   * a few messages.
+   */
   CRITICAL(4, 4);
 
-  /** Messages that are deferred by REQ, and separately those that were published as deferred. */
+  /**
+   * Maximum number of messages deferred by REQ; applies separately to messages published as
+   * deferred.
+   */
   final int deferredMax;
 
-  /** Messages in flight or waiting for redelivery, beyond which no new ones are delivered. */
+  /**
+   * Maximum number of messages in flight or waiting for redelivery; at this limit, no new messages
+   * are delivered.
+   */
   final int activeMax;
 
   MemoryPressure(int deferredMax, int activeMax) {
@@ -39,7 +50,7 @@ public enum MemoryPressure {
     return bytes <= bytesMax / 2 * 3 ? EXCEEDED : CRITICAL;
   }
 
-  /** Whether more than the budget is in use. */
+  /** Whether usage exceeds the budget. */
   boolean isExceeded() {
     return compareTo(EXCEEDED) >= 0;
   }

@@ -13,8 +13,8 @@ import java.util.TreeSet;
 import java.util.stream.LongStream;
 
 /**
- * Handles messages that are read for the first time. They are delivered, deferred, or finished at
- * once because they have expired, were cancelled, or are skipped by all sampling consumers.
+ * Handles messages that are read for the first time. They are delivered, deferred, or finished
+ * immediately because they have expired, were cancelled, or are skipped by all sampling consumers.
  */
 final class NewMessages implements Dispatcher.Allotment {
   private final Limits limits;
@@ -36,7 +36,9 @@ final class NewMessages implements Dispatcher.Allotment {
   private DeliverySink sink;
   private int given;
 
-  /** Takes the parts of the ledger that exist already. */
+  /**
+   * Creates an instance. Uses only ledger components that have already been initialized.
+   */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;
@@ -120,11 +122,13 @@ final class NewMessages implements Dispatcher.Allotment {
     return Math.min(window.capacity(), Math.max(0, redeliveries.roomForNew()));
   }
 
-  /** Takes a message that was published as deferred, unless it is due and capacity is lacking. */
+  /**
+   * Accepts a message that was published as deferred, unless it is due and there is no capacity.
+   */
   private boolean takeDeferred(long offset, long storedDue, long publishedMillis) {
     long due = redeliveries.capped(storedDue, now);
     if (due != storedDue) {
-      parked.close(); // by its stored time, the message would belong to the open span
+      parked.close(); // based on its stored due time, the message would belong to the open span
     }
     if (!limits.isOrdered() && parked.park(offset, due, now)) {
       return true;
@@ -155,12 +159,12 @@ final class NewMessages implements Dispatcher.Allotment {
     }
   }
 
-  void passOver(long upTo) {
+  void skipForeign(long upTo) {
     skip(OffsetRanges.of(messages.end(), upTo));
     skip(upTo);
   }
 
-  /** Counts unread messages as skipped, except cancelled ones; returns their number. */
+  /** Counts unread messages as skipped, except cancelled ones; returns how many were skipped. */
   long skip(OffsetRanges unread) {
     long count = 0;
     for (int range = 0; range < unread.rangeCount(); range++) {
@@ -180,7 +184,7 @@ final class NewMessages implements Dispatcher.Allotment {
   /**
    * Cancels an unread message.
    *
-   * @return false if too many unread messages are cancelled already
+   * @return false if too many unread messages have already been cancelled
    */
   boolean cancel(long offset) {
     if (cancelled.contains(offset)) {
@@ -199,13 +203,13 @@ final class NewMessages implements Dispatcher.Allotment {
     return cancelled.contains(offset);
   }
 
-  /** All messages below {@code upTo} were dropped. */
+  /** Records that all messages below {@code upTo} were dropped. */
   void emptied(long upTo) {
     cancelled.headSet(upTo).clear();
     passCancelled();
   }
 
-  /** The channel restarts at another offset; cancellations no longer apply. */
+  /** Clears the cancellations, because the channel restarts at another offset. */
   void restarted() {
     cancelled.clear();
   }
@@ -231,7 +235,10 @@ final class NewMessages implements Dispatcher.Allotment {
     sink.deliver(consumer.id, firstOffset, count);
   }
 
-  /** In an ordered topic, none may overtake. */
+  /**
+   * Sets a message aside, unless the topic is ordered, in which case no message may overtake
+   * another.
+   */
   @Override
   public boolean setAside(long offset, long passed) {
     if (limits.isOrdered() || !redeliveries.hasRoomAside()) {

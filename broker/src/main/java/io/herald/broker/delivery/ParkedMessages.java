@@ -16,9 +16,9 @@ import java.util.TreeSet;
 
 /**
  * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
- * One {@link DeferredSpan} stands for thousands of them. Shortly before the first of a span is due,
- * the channel reads the span's offsets again ({@link Scan}); the earliest messages are loaded into
- * the ledger as ordinary deferred ones, and the span begins at the next due time.
+ * One {@link DeferredSpan} represents thousands of them. Shortly before a span's first message is
+ * due, the channel rereads the span's offsets ({@link Scan}); the earliest messages are loaded into
+ * the ledger as ordinary deferred messages, and the span then starts at the next due time.
  *
  * <pre>
  *   due ^    p      p  |  p     p |       p = parked
@@ -28,22 +28,26 @@ import java.util.TreeSet;
  *       +--- span -----+-- span --+--> offset
  * </pre>
  *
- * <p>Membership follows from the due time alone. So while the newest span is open, it must take
- * every message above its line, and its line must stay above every message that it has not taken.
+ * <p>Membership is determined by the due time alone. While the newest span is open, it must
+ * therefore include every message above its line, and its line must stay above every message that
+ * it does not include.
  */
 public final class ParkedMessages {
   /** A span is read this long before its first message is due. */
   static final long LEAD_MILLIS = 1_000;
 
-  /** A scan loads what is due within this part of the span's remaining time, if there is room. */
+  /**
+   * A scan loads the messages due within this fraction (1/n) of the span's remaining time, if
+   * memory allows.
+   */
   private static final int HORIZON_PARTS = 8;
 
   private static final long HORIZON_MIN_MILLIS = 10_000;
 
-  /** A scan is worth its cost if it may load this many messages. */
+  /** A scan is worthwhile if it can load this many messages. */
   private static final int LOAD_MIN = 256;
 
-  /** A span with its entries in the indexes and in the stored cursor. */
+  /** Heap size of a span, including its entries in the indexes and in the stored cursor. */
   private static final int SPAN_BYTES = 256;
 
   private static final int CANCELLED_RANGE_BYTES = 32;
@@ -53,25 +57,27 @@ public final class ParkedMessages {
   private final Redeliveries redeliveries;
   private final Dispatcher dispatcher;
   private final CursorChanges changes;
-  private final TreeMap<Long, DeferredSpan> spans = new TreeMap<>(); // by first offset
+  private final TreeMap<Long, DeferredSpan> spans = new TreeMap<>(); // keyed by first offset
   private final TreeSet<DeferredSpan> byDue =
       new TreeSet<>(
           Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from));
-  private final TreeSet<DeferredSpan> byLastDue = // without those that are due completely
+  private final TreeSet<DeferredSpan> byLastDue = // excludes fully due spans
       new TreeSet<>(
           Comparator.comparingLong(DeferredSpan::lastDueMillis)
               .thenComparingLong(DeferredSpan::from));
   private long count;
-  private long dueCount; // in spans that are due completely
+  private long dueCount; // messages in fully due spans
   private long cancelledRanges;
   private DeferredSpan open; // the last span, while it may grow; otherwise null
-  private DeferredSpan added; // to the open span in the current offer; null = nothing
-  private long outsideDueMillis; // messages since the open span began, up to this, are not in it
+  private DeferredSpan added; // added to the open span in the current offer; null = nothing
+  private long outsideDueMillis; // latest due time left out since the open span started
   private long checkedMillis; // when scans were last considered
-  private Scan scan; // null = none is in progress, or its result is void
+  private Scan scan; // null = no scan in progress, or its result is invalid
   private OffsetRanges unstored = OffsetRanges.EMPTY;
 
-  /** Takes the parts of the ledger that exist already. */
+  /**
+   * Creates an instance. Uses only ledger components that have already been initialized.
+   */
   ParkedMessages(ChannelLedger ledger, List<DeferredSpan> recovered) {
     this.limits = ledger.limits.parking();
     this.messages = ledger.messages;
@@ -90,7 +96,10 @@ public final class ParkedMessages {
     return count;
   }
 
-  /** Those that are known to be due. Others may be, in a span with later messages. */
+  /**
+   * The number of parked messages known to be due. More may be due in spans that also contain later
+   * messages.
+   */
   public long dueCount(long nowMillis) {
     while (!byLastDue.isEmpty() && byLastDue.first().lastDueMillis() <= nowMillis) {
       dueCount += byLastDue.pollFirst().count();
@@ -108,12 +117,12 @@ public final class ParkedMessages {
     return span != null && span.getValue().contains(offset, dueMillis);
   }
 
-  /** All spans, by offset. */
+  /** All spans, sorted by offset. */
   public List<DeferredSpan> spans() {
     return List.copyOf(spans.values());
   }
 
-  /** No parked message has a lower offset; Long.MAX_VALUE if there is none. */
+  /** A lower bound for the offsets of parked messages; Long.MAX_VALUE if there are none. */
   long floor() {
     return isEmpty() ? Long.MAX_VALUE : spans.firstKey();
   }
@@ -125,8 +134,8 @@ public final class ParkedMessages {
   // ---- parking
 
   /**
-   * Begins an offer. Messages that are due up to the result may be read without asking {@link
-   * #park}.
+   * Starts an offer. Messages due no later than the returned time may be read without calling
+   * {@link #park}.
    */
   long passUpTo(long dueMillis) {
     if (open == null) {
@@ -137,7 +146,7 @@ public final class ParkedMessages {
     return passed;
   }
 
-  /** Parks the next unread message, unless it is due or there is room for it in memory. */
+  /** Parks the next unread message, unless it is due or fits in memory. */
   boolean park(long offset, long due, long now) {
     MemoryPressure pressure = redeliveries.pressure;
     if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isExceeded()) {
@@ -168,7 +177,7 @@ public final class ParkedMessages {
     return redeliveries.untriedCount() < Math.min(limits.after(), pressure.deferredMax / 4);
   }
 
-  /** Ends an offer. The indexes are updated only now, once for the whole batch. */
+  /** Completes an offer and updates the indexes once for the whole batch. */
   void offered() {
     if (added == null) {
       return;
@@ -181,7 +190,7 @@ public final class ParkedMessages {
     replace(open, grown);
   }
 
-  /** No span takes further messages; needed before a message is passed without its due time. */
+  /** Closes the open span; required before a message is skipped without checking its due time. */
   void close() {
     offered();
     open = null;
@@ -214,7 +223,7 @@ public final class ParkedMessages {
     return hasWrongTime(byDue.last()) ? byDue.last() : byDue.first();
   }
 
-  /** When the next scan should begin; Long.MAX_VALUE = not before something else has changed. */
+  /** When the next scan should start; Long.MAX_VALUE = not until the state changes. */
   private long nextScanMillis() {
     if (isEmpty() || scan != null) {
       return Long.MAX_VALUE;
@@ -223,20 +232,21 @@ public final class ParkedMessages {
     if (room() >= loadMin()) {
       return due - LEAD_MILLIS;
     }
-    // Without room, a few are still loaded when they are due and consumers would run out of them.
+    // Even at the memory limit, load a few messages if they are due and consumers would otherwise
+    // run out.
     boolean isNeeded = dispatcher.consumerCount() > 0 && redeliveries.needsUntried(loadMin());
     return isNeeded ? due : Long.MAX_VALUE;
   }
 
-  /** The next scan, or the next change of {@link #dueCount}. */
+  /** The time of the next scan or the next change of {@link #dueCount}. */
   long nextWakeMillis(boolean isPaused) {
     long counted = byLastDue.isEmpty() ? Long.MAX_VALUE : byLastDue.first().lastDueMillis();
     return isPaused ? counted : Math.min(counted, nextScanMillis());
   }
 
   /**
-   * Begins to load messages of the span that is due first; null if it is not time for that. Report
-   * the outcome with {@link #load} or {@link #abandon}.
+   * Starts loading messages from the span that is due first; returns null if it is too early.
+   * Report the outcome with {@link #load} or {@link #abandon}.
    */
   public Scan beginScan(long nowMillis) {
     timeIs(nowMillis);
@@ -258,7 +268,7 @@ public final class ParkedMessages {
     return scan;
   }
 
-  /** The scan has failed; another one may begin. */
+  /** Abandons a failed scan, so that another can start. */
   public void abandon(Scan failed) {
     if (failed.equals(scan)) {
       scan = null;
@@ -266,9 +276,10 @@ public final class ParkedMessages {
   }
 
   /**
-   * Loads the earliest messages that a scan has found, unless their span was changed meanwhile.
+   * Loads the earliest messages that a scan has found, unless their span has changed in the
+   * meantime.
    *
-   * @param done has been given all batches of its span that the log has
+   * @param done a scan that has received all stored batches of its span
    * @return the number of messages that were missing from the log
    */
   public long load(Scan done) {
@@ -280,7 +291,7 @@ public final class ParkedMessages {
     List<DeferredSpan> taken = done.take();
     messages.insertDeferred(taken.stream().mapToLong(DeferredSpan::from).toArray());
     for (DeferredSpan message : taken) {
-      redeliveries.deferAnew(
+      redeliveries.deferAsNew(
           message.from(), redeliveries.capped(message.dueMillis(), checkedMillis));
       changes.changed(message.from());
       outsideDueMillis =
@@ -289,7 +300,7 @@ public final class ParkedMessages {
     DeferredSpan current = spans.get(done.span.from());
     DeferredSpan rest = done.rest;
     if (isOpen(current) && !current.cancelled().isEmpty()) {
-      open = null; // it could grow again over cancelled messages that it forgets now
+      open = null; // otherwise it could regrow over the cancelled messages discarded here
     }
     replace(current, rest == null ? null : withCancelled(rest, current.cancelled()));
     return missing;
@@ -320,7 +331,7 @@ public final class ParkedMessages {
     replace(span, span.count() == 1 && !span.isEstimate() ? null : span.without(offset));
   }
 
-  /** The number of messages below an offset; an estimate if that lies within a span. */
+  /** The number of messages below an offset; an estimate if the offset falls within a span. */
   long countBelow(long offset) {
     return count - DeferredSpan.count(DeferredSpan.within(spans(), offset, Long.MAX_VALUE));
   }
@@ -333,7 +344,7 @@ public final class ParkedMessages {
         replace(span, span.within(floor, Long.MAX_VALUE));
       } else {
         open = isOpen(span) ? null : open;
-        remove(span); // the ack floor stores this
+        remove(span); // the stored ack floor implies the removal
       }
     }
     unstored = unstored.within(floor, Long.MAX_VALUE);
@@ -384,7 +395,7 @@ public final class ParkedMessages {
     unstored(OffsetRanges.of(span.from(), span.to()));
   }
 
-  /** Makes the state of these offsets part of the next flush. */
+  /** Includes the state of these offsets in the next flush. */
   void unstored(OffsetRanges offsets) {
     unstored = unstored.union(offsets);
   }
@@ -393,7 +404,7 @@ public final class ParkedMessages {
     return !unstored.isEmpty();
   }
 
-  /** Takes the changes since the last flush. */
+  /** Drains the changes made since the last flush. */
   DeferredSpan.Changes drain() {
     if (unstored.isEmpty()) {
       return DeferredSpan.Changes.NONE;
@@ -415,25 +426,28 @@ public final class ParkedMessages {
   }
 
   /**
-   * Finds the earliest messages of one span, with memory for only those. Another thread may feed
+   * Finds the earliest messages of one span, and holds only those in memory. Other threads may feed
    * it, one at a time.
    */
   public static final class Scan {
     private static final Comparator<DeferredSpan> BY_DUE =
         Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);
 
-    private final DeferredSpan span; // as it was at the beginning
+    private final DeferredSpan span; // as of the start of the scan
     private final long soonMillis;
     private final int max;
     private final long horizonMillis;
     private final int aheadMax;
     private final PriorityQueue<DeferredSpan> earliest = new PriorityQueue<>(BY_DUE.reversed());
     private DeferredSpan rest; // the other messages; null = none
-    private DeferredSpan added; // parked in the span meanwhile; null = none
+    private DeferredSpan added; // parked in the span during the scan; null = none
     private long position;
     private long foundCount;
 
-    /** Takes {@code max} messages that are due soon, or {@code aheadMax} up to the horizon. */
+    /**
+     * Creates a scan that collects up to {@code max} messages that are due soon, or up to {@code
+     * aheadMax} that are due by the horizon.
+     */
     private Scan(DeferredSpan span, long soonMillis, int max, long horizonMillis, int aheadMax) {
       this.span = span;
       this.soonMillis = soonMillis;
@@ -457,12 +471,12 @@ public final class ParkedMessages {
       return position >= span.to();
     }
 
-    /** Continues at an offset, because the log has no messages for this channel before it. */
+    /** Skips to an offset, because the log has no messages for this channel before it. */
     public void skipTo(long offset) {
       position = Math.max(position, offset);
     }
 
-    /** Adds a batch for this channel; it may begin before the position. */
+    /** Adds a batch for this channel; it may start before the current position. */
     public void add(MessageBatch batch) {
       Deferrals deferrals = batch.deferrals();
       long end = Math.min(batch.endOffset(), span.to());
@@ -492,7 +506,9 @@ public final class ParkedMessages {
       rest = rest == null ? messages : rest.and(messages);
     }
 
-    /** The messages to load, by offset. All of them come before all that are left. */
+    /**
+     * The messages to load, sorted by offset. All of them are due before any of the remaining ones.
+     */
     private List<DeferredSpan> take() {
       if (added != null) {
         leave(added);

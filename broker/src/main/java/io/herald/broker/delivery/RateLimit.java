@@ -1,18 +1,18 @@
 package io.herald.broker.delivery;
 
 /**
- * Limits the deliveries per second. The unused rest is saved for up to a tenth of a second. Has no
+ * Limits deliveries per second. Unused allowance accumulates for up to a tenth of a second. Has no
  * clock.
  */
 public final class RateLimit {
-  /** Shortest wait for the next delivery. */
+  /** Minimum wait for the next delivery. */
   private static final long PAUSE_MIN_MILLIS = 10;
 
   private static final double MILLIS_PER_SECOND = 1000;
-  private static final int SAVED_PART = 10; // of a second
+  private static final int SAVED_PART = 10; // fraction of a second (1/n)
 
   private long perSecond; // 0 = no limit
-  private double left; // below 0 if one delivery was larger
+  private double left; // negative if one delivery exceeded the allowance
   private long lastMillis;
 
   /** Sets the limit; 0 = none. */
@@ -25,7 +25,7 @@ public final class RateLimit {
     return Math.max(1, (double) perSecond / SAVED_PART);
   }
 
-  /** The number that may be delivered now. If it is at least 1, a single delivery may exceed it. */
+  /** The remaining allowance. If it is at least 1, a single delivery may exceed it. */
   public int left(long nowMillis) {
     if (perSecond == 0) {
       return Integer.MAX_VALUE;

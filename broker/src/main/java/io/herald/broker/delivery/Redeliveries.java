@@ -19,23 +19,23 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * Messages that were read and wait: requeued ones in order, deferred ones until they are due, and
- * those whose bytes are being fetched.
+ * Messages that have been read and are waiting: requeued messages in order, deferred messages until
+ * they are due, and messages whose bytes are being fetched.
  *
- * <p>A message that comes back or is due takes its place behind the unread messages that were
- * published before, as in nsqd. So a message that always fails comes once for everything that
- * waits, and not instead of it. Two things differ from nsqd:
+ * <p>As in nsqd, a message that is requeued or becomes due is queued after the unread messages
+ * published before that moment. A message that always fails is therefore delivered once per pass
+ * through the backlog, and cannot starve it. Two things differ from nsqd:
  *
  * <ul>
- *   <li>Each redelivery that fails lets {@value #OTHERS_PER_FAILURE} other messages go first, if
- *       others wait. So however many messages fail again and again, they take 1 % of the
- *       deliveries, and a consumer in backoff, which tries one message at a time, recovers.
- *   <li>After {@value #WAIT_MILLIS_MAX} ms, a message no longer waits for its place, so that a long
- *       backlog does not hold it up.
+ *   <li>Each failed redelivery lets {@value #OTHERS_PER_FAILURE} other messages go first, if any
+ *       are waiting. Messages that fail repeatedly thus get 1% of the deliveries, however many
+ *       there are, and a consumer in backoff, which tries one message at a time, can recover.
+ *   <li>After {@value #WAIT_MILLIS_MAX} ms, a message skips ahead of the unread messages, so that a
+ *       large backlog does not delay it.
  * </ul>
  *
- * <p>Thus the wait of a message is bounded by what was there before it: at most the backlog, and
- * {@value #OTHERS_PER_FAILURE} deliveries for each message that fails before its turn.
+ * <p>A message's wait is therefore bounded by what was ahead of it: at most the backlog, plus
+ * {@value #OTHERS_PER_FAILURE} deliveries for each message that fails before it.
  */
 final class Redeliveries {
   static final int OTHERS_PER_FAILURE = 99;
@@ -58,15 +58,16 @@ final class Redeliveries {
   private final UnfinishedMessages messages;
   private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
-  private final Line untried = new Line(); // never delivered, because deferred or set aside
+  private final Line untried =
+      new Line(); // never delivered, because they were deferred or set aside
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
   MemoryPressure pressure = MemoryPressure.NONE;
   private int untriedDeferred; // deferred messages that were never delivered
   private long delayMaxMillis = Long.MAX_VALUE;
-  private long owed; // deliveries to others before the next message that has failed
-  private long readMillis; // when the newest message that was offered was published
-  private boolean isTurnOfNew; // while consumers filter
+  private long owed; // deliveries owed to other messages before the next failed one
+  private long readMillis; // publish time of the newest offered message
+  private boolean isTurnOfNew; // used while consumers filter
   private boolean newStuck; // new messages could not use the capacity at the last offer
 
   Redeliveries(UnfinishedMessages messages, PendingDeadLetters deadLetters, Dispatcher dispatcher) {
@@ -105,7 +106,9 @@ final class Redeliveries {
     return waiting() + messages.count(SPENT) >= WAITING_MAX || roomForNew() <= 0;
   }
 
-  /** How many new messages the node's memory allows; deferred ones take none of that away. */
+  /**
+   * How many new messages the node's memory allows; deferred messages do not reduce this number.
+   */
   int roomForNew() {
     return pressure.activeMax - (messages.count() - messages.count(DEFERRED));
   }
@@ -120,7 +123,10 @@ final class Redeliveries {
     return untriedDeferred + untried.queue.size() + untried.aside.size();
   }
 
-  /** Whether fewer than half of {@code count} such messages are next, and more may wait. */
+  /**
+   * Whether the queue holds fewer than {@code count / 2} never-delivered messages and the
+   * channel has capacity for more.
+   */
   boolean needsUntried(int count) {
     return 2 * untried.queue.size() < count
         && untried.aside.size() < Math.min(SetAside.MAX, pressure.activeMax);
@@ -150,17 +156,19 @@ final class Redeliveries {
     return waiting() < SetAside.MAX && roomForNew() > 0;
   }
 
-  /** Reserves a waiting message for consumers that want it. */
+  /**
+   * Sets a waiting message aside for the consumers whose filters match it.
+   */
   void setAside(long offset, long passed) {
     line(offset).aside.add(offset, passed);
   }
 
-  /** Whether messages wait that a consumer with this filter may want. */
+  /** Whether any waiting messages may match this filter. */
   boolean isAnyFor(int filter) {
     return queued() > 0 || untried.aside.isAny(filter) || failed.aside.isAny(filter);
   }
 
-  /** Offers all messages that were set aside again, because the filters have changed. */
+  /** Re-offers all messages that were set aside, because the filters have changed. */
   void reconsider() {
     for (Line line : List.of(untried, failed)) {
       for (long offset : line.aside.first(line.aside.size())) {
@@ -183,11 +191,11 @@ final class Redeliveries {
   }
 
   /**
-   * Adds a message to the end of the queue or, if it has reached the limit of attempts, to the dead
+   * Adds a message to the end of the queue or, if it has reached the attempt limit, to the dead
    * letters.
    */
   void requeue(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
-    if (deadLetters.isSpent(slots.failures[index])) {
+    if (deadLetters.isExhausted(slots.failures[index])) {
       deadLetters.add(offset, slots, index, reason);
     } else {
       messages.state(slots, index, WAITING);
@@ -231,8 +239,8 @@ final class Redeliveries {
   }
 
   /**
-   * Sets the limit of attempts; 0 = none. Waiting messages that have reached it become dead
-   * letters, and pending dead letters that are below it are delivered again.
+   * Sets the attempt limit; 0 = none. Waiting messages that have reached it are dead-lettered, and
+   * pending dead letters that are below it are redelivered.
    */
   void limitAttempts(int max) {
     deadLetters.attemptsMax(max);
@@ -266,18 +274,21 @@ final class Redeliveries {
         });
   }
 
-  /** A due time, or the current time if it must have come from a wrong clock. */
+  /**
+   * Returns the due time, or the current time if the due time must have come from an incorrect
+   * clock.
+   */
   long capped(long due, long now) {
     return due - now > delayMaxMillis ? now : due;
   }
 
   /** Defers a message as if it were new. */
-  void deferAnew(long offset, long due) {
+  void deferAsNew(long offset, long due) {
     messages.replace(messages.find(offset), DEFERRED, 0, -1, due, 0);
     defer(offset, due);
   }
 
-  /** Moves due messages to the end of the queue; returns their number. */
+  /** Moves due messages to the end of the queue; returns how many were moved. */
   int promoteDue(long now) {
     int promoted = 0;
     while (deferred.nextDueMillis() <= now) {
@@ -291,12 +302,12 @@ final class Redeliveries {
     return promoted;
   }
 
-  /** A consumer has not finished a message that it had; {@code attempts} includes this one. */
+  /** Records a failed delivery; {@code attempts} includes it. */
   void notFinished(int attempts) {
     owed += attempts > 1 ? OTHERS_PER_FAILURE : 0;
   }
 
-  /** New messages were offered. If they cannot use the capacity, others may. */
+  /** Records an offer of new messages. If they cannot use the capacity, redeliveries may. */
   void newOffered(int delivered, boolean areStuck, long publishedMillis) {
     paid(delivered);
     isTurnOfNew &= delivered == 0;
@@ -319,11 +330,11 @@ final class Redeliveries {
   }
 
   /**
-   * Like {@link #take}, while consumers filter. Also takes messages that may not match any consumer
-   * with capacity, because that is only known after reading them. While new messages wait, every
-   * other call takes none.
+   * Like {@link #take}, for consumers with filters. Also takes messages that may not match any
+   * consumer with capacity, because that is known only after reading them. While new messages are
+   * waiting, every second call takes nothing.
    *
-   * @param capacityOf the capacity of consumers by their filter
+   * @param capacityOf the capacity of consumers by filter number
    */
   long[] takeFiltered(int max, IntUnaryOperator capacityOf, boolean newWaiting, long now) {
     boolean newWait = newWaiting && !newStuck;
@@ -345,7 +356,7 @@ final class Redeliveries {
     return fetching(fill(wanted, max, newWait, now));
   }
 
-  /** Adds messages whose turn it is. */
+  /** Adds the messages that are next in line. */
   private long[] fill(long[] taken, int max, boolean newWait, long now) {
     int most = Math.max(taken.length, Math.min(max, taken.length + queued()));
     long[] filled = Arrays.copyOf(taken, most);
@@ -357,7 +368,7 @@ final class Redeliveries {
     return count == most ? filled : Arrays.copyOf(filled, count);
   }
 
-  /** Where the next message is taken from; null if it is the turn of new ones. */
+  /** The queue that supplies the next message; null if new messages are next. */
   private Line next(boolean newWait, long now) {
     boolean hasUntried = hasUntried();
     if (!newWait && !hasUntried) {
@@ -377,7 +388,10 @@ final class Redeliveries {
     return untried.queue.size() > 0 && !dispatcher.isHeldBySampling(untried.queue.peek());
   }
 
-  /** When the first message of a queue came back or was due; Long.MAX_VALUE if there is none. */
+  /**
+   * When the first message in a queue was requeued or became due; Long.MAX_VALUE if the queue is
+   * empty.
+   */
   private long waitingSince(Line line) {
     if (line.queue.size() == 0) {
       return Long.MAX_VALUE;
@@ -396,8 +410,8 @@ final class Redeliveries {
   }
 
   /**
-   * Takes the first unfinished message, if it is waiting and wanted; in an ordered topic none may
-   * overtake it.
+   * Takes the first unfinished message, if it is waiting and wanted; in an ordered topic no message
+   * may overtake it.
    */
   long[] takeFirstUnfinished(IntUnaryOperator capacityOf) {
     long first = messages.floor();
@@ -410,8 +424,8 @@ final class Redeliveries {
   }
 
   /**
-   * Takes the oldest waiting messages regardless of capacity; those that have not expired are
-   * returned.
+   * Takes the oldest waiting messages regardless of capacity; unexpired ones are put back
+   * afterwards.
    */
   long[] takeOldest(int max) {
     long[] oldest = messages.first(Math.min(max, waiting()), WAITING);
@@ -426,7 +440,7 @@ final class Redeliveries {
     line(offset).queue.addFirst(offset);
   }
 
-  /** Like {@link #putBack}, for a message that no consumer with capacity wants. */
+  /** Like {@link #putBack}, for a message that matches no consumer with spare capacity. */
   void putAside(long offset, int slot, long passed) {
     messages.state(slot, WAITING);
     line(offset).aside.add(offset, passed);
@@ -449,19 +463,21 @@ final class Redeliveries {
   }
 
   /**
-   * Waiting messages that no consumer with capacity wants, because consumers filter. Others
-   * overtake them. Each is in a queue for every filter that it passes; after it has been taken from
-   * one queue, it stays in the others for a while, and is skipped there.
+   * Waiting messages that do not match the filter of any consumer with capacity. Other messages
+   * overtake them. Each message is in one queue per filter that it passes; once it is taken from
+   * one queue, it stays in the others for a while and is skipped there.
    */
   private static final class SetAside {
-    /** Largest number of messages; so far does a channel read ahead for its idle consumers. */
+    /**
+     * Maximum number of messages, and thus how far a channel reads ahead for its idle consumers.
+     */
     static final int MAX = 20_000;
 
     private static final RequeuedQueue NONE = new RequeuedQueue(); // always empty
 
     private static final int ENTRY_BYTES = 96;
 
-    private Map<Long, Long> filters = new LinkedHashMap<>(); // one bit each, by offset
+    private Map<Long, Long> filters = new LinkedHashMap<>(); // bit mask of filters, by offset
     private final Map<Integer, RequeuedQueue> queues = new HashMap<>(); // by filter
     private int queued;
 
@@ -485,7 +501,7 @@ final class Redeliveries {
     void add(long offset, long passed) {
       filters.put(offset, passed);
       queue(offset, passed);
-      if (queued > MAX + Long.SIZE * filters.size()) { // most of them have been taken
+      if (queued > MAX + Long.SIZE * filters.size()) { // most entries are stale
         queues.clear();
         queued = 0;
         filters.forEach(this::queue);
@@ -503,7 +519,7 @@ final class Redeliveries {
     /**
      * Takes messages for consumers with capacity.
      *
-     * @param capacity how many messages the consumers with a filter can take
+     * @param capacity how many messages the consumers with a given filter can receive
      */
     long[] take(int max, IntUnaryOperator capacity) {
       long[] taken = new long[Math.min(max, filters.size())];
@@ -523,7 +539,7 @@ final class Redeliveries {
       return Arrays.copyOf(taken, count);
     }
 
-    /** Whether a message is here and none of these consumers can take it. */
+    /** Whether a message is set aside and none of these consumers can receive it. */
     boolean isHeld(long offset, IntUnaryOperator capacity) {
       Long passed = filters.get(offset);
       boolean isHeld = passed != null;
@@ -546,7 +562,7 @@ final class Redeliveries {
       return filters.remove(offset) != null;
     }
 
-    /** Up to {@code max} offsets, in the order in which they came, without removing them. */
+    /** Up to {@code max} offsets, in insertion order, without removing them. */
     long[] first(int max) {
       return filters.keySet().stream().limit(Math.max(0, max)).mapToLong(Long::longValue).toArray();
     }

@@ -3,16 +3,19 @@ package io.herald.broker.delivery;
 /** The outcome for a message that was fetched for redelivery. */
 public enum Redelivery {
   DELIVERED,
-  /** No consumer has capacity; it is at the head of the queue again. */
+  /** No consumer has capacity; the message is back at the head of the queue. */
   PUT_BACK,
-  /** It waits until a consumer that wants it has capacity. */
+  /** The message waits until a matching consumer has capacity. */
   PUT_ASIDE,
-  /** It was finished without delivery, because no consumer takes it: all sample or filter. */
+  /**
+   * The message was finished without delivery, because sampling or filters exclude it for every
+   * consumer.
+   */
   UNWANTED,
-  /** It was finished without delivery, because it has expired. */
+  /** The message was finished without delivery, because it has expired. */
   EXPIRED,
-  /** It has reached the limit of attempts and moves to the dead-letter topic. */
+  /** The message has reached the attempt limit and will be dead-lettered. */
   SPENT,
-  /** It no longer exists, because the channel was emptied. */
+  /** The message no longer exists, because the channel was emptied. */
   GONE
 }

@@ -3,16 +3,16 @@ package io.herald.broker.delivery;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 
 /**
- * The effect of moving a channel on its messages.
+ * The effect of a seek on a channel's messages.
  *
- * @param replayed finished messages that will be delivered again
+ * @param replayed finished messages that will be redelivered
  * @param skipped unfinished messages that will not be delivered
- * @param dropped messages in flight whose FIN will fail
+ * @param dropped in-flight messages whose FIN will fail
  */
 public record SeekEffect(long replayed, long skipped, int dropped) {
 
   static SeekEffect of(UnfinishedMessages messages, ParkedMessages parked, long target) {
-    int[] counts = new int[3]; // below the target, from there on, in flight
+    int[] counts = new int[3]; // below the target, at or after it, in flight
     messages.forEach(
         (offset, slots, index) -> {
           counts[offset < target ? 0 : 1]++;

@@ -7,9 +7,9 @@ import java.util.function.IntPredicate;
  * All messages that were read but not finished, and how many are in each state.
  *
  * <p>Recent messages are in a ring buffer that is indexed by offset, so a FIN needs only arithmetic
- * and an array access. The buffer doubles up to {@value #RING_MAX} slots if it is well filled.
- * After that, the unfinished messages of the oldest quarter become {@link Stragglers}. So a message
- * that is never finished occupies one slot, regardless of how many follow.
+ * and an array access. The buffer doubles up to {@value #RING_MAX} slots if it is densely filled.
+ * After that, the unfinished messages of the oldest quarter become {@link Stragglers}. A message
+ * that is never finished thus occupies one slot, regardless of how many follow.
  *
  * <pre>
  *    stragglers           ring
@@ -18,7 +18,7 @@ import java.util.function.IntPredicate;
  * </pre>
  *
  * <p>A slot number at or above zero is a ring index; below zero it is the complement of a
- * straggler's index. Slot numbers do not survive {@link #append}.
+ * straggler's index. {@link #append} invalidates slot numbers.
  */
 final class UnfinishedMessages {
   static final int NONE = Integer.MIN_VALUE;
@@ -36,7 +36,7 @@ final class UnfinishedMessages {
   private long end;
   private int unfinishedInRing;
 
-  /** Starts without unfinished messages; {@code start} is the next offset to read. */
+  /** Starts with no unfinished messages; {@code start} is the next offset to read. */
   UnfinishedMessages(long start) {
     ringBase = start;
     end = start;
@@ -65,13 +65,15 @@ final class UnfinishedMessages {
     return ringBase;
   }
 
-  /** Below this offset, only stragglers are unfinished. */
+  /**
+   * The offset below which all unfinished messages are stragglers.
+   */
   long recent() {
     trimRing();
     return ringBase;
   }
 
-  /** The slot of a message, or NONE; a slot of the ring may hold a finished message. */
+  /** The slot of a message, or NONE; a ring slot may hold a finished message. */
   int find(long offset) {
     if (offset >= ringBase) {
       return offset < end ? (int) offset & mask : NONE;
@@ -103,7 +105,7 @@ final class UnfinishedMessages {
     slots.state[index] = newState;
   }
 
-  /** Replaces all data of an unfinished message, which has no failures then. */
+  /** Replaces all data of an unfinished message and resets its failure count. */
   void replace(int slot, byte state, int attempts, int consumer, long time, long now) {
     state(slot, state);
     slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now);
@@ -156,7 +158,10 @@ final class UnfinishedMessages {
     skipTo(offset + 1);
   }
 
-  /** Adds parked messages, which counted as finished here, as deferred; by rising offset. */
+  /**
+   * Inserts parked messages as deferred; until now they counted as finished here. The offsets must
+   * be ascending.
+   */
   void insertDeferred(long[] offsets) {
     int old = 0;
     for (long offset : offsets) {
@@ -176,7 +181,7 @@ final class UnfinishedMessages {
         + (long) (MessageSlots.BYTES + Long.BYTES) * stragglers.slots().capacity();
   }
 
-  /** Releases arrays that are mostly empty. Slot numbers do not survive this. */
+  /** Releases arrays that are mostly empty. Invalidates slot numbers. */
   void shrink() {
     if (isSparse(unfinishedInRing, ring.capacity())) {
       trimRing();
@@ -189,7 +194,7 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Whether an array with so few entries should shrink. */
+  /** Whether an array with this few entries should shrink. */
   static boolean isSparse(int size, int capacity) {
     return capacity > SMALL && size < capacity / 8;
   }
@@ -224,12 +229,12 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Up to {@code max} offsets with this state, in ascending order. */
+  /** Up to {@code max} offsets in this state, in ascending order. */
   long[] first(int max, byte state) {
     return first(max, actual -> actual == state);
   }
 
-  /** The smallest unfinished offset without this state; the end if there is none. */
+  /** The smallest unfinished offset that is not in this state; the end if there is none. */
   long firstExcept(byte state) {
     trimRing();
     long[] found = first(1, actual -> actual != MessageSlots.FINISHED && actual != state);
@@ -247,7 +252,7 @@ final class UnfinishedMessages {
     return Arrays.copyOf(found, count);
   }
 
-  /** Makes room at the end of the ring buffer; returns the number of free slots, at least one. */
+  /** Frees space at the end of the ring buffer; returns the number of free slots, at least one. */
   private int makeRoom(int wanted) {
     int free = free();
     if (free >= wanted) {
@@ -299,26 +304,26 @@ final class UnfinishedMessages {
     ringBase = newBase;
   }
 
-  /**
-   * The data of unfinished messages in parallel arrays, which avoids an object for each message.
-   */
+  /** The data of unfinished messages in parallel arrays, which avoids an object per message. */
   static final class MessageSlots {
     static final byte FINISHED = 0; // 0, so that new arrays are empty
     static final byte IN_FLIGHT = 1;
     static final byte WAITING = 2;
     static final byte FETCHING = 3;
     static final byte DEFERRED = 4;
-    static final byte SPENT = 5; // has reached the limit of attempts
-    static final byte BURYING = 6; // is being published to the dead-letter topic
+    static final byte SPENT = 5; // has reached the attempt limit
+    static final byte DEAD_LETTERING = 6; // is being published to the dead-letter topic
     private static final int STATES = 7;
-    private static final int BYTES = 25; // of one slot in all arrays
+    private static final int BYTES = 25; // size of one slot across all arrays
 
-    final byte[] state; // only UnfinishedMessages writes it, and counts the change
+    final byte[] state; // written only by UnfinishedMessages, which updates the counts
     final char[] attempts; // number of deliveries
-    final char[] failures; // those that a consumer requeued, let time out or abandoned
-    final int[] consumer; // in flight: slot of its consumer; spent: code of the reason
+    final char[] failures; // deliveries that were requeued, timed out or abandoned
+    final int[] consumer; // in flight: the consumer's slot; spent: the reason code
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
-    final long[] delivered; // in flight: the time of delivery, which limits TOUCH; then its end
+    final long[]
+        delivered; // in flight: delivery time, which limits TOUCH; afterwards: when the delivery
+                   // ended
 
     MessageSlots(int capacity) {
       state = new byte[capacity];
@@ -364,7 +369,7 @@ final class UnfinishedMessages {
 
     private long[] offsets = new long[0];
     private MessageSlots slots = new MessageSlots(0);
-    private int head; // the first unfinished
+    private int head; // index of the first unfinished message
     private int tail;
     private int unfinished;
 
@@ -401,7 +406,10 @@ final class UnfinishedMessages {
       return tail++;
     }
 
-    /** Merges the first {@code count} of these offsets into the sorted array, from its end. */
+    /**
+     * Merges the first {@code count} of these offsets into the sorted array, working backwards from
+     * its end.
+     */
     void insertDeferred(long[] added, int count) {
       if (tail + count > offsets.length) {
         compact(count);
@@ -442,7 +450,9 @@ final class UnfinishedMessages {
       }
     }
 
-    /** Copies the first offsets with a wanted state to {@code into}; returns their number. */
+    /**
+     * Copies the first offsets in a matching state to {@code into}; returns how many were copied.
+     */
     int first(long[] into, IntPredicate isWanted) {
       int count = 0;
       for (int i = head; i < tail && count < into.length; i++) {
@@ -480,7 +490,7 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Visits unfinished messages in ascending order of offsets. */
+  /** Visits unfinished messages in ascending offset order. */
   @FunctionalInterface
   interface SlotVisitor {
     void visit(long offset, MessageSlots slots, int index);

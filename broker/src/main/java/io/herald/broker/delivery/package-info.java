@@ -1,9 +1,9 @@
 /**
- * The rules of delivery, in plain Java: no actors, no clock, no message bytes.
+ * The delivery logic, in plain Java: no actors, no clock, no message bytes.
  *
- * <p>{@link io.herald.broker.delivery.ChannelLedger} is the entry point. It handles offsets only.
- * The channel actor asks it which consumer gets which message, sends the bytes, and reports the
- * clients' answers.
+ * <p>{@link io.herald.broker.delivery.ChannelLedger} is the entry point. It works with offsets
+ * only. The channel actor asks it which consumer gets which message, sends the bytes, and reports
+ * the clients' responses.
  *
  * <pre>
  *             offer            +-----------+  finish
@@ -22,13 +22,14 @@
  *   fetching ----+------------------+
  * </pre>
  *
- * <p>If consumers filter, an unread message that none with capacity wants begins to wait, and
- * others overtake it.
+ * <p>If consumers filter, an unread message that matches no consumer with capacity is set aside,
+ * and other messages overtake it.
  *
- * <p>Memory use depends on the number of unfinished messages, not on the backlog. Most of those
- * that were published as deferred take none: see {@link io.herald.broker.delivery.ParkedMessages}.
+ * <p>Memory use depends on the number of unfinished messages, not on the backlog. Most messages
+ * that were published as deferred use no memory: see {@link
+ * io.herald.broker.delivery.ParkedMessages}.
  *
  * <p>{@link io.herald.broker.delivery.LedgerView} gives read-only access. {@link
- * io.herald.broker.delivery.LedgerBooks} counts all messages independently, to verify the ledger.
+ * io.herald.broker.delivery.LedgerCounts} counts all messages independently, to verify the ledger.
  */
 package io.herald.broker.delivery;

@@ -9,7 +9,7 @@ import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.SinkQueueWithCancel;
 import akka.stream.javadsl.Source;
-import io.herald.config.HeapBudget.Place;
+import io.herald.config.HeapBudget.Reservation;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
@@ -32,9 +32,10 @@ public final class HistoryReader {
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
-   * Akka 2.8 passes an element straight through several stages, and then overlooks one that ends
-   * right after another. Such a stream's actor would stay forever, with its last batch. Fuzzing is
-   * the only public switch that turns this shortcut off; any order of events is valid for a stream.
+   * Akka 2.8 passes an element straight through several stages, and then misses a stage that
+   * completes right after another. The stream's actor would leak, along with its last batch.
+   * Fuzzing mode is the only public switch that disables this shortcut; any order of events is
+   * valid for a stream.
    */
   private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
 
@@ -54,8 +55,8 @@ public final class HistoryReader {
   }
 
   /**
-   * A position in a segment. Between two pulls, its stream may be closed because others need the
-   * memory; the next pull opens another one. Thread-safe.
+   * A position in a segment. Between two pulls, its stream may be closed to free memory for other
+   * readers; the next pull opens another one. Thread-safe.
    */
   public final class Reading {
     private final long offset;
@@ -70,7 +71,9 @@ public final class HistoryReader {
       this.offset = offset;
     }
 
-    /** The next batches, or empty at the segment's current end. One pull at a time. */
+    /**
+     * The next batches, or empty at the segment's current end. Only one pull may be outstanding.
+     */
     public CompletionStage<Optional<List<MessageBatch>>> pull() {
       Stream open;
       ReadReply.Stored location;
@@ -87,7 +90,7 @@ public final class HistoryReader {
           .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
     }
 
-    private CompletionStage<Optional<List<EventEnvelope>>> open(Place place) {
+    private CompletionStage<Optional<List<EventEnvelope>>> open(Reservation place) {
       Stream opened = null;
       try {
         synchronized (this) {
@@ -121,7 +124,7 @@ public final class HistoryReader {
       }
     }
 
-    /** Ends the reading; a pull that is under way still completes. */
+    /** Stops reading; a pull in progress still completes. */
     public void cancel() {
       synchronized (this) {
         isCancelled = true;
@@ -144,14 +147,14 @@ public final class HistoryReader {
     }
   }
 
-  private record Stream(SinkQueueWithCancel<List<EventEnvelope>> queue, Place place) {
+  private record Stream(SinkQueueWithCancel<List<EventEnvelope>> queue, Reservation place) {
     CompletionStage<Optional<List<EventEnvelope>>> pull() {
       return plain(SinkQueueWithCancel.asScala(queue).pull());
     }
   }
 
   /**
-   * Reads batches from the one that contains {@code offset}; small ones are grouped.
+   * Reads batches starting with the one that contains {@code offset}; small batches are grouped.
    *
    * @param stored their location; batches after its end are not read
    */
@@ -170,7 +173,7 @@ public final class HistoryReader {
               group.add(event);
               return group;
             })
-        .toMat( // the queue would buffer 16 groups
+        .toMat( // otherwise the queue would buffer 16 groups
             Sink.<List<EventEnvelope>>queue(1).addAttributes(Attributes.inputBuffer(1, 1)),
             Keep.right())
         .addAttributes(ENDS_RELIABLY)
@@ -191,7 +194,7 @@ public final class HistoryReader {
   /**
    * Passes batches to a visitor one by one, on a separate thread, until it returns false.
    *
-   * @return whether it returned true to the end
+   * @return whether the visitor accepted every batch
    */
   public CompletionStage<Boolean> scan(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return first(
@@ -204,7 +207,9 @@ public final class HistoryReader {
         .thenApply(wantsMore -> wantsMore.orElse(true));
   }
 
-  /** Like {@link #scan}, but all such scans together leave streams for channels. */
+  /**
+   * Like {@link #scan}, but client scans are limited so that streams remain available for channels.
+   */
   CompletionStage<Boolean> scanForClient(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return memory.runForClient(() -> scan(stored, visitor));
   }
@@ -223,8 +228,8 @@ public final class HistoryReader {
   }
 
   /**
-   * Converts a Scala future without Java's common pool. On a machine with two cores, that pool
-   * would start a thread for each step.
+   * Converts a Scala future without using the common ForkJoinPool. On a machine with two cores,
+   * that pool would start a thread for each step.
    */
   private static <T> CompletionStage<Optional<T>> plain(Future<Option<T>> future) {
     CompletableFuture<Optional<T>> plain = new CompletableFuture<>();
@@ -238,8 +243,8 @@ public final class HistoryReader {
   }
 
   /**
-   * Stops at the end of the segment as the partition knows it. A former owner may have written
-   * further messages, which were never acknowledged.
+   * Streams the events up to the end of the segment as recorded by the partition. A former owner
+   * may have written further messages, which were never acknowledged.
    */
   private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {
     return journal

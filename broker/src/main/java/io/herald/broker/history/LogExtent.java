@@ -5,7 +5,7 @@ import io.herald.persistence.partition.Segment;
 import java.util.List;
 
 /**
- * The amount of data in a partition at one moment.
+ * The amount of data in a partition at a point in time.
  *
  * @param segments all segments that are not being deleted, including the open one
  */
@@ -19,8 +19,8 @@ public record LogExtent(List<Segment> segments) {
   }
 
   /**
-   * The size of all messages from {@code offset} on. The share of the first segment is estimated
-   * from its index, with an error of up to 256 KiB and a batch.
+   * The size of all messages at or after {@code offset}. The share of the first segment is
+   * estimated from its index, with an error of up to 256 KiB plus one batch.
    */
   public long bytesFrom(long offset) {
     long bytes = 0;
@@ -35,8 +35,8 @@ public record LogExtent(List<Segment> segments) {
   }
 
   /**
-   * Estimates the share before an offset, assuming that index entries and messages have equal
-   * sizes.
+   * Estimates the fraction of a segment before an offset, assuming that index entries and messages
+   * have equal sizes.
    */
   private static double shareBefore(Segment segment, long offset) {
     OffsetIndex index = segment.index();

@@ -16,19 +16,19 @@ import java.util.function.IntFunction;
 import java.util.function.Predicate;
 
 /**
- * The stored messages of a partition at one moment. Thread-safe. Finds offsets and times with a few
- * reads of one batch each, regardless of the size, by binary searches over the segments and the
- * index of one segment.
+ * A point-in-time view of a partition's stored messages. Thread-safe. Finds offsets and times with
+ * a few single-batch reads, regardless of the log's size, using binary search over the segments and
+ * the index of one segment.
  *
- * <p>Times are those of the node that accepted a message. If its clock was set back, messages from
- * that period may be found too early or too late.
+ * <p>Timestamps come from the node that accepted the message. If its clock was set back, messages
+ * from that period may be found too early or too late.
  */
 public final class PartitionHistory {
   private final PartitionId id;
   private final HistoryReader reader;
   private final ManifestState manifest;
   private final long firstOffset;
-  private final List<Segment> segments; // without empty or open ones
+  private final List<Segment> segments; // excludes empty and open segments
 
   public PartitionHistory(
       PartitionId id,
@@ -46,17 +46,22 @@ public final class PartitionHistory {
             .toList();
   }
 
-  /** The offset of the message that has so many before it, including deleted ones. */
+  /**
+   * The offset of the message that is preceded by the given number of messages, including
+   * deleted ones.
+   */
   public long offsetAfter(long messages) {
     return manifest.restores().advance(manifest.firstOffset(), messages);
   }
 
-  /** The first stored offset; the end if there is none. */
+  /**
+   * The first stored offset, or the end offset if no message is stored.
+   */
   public long firstOffset() {
     return firstOffset;
   }
 
-  /** The publication time of a message in nanoseconds since 1970; empty if it is not stored. */
+  /** The publish time of a message in epoch nanoseconds; empty if it is not stored. */
   public CompletionStage<OptionalLong> nanosAt(long offset) {
     for (Segment segment : segments) {
       if (segment.endOffset() > offset) {

@@ -1,8 +1,8 @@
 package io.herald.broker.history;
 
 import io.herald.config.HeapBudget;
-import io.herald.config.HeapBudget.Line;
-import io.herald.config.HeapBudget.Place;
+import io.herald.config.HeapBudget.Reservation;
+import io.herald.config.HeapBudget.WaitQueue;
 import io.herald.persistence.journal.DaemonThread;
 import io.herald.protocol.message.MessageFrame;
 import java.util.List;
@@ -14,26 +14,32 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Limits how many streams read from the store at once, for all partitions, channels and requests.
- * Others wait for their turn. A stream that is open and not being read is closed for them, so a
- * stalled consumer holds nothing. Thread-safe.
+ * Limits the number of concurrent read streams from the store, across all partitions, channels and
+ * requests. Further reads are queued. Idle streams are closed to admit queued reads, so a stalled
+ * consumer holds no memory. Thread-safe.
  */
 final class ReadMemory {
-  /** The buffers of a stream. They hold about five events, so this is sized for 1 MiB messages. */
+  /**
+   * Buffer memory per stream. A stream holds about five events, so this is sized for 1 MiB
+   * messages.
+   */
   static final long STREAM_BYTES = 6 << 20;
 
   private static final int STREAM_EVENTS = 5;
 
   static final ReadMemory OF_THIS_PROCESS = new ReadMemory(HeapBudget.READS);
 
-  /** Heap of a read that waits. */
+  /** Heap size of a queued read. */
   private static final int WAITING_BYTES = 1 << 10;
 
   private final HeapBudget budget;
-  private final Line line;
+  private final WaitQueue line;
 
-  /** A concurrency limit, not memory: a client's scan passes it before it joins {@link #line}. */
-  private final Line clientScans;
+  /**
+   * Limits concurrency rather than memory. A client's scan must be admitted here before it joins
+   * {@link #line}.
+   */
+  private final WaitQueue clientScans;
 
   private final Executor starter = new DaemonThread("herald-reads").pool(1);
   private final Set<Runnable> idle = ConcurrentHashMap.newKeySet();
@@ -41,55 +47,58 @@ final class ReadMemory {
   ReadMemory(HeapBudget budget) {
     this.budget = budget;
     this.line = budget.line(budget.bytesMax());
-    long half = budget.bytesMax() / 2; // a line admits at least one
+    long half = budget.bytesMax() / 2; // the queue always admits at least one scan
     this.clientScans = new HeapBudget("client scans", half).line(half);
   }
 
-  /** Completes with the memory for one stream, which the caller must close. */
-  CompletionStage<Place> reserve(ReadReply.Stored stored) {
-    // Frame headers make an event of short messages many times as large as its publish.
+  /** Completes with a memory reservation for one stream, which the caller must close. */
+  CompletionStage<Reservation> reserve(ReadReply.Stored stored) {
+    // Frame headers make an event of small messages many times larger than the original publish.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
     return enter(line, Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes));
   }
 
-  private CompletionStage<Place> enter(Line queue, long bytes) {
+  private CompletionStage<Reservation> enter(WaitQueue queue, long bytes) {
     if (queue.waiting() > budget.bytesMax() / WAITING_BYTES) {
       return CompletableFuture.failedStage(
           new IllegalStateException("too many reads from the store are waiting for memory"));
     }
     CompletableFuture<Void> turn = new CompletableFuture<>();
-    Place place = queue.enter(bytes, () -> starter.execute(() -> turn.complete(null)));
-    if (place.isAdmitted()) {
+    Reservation reservation = queue.enter(bytes, () -> starter.execute(() -> turn.complete(null)));
+    if (reservation.isAdmitted()) {
       turn.complete(null);
-    } else if (budget.isCrowded()) {
+    } else if (budget.hasWaiters()) {
       closeIdle();
     }
-    return turn.thenApply(go -> place);
+    return turn.thenApply(go -> reservation);
   }
 
-  /** Runs a read that ends by itself, as soon as there is memory for it. */
+  /** Runs a self-terminating read as soon as memory is available. */
   <T> CompletionStage<T> run(ReadReply.Stored stored, Supplier<CompletionStage<T>> read) {
     return holding(reserve(stored), read);
   }
 
-  /** Runs a client's scan. These can be long, so they get at most half of the streams, or one. */
+  /**
+   * Runs a client's scan. Scans can take a long time, so they get at most half of the streams, but
+   * at least one.
+   */
   <T> CompletionStage<T> runForClient(Supplier<CompletionStage<T>> scan) {
     return holding(enter(clientScans, STREAM_BYTES), scan);
   }
 
   private static <T> CompletionStage<T> holding(
-      CompletionStage<Place> reserved, Supplier<CompletionStage<T>> read) {
+      CompletionStage<Reservation> reserved, Supplier<CompletionStage<T>> read) {
     return reserved.thenCompose(
-        place ->
-            CompletableFuture.completedStage(place)
+        reservation ->
+            CompletableFuture.completedStage(reservation)
                 .thenCompose(any -> read.get())
-                .whenComplete((done, failure) -> place.close()));
+                .whenComplete((done, failure) -> reservation.close()));
   }
 
-  /** Notes that a stream is not being read; {@code closer} runs when its memory is needed. */
+  /** Marks a stream as idle; {@code closer} runs when its memory is needed. */
   void idle(Runnable closer) {
     idle.add(closer);
-    if (budget.isCrowded()) {
+    if (budget.hasWaiters()) {
       closeIdle();
     }
   }

@@ -8,9 +8,9 @@ import java.util.List;
 public sealed interface ReadReply {
 
   /**
-   * It is in memory.
+   * The batch is in memory.
    *
-   * @param batches the one with the offset and, if requested, some of the following ones
+   * @param batches the batch that contains the offset and, if requested, some of the following ones
    */
   record Found(List<MessageBatch> batches) implements ReadReply {
     public MessageBatch first() {
@@ -19,27 +19,27 @@ public sealed interface ReadReply {
   }
 
   /**
-   * It is in the store, in this event or a later one, unless it is lost.
+   * The batch is in the store, in this event or a later one, unless it is lost.
    *
    * @param endOffset the end of the segment
-   * @param eventMessagesMax no event of the segment has more messages
+   * @param eventMessagesMax the maximum number of messages in any event of the segment
    */
   record Stored(String persistenceId, long fromSequenceNr, long endOffset, long eventMessagesMax)
       implements ReadReply {
 
-    /** The events of a segment from a sequence number on. */
+    /** The events of a segment starting at a sequence number. */
     public static Stored of(String persistenceId, Segment segment, long fromSequenceNr) {
       return new Stored(
           persistenceId, fromSequenceNr, segment.endOffset(), segment.eventMessagesMax());
     }
 
-    /** The same without the events that begin at this offset or later. */
+    /** A copy that excludes the events starting at or after this offset. */
     public Stored below(long offset) {
       return new Stored(
           persistenceId, fromSequenceNr, Math.min(endOffset, offset), eventMessagesMax);
     }
   }
 
-  /** It does not exist yet, or all messages below {@code nextOffset} have been deleted. */
+  /** The batch does not exist yet, or all messages below {@code nextOffset} have been deleted. */
   record Missing(long nextOffset) implements ReadReply {}
 }

@@ -12,10 +12,10 @@ import java.util.List;
 /**
  * Decides which segments of a partition can be deleted. They must be closed, finished by all
  * channels, and either older than the retention age or too large in total. Unfinished messages are
- * kept, unless the topic is configured to drop them when it is full.
+ * retained, unless the topic is configured to drop them when it is full.
  *
- * @param ageMillis how long finished messages are kept
- * @param bytesMax size of a partition above which finished messages are deleted; 0 = no limit
+ * @param ageMillis how long finished messages are retained
+ * @param bytesMax partition size above which finished messages are deleted; 0 = no limit
  * @param limit size at which the partition is full
  */
 public record Retention(long ageMillis, long bytesMax, Limit limit) {
@@ -24,15 +24,15 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
   /**
    * The size limit of a partition.
    *
-   * @param bytes size at which it is full; 0 = never
-   * @param dropsOldest whether a full partition drops its oldest messages instead of refusing new
+   * @param bytes size at which the partition is full; 0 = never
+   * @param dropsOldest whether a full partition drops its oldest messages instead of rejecting new
    *     ones
    */
   public record Limit(String setting, long bytes, boolean dropsOldest) {}
 
   /**
-   * The rules for a topic: its own settings or else the node's. The node has a single size limit,
-   * for which a topic has two settings: one for finished messages and one for all.
+   * The retention policy for a topic, from its own settings or else the node's. The node has a
+   * single size limit, whereas a topic has two: one for finished messages and one for all.
    */
   public static Retention of(StoreSettings node, TopicSettings topic) {
     Limit limit =
@@ -65,18 +65,18 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
   }
 
   /**
-   * The oldest segments that would be deleted if all channels had finished them, and all that have
-   * been carried over. Those probably stay, so they do not count as freed space.
+   * The oldest segments that would be deleted if all channels had finished them, plus all compacted
+   * segments. Compacted segments are likely to remain, so they do not count as freed space.
    */
   public List<Segment> overdue(ManifestState manifest, long openBytes, SegmentAges ages) {
     long bytes = manifest.sealedBytes() + openBytes;
     List<Segment> overdue = new ArrayList<>();
     for (Segment segment : manifest.segments()) {
-      if (!segment.isCarriedOver() && !isDue(segment, manifest, bytes, ages)) {
+      if (!segment.isCompacted() && !isDue(segment, manifest, bytes, ages)) {
         break;
       }
       overdue.add(segment);
-      bytes -= segment.isCarriedOver() ? 0 : segment.bytes();
+      bytes -= segment.isCompacted() ? 0 : segment.bytes();
     }
     return overdue;
   }

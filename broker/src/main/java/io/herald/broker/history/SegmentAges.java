@@ -6,7 +6,7 @@ import io.herald.persistence.partition.Segment;
 import java.util.function.LongPredicate;
 
 /**
- * The ages of a partition's segments at one moment. Times are milliseconds since 1970.
+ * The ages of a partition's segments at a point in time. Times are epoch milliseconds.
  *
  * @param idleMillis the time since the open segment was written or recovered
  * @param mayExpire {@link NodeClock#mayExpire}
@@ -15,8 +15,9 @@ public record SegmentAges(
     ManifestState manifest, long nowMillis, long idleMillis, LongPredicate mayExpire) {
 
   /**
-   * When a segment was last written. If a wrong clock has dated it ahead, the time of the next
-   * segment counts; otherwise it would keep itself and all later ones from being deleted.
+   * When a segment was last written. If an incorrect clock gave it a future timestamp, the next
+   * segment's time is used; otherwise it would block its own deletion and that of all later
+   * segments.
    */
   public long writtenMillis(Segment segment) {
     if (isDated(segment)) {
@@ -33,12 +34,18 @@ public record SegmentAges(
     return !segment.isOpen() && !NodeClock.isFuture(segment.sealedAtMillis(), nowMillis);
   }
 
-  /** Whether so much time has passed since then, and the clock can be trusted with that. */
+  /**
+   * Whether this much time has passed since {@code sinceMillis}, and the clock is trusted for that
+   * duration.
+   */
   public boolean hasPassed(long sinceMillis, long ageMillis) {
     return sinceMillis + ageMillis <= nowMillis && mayExpire.test(ageMillis);
   }
 
-  /** For retention, which begins again with a restore: backups are restored for their history. */
+  /**
+   * Whether a segment is older than the retention age. The retention period restarts after a
+   * restore, because the purpose of restoring a backup is to recover its messages.
+   */
   boolean isOlder(Segment segment, long ageMillis) {
     long restored = manifest.restores().lastMillis();
     long since = NodeClock.isFuture(restored, nowMillis) ? 0 : restored;

@@ -1,22 +1,22 @@
 package io.herald.broker.inspect;
 
 import io.herald.broker.request.Applied;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Locale;
 
 /**
- * Cancels a deferred message in one channel, where it is then never delivered. Answered with {@link
- * Applied} when that is stored; refused if the message does not exist or is not deferred.
+ * Cancels a deferred message in one channel, so that the channel never delivers it. Returns {@link
+ * Applied} once the cancellation is stored; fails if the message does not exist or is not deferred.
  *
- * @param channel in which it is cancelled; others still deliver it
+ * @param channel the channel to cancel it in; other channels still deliver it
  */
 public record CancelMessage(long id, ChannelName channel) implements PartitionRequest, Change {
   @Override
@@ -26,18 +26,18 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
 
   /** Reads the message first, because only the log has the due time of an unread message. */
   @Override
-  public void handle(PartitionAccess partition, Asker asker) {
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     long offset = MessageId.offset(id);
     partition.when(
         partition.read(offset),
-        asker,
+        replyTo,
         batch -> {
           if (batch.isEmpty()) {
-            asker.refuse(StoredMessage.notFound(id, partition));
+            replyTo.refuse(StoredMessage.notFound(id, partition));
           } else {
             boolean isForIt = batch.get().metadata().isFor(channel);
             long due = isForIt ? batch.get().deferrals().dueMillisOf(offset) : 0;
-            partition.ask(new Task(this, due), asker);
+            partition.ask(new Task(this, due), replyTo);
           }
         });
   }
@@ -45,7 +45,8 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
   /**
    * The part that runs in the channel.
    *
-   * @param dueMillis when the message was published for, in milliseconds since 1970; 0 = at once
+   * @param dueMillis the due time that the message was published with, in epoch milliseconds; 0 =
+   *     not deferred
    */
   private record Task(CancelMessage request, long dueMillis) implements ChannelTask {
     @Override
@@ -54,7 +55,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
     }
 
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
       long offset = MessageId.offset(request.id);
       ChannelTrace before = new ChannelView(channel(), access).trace(offset, dueMillis);
       access.cancel(
@@ -62,9 +63,9 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
           dueMillis,
           isCancelled -> {
             if (isCancelled) {
-              asker.answer(Applied.INSTANCE);
+              replyTo.answer(Applied.INSTANCE);
             } else {
-              asker.refuse(
+              replyTo.refuse(
                   Reason.MESSAGE_NOT_DEFERRED,
                   "message %s is %s in channel %s"
                       .formatted(
@@ -73,7 +74,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
                           channel()));
             }
           },
-          asker::refuse);
+          replyTo::refuse);
     }
   }
 }

@@ -1,10 +1,10 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.delivery.LedgerBooks;
-import io.herald.broker.delivery.LedgerBooks.Difference;
-import io.herald.broker.inspect.CheckBooks.BookDifference;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks.Cursor;
+import io.herald.broker.delivery.LedgerCounts;
+import io.herald.broker.delivery.LedgerCounts.Difference;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts.Cursor;
+import io.herald.broker.inspect.CheckConsistency.Discrepancy;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
@@ -23,17 +23,20 @@ import java.util.concurrent.CompletableFuture;
  * partition's.
  *
  * @param readableTo the first offset that the channel may not read
- * @param oldestUnfinished everything below it is finished
- * @param isStored whether anything is stored of the channel
+ * @param oldestUnfinished all messages below this offset are finished
+ * @param isStored whether the channel has any stored state
  */
 record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Closing closing) {
 
-  /** Completes the counts with the end of the partition, and with the differences that it found. */
+  /**
+   * Completes the counts with the partition's end offset and the discrepancies that the partition
+   * found.
+   */
   interface Closing {
-    ChannelBooks close(long tail, List<BookDifference> more);
+    ChannelMessageCounts close(long tail, List<Discrepancy> more);
   }
 
-  /** Starts an audit; it ends when the stored cursor has been read. */
+  /** Starts an audit; it completes when the stored cursor has been read. */
   static void begin(ChannelName name, ChannelAccess channel, CompletableFuture<ChannelAudit> done) {
     channel.stored(
         stored -> {
@@ -48,7 +51,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
   }
 
   private static ChannelAudit of(ChannelName name, ChannelAccess channel, StoredCursor stored) {
-    LedgerBooks ledger = channel.ledger().view().books();
+    LedgerCounts ledger = channel.ledger().view().counts();
     long from = Math.min(channel.startOffset(), ledger.ackFloor());
     Restores restores = channel.restores();
     long finished =
@@ -58,7 +61,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     long skipped = channel.ledger().skippedCount();
     long dropped = channel.ledger().droppedCount();
     List<Difference> found = ledger.differences();
-    List<BookDifference> differences = new ArrayList<>();
+    List<Discrepancy> differences = new ArrayList<>();
     if (stored.cursor().isPresent()) {
       CursorState cursor = stored.cursor().get();
       found = ledger.against(cursor, stored.isCurrent());
@@ -75,7 +78,8 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     }
     long retired = dead + expired + skipped + dropped;
     long byClients = finished - retired;
-    long unfinished = ledger.waiting() + ledger.inFlight() + ledger.deferred() + ledger.burying();
+    long unfinished =
+        ledger.waiting() + ledger.inFlight() + ledger.deferred() + ledger.deadLettering();
     found.forEach(each -> differences.add(difference(each)));
     compare("read", finished + unfinished, restores.count(from, ledger.readOffset()), differences);
 
@@ -86,7 +90,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
         stored.cursor().isPresent(),
         (tail, more) -> {
           differences.addAll(more);
-          return new ChannelBooks(
+          return new ChannelMessageCounts(
               name,
               from,
               restores.count(from, tail),
@@ -95,7 +99,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
               restores.count(ledger.readOffset(), readableTo) + ledger.waiting(),
               ledger.inFlight(),
               ledger.deferred(),
-              ledger.burying(),
+              ledger.deadLettering(),
               dead,
               expired,
               skipped,
@@ -105,11 +109,10 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
         });
   }
 
-  private static void compare(
-      String what, long here, long stored, List<BookDifference> differences) {
+  private static void compare(String what, long here, long stored, List<Discrepancy> differences) {
     if (here != stored) {
-      String both = what + ": " + here + " by their states, but " + stored + " by the account";
-      differences.add(new BookDifference(both, 0, List.of()));
+      String both = what + ": " + here + " by message state, but " + stored + " by the counters";
+      differences.add(new Discrepancy(both, 0, List.of()));
     }
   }
 
@@ -120,12 +123,12 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     return stored.isCurrent() ? Cursor.CURRENT : Cursor.BEHIND;
   }
 
-  private static BookDifference difference(Difference found) {
+  private static Discrepancy difference(Difference found) {
     OffsetRanges offsets = found.offsets();
     List<String> ranges = new ArrayList<>();
-    for (int n = 0; n < Math.min(offsets.rangeCount(), BookDifference.RANGES_MAX); n++) {
-      ranges.add(BookDifference.range(offsets.start(n), offsets.end(n)));
+    for (int n = 0; n < Math.min(offsets.rangeCount(), Discrepancy.RANGES_MAX); n++) {
+      ranges.add(Discrepancy.range(offsets.start(n), offsets.end(n)));
     }
-    return new BookDifference(found.what(), offsets.offsetCount(), ranges);
+    return new Discrepancy(found.what(), offsets.offsetCount(), ranges);
   }
 }

@@ -9,13 +9,13 @@ import java.util.Locale;
 /**
  * The state of a message in one channel.
  *
- * @param attempts number of deliveries, 0 to 65,535; 0 also if no longer known
- * @param clientId of the client that holds it, as in /stats; empty unless it is in flight
- * @param hostname of that client, as in /stats
- * @param remoteAddress of that client, {@code host:port}
- * @param sinceMillis when it was delivered, in milliseconds since 1970; 0 unless it is in flight
- * @param untilMillis in flight: when it times out; deferred: when it is due; in milliseconds since
- *     1970, else 0
+ * @param attempts number of deliveries, 0 to 65,535; also 0 if no longer known
+ * @param clientId the ID of the client that holds it, as in /stats; empty unless it is in flight
+ * @param hostname that client's hostname, as in /stats
+ * @param remoteAddress that client's address, {@code host:port}
+ * @param sinceMillis when it was delivered, in epoch milliseconds; 0 unless it is in flight
+ * @param untilMillis in flight: when it times out; deferred: when it is due; in epoch milliseconds,
+ *     otherwise 0
  * @param timeline recorded events, oldest first
  */
 public record ChannelTrace(
@@ -42,7 +42,7 @@ public record ChannelTrace(
         happened.stream().map(TraceEvent::of).toList());
   }
 
-  /** The same trace for an unread message that, according to the log, is deferred. */
+  /** A copy of this trace for an unread message that the log shows as deferred. */
   ChannelTrace publishedFor(long dueMillis, long nowMillis) {
     return state == State.UNREAD && dueMillis > nowMillis
         ? new ChannelTrace(channel, State.DEFERRED, 0, "", "", "", 0, dueMillis, timeline)
@@ -51,11 +51,11 @@ public record ChannelTrace(
 
   /** The trace of a message that is for another channel. */
   static ChannelTrace notFor(ChannelName channel) {
-    return new ChannelTrace(channel, State.NOT_FOR_IT, 0, "", "", "", 0, 0, List.of());
+    return new ChannelTrace(channel, State.OTHER_CHANNEL, 0, "", "", "", 0, 0, List.of());
   }
 
   public enum State {
-    /** The channel began after this message and never gets it. */
+    /** The channel started after this message and never receives it. */
     BEFORE_START,
     /** Held at the topic, which is paused. */
     HELD,
@@ -68,9 +68,9 @@ public record ChannelTrace(
     IN_FLIGHT,
     DEFERRED,
     /** Published for another channel only. */
-    NOT_FOR_IT,
-    /** Has used up its attempts and is being moved to the dead-letter topic. */
-    BURYING,
+    OTHER_CHANNEL,
+    /** Has exhausted its attempts and is being moved to the dead-letter topic. */
+    DEAD_LETTERING,
     /** Finished by a client, removed by emptying the channel, or skipped by sampling. */
     FINISHED,
     DEAD_LETTERED,
@@ -78,13 +78,13 @@ public record ChannelTrace(
   }
 
   /**
-   * One thing that happened to a traced message in a channel.
+   * An event in the timeline of a traced message in a channel.
    *
-   * @param atMillis when, in milliseconds since 1970
-   * @param what happened, in one word such as {@code delivered}
+   * @param atMillis the time, in epoch milliseconds
+   * @param what the event as one word, such as {@code delivered}
    * @param attempts number of deliveries so far
-   * @param clientId of the client that had it in flight, as in /stats; may be empty
-   * @param remoteAddress of that client, {@code host:port}
+   * @param clientId the ID of the client that had it in flight, as in /stats; may be empty
+   * @param remoteAddress that client's address, {@code host:port}
    */
   public record TraceEvent(
       long atMillis, String what, int attempts, String clientId, String remoteAddress) {

@@ -37,7 +37,9 @@ public final class ChannelView {
     this.clients = channel.clients();
   }
 
-  /** The state of a message for this channel; {@code dueMillis} is that in the log, or 0. */
+  /**
+   * The state of a message for this channel; {@code dueMillis} is its due time in the log, or 0.
+   */
   ChannelTrace trace(long offset, long dueMillis) {
     if (!channel.ledger().parked().contains(offset, dueMillis)) {
       return trace(offset);
@@ -74,7 +76,7 @@ public final class ChannelView {
     return State.valueOf(place.name());
   }
 
-  /** Up to {@code limit} messages of a state, behind the first {@code passed}. */
+  /** Up to {@code limit} messages in a state, after skipping the first {@code passed}. */
   Listed peek(PeekState state, int passed, int limit) {
     int end = passed + limit;
     long total =
@@ -114,12 +116,17 @@ public final class ChannelView {
     return Arrays.copyOf(ready, count);
   }
 
-  /** False for a message that was cancelled before it was read. */
+  /**
+   * Whether a message is unread. Returns false if it was cancelled before it was read.
+   */
   private boolean isUnread(long offset) {
     return view.at(offset).place() == Place.UNREAD;
   }
 
-  /** The earliest ones, read or unread. Of a span, only the first message is known. */
+  /**
+   * The deferred messages that are due first, read or unread. For each span, only the first
+   * message is known.
+   */
   private Stream<Peeked> deferred(int limit) {
     long now = NodeClock.millis();
     Stream<Deferral> single =
@@ -139,7 +146,8 @@ public final class ChannelView {
 
   private ChannelTrace traceOf(Deferral message) {
     boolean isInMemory = view.at(message.offset()).place() == Place.DEFERRED;
-    return trace(message.offset(), isInMemory ? 0 : message.dueMillis()); // REQ has its own time
+    return trace(
+        message.offset(), isInMemory ? 0 : message.dueMillis()); // REQ sets a different due time
   }
 
   private Stream<DeferredSpan> spans() {
@@ -152,7 +160,7 @@ public final class ChannelView {
   /**
    * Some of the messages in a state, and how many there are.
    *
-   * @param isPartial whether others belong between them
+   * @param isPartial whether messages are missing between the listed ones
    */
   record Listed(List<Peeked> messages, long total, boolean isPartial) {}
 

@@ -3,12 +3,12 @@ package io.herald.broker.inspect;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.Retention;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Repeatable;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenFull;
 import io.herald.persistence.partition.Restores;
@@ -24,20 +24,20 @@ import java.util.function.ToLongFunction;
 import java.util.stream.LongStream;
 
 /**
- * Asks what a partition has stored and how far its channels lag; answered with {@link
+ * Queries what a partition has stored and how far its channels lag; returns {@link
  * PartitionDescription}. Reads one batch for the oldest message, and one for each channel with
  * unfinished messages.
  */
-public record DescribePartition() implements PartitionRequest, Repeatable {
+public record DescribePartition() implements PartitionRequest, Retryable {
 
   public record PartitionDescription(
       boolean isPaused, AppliedSettings settings, PartitionContents contents)
-      implements PartitionAnswer {}
+      implements PartitionResult {}
 
   /**
-   * The settings in force: the topic's own where it has any, else the node's.
+   * The effective settings: the topic's overrides, or else the node's defaults.
    *
-   * @param retentionAgeMs how long finished messages are kept
+   * @param retentionAgeMs how long finished messages are retained
    * @param retentionBytes size above which finished messages are deleted early; 0 = never
    * @param limitBytes size at which a partition is full; 0 = never
    * @param whenFull behavior of a full partition
@@ -60,14 +60,14 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
   /**
    * The contents of a partition.
    *
-   * @param firstOffset of the oldest message that is kept; the next offset if there is none
-   * @param nextOffset that the next message gets
-   * @param messages that are kept; fewer than the offsets between them after a restore
-   * @param bytes of frames
-   * @param segments that they are in
+   * @param firstOffset offset of the oldest retained message; the next offset if there is none
+   * @param nextOffset offset that the next message will get
+   * @param messages number of retained messages; after a restore, smaller than the offset range
+   * @param bytes total size of their frames
+   * @param segments number of segments that contain them
    * @param held messages not yet passed to channels, because the topic is paused or has no channel
-   * @param oldestMessageAt when the oldest was published; empty if unknown
-   * @param channels by name
+   * @param oldestMessageAt when the oldest message was published; empty if unknown
+   * @param channels sorted by name
    */
   public record PartitionContents(
       long firstOffset,
@@ -83,9 +83,10 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
    * The lag of a channel.
    *
    * @param depth messages ready for delivery, as in /stats
-   * @param inFlight to clients
-   * @param deferred and not due yet
-   * @param dropped unfinished, because the topic was full, since the channel began
+   * @param inFlight messages in flight to clients
+   * @param deferred deferred messages that are not due yet
+   * @param dropped unfinished messages dropped because the topic was full, since the channel was
+   *     created
    * @param lagMessages number of unfinished messages in any state
    * @param lagBytes estimated size of these messages; see {@link LogExtent#bytesFrom}
    * @param oldestUnfinishedAgeMs age of the oldest of these messages; empty if there is none or it
@@ -102,7 +103,7 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
       long lagBytes,
       Optional<Age> oldestUnfinishedAgeMs) {
 
-    /** Sums up one channel over all partitions. */
+    /** Sums one channel's lag across all partitions. */
     public static ChannelLag sum(List<ChannelLag> parts) {
       return new ChannelLag(
           parts.get(0).channel,
@@ -123,10 +124,10 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
     }
   }
 
-  /** The age of something; in JSON a number of milliseconds. */
+  /** An age; serialized to JSON as a number of milliseconds. */
   public record Age(Instant since) {}
 
-  /** The part of a lag that the channel knows. The times have to be read from the log. */
+  /** The part of the lag that the channel tracks. Timestamps must be read from the log. */
   private record Seen(
       ChannelName name,
       boolean isPaused,
@@ -156,18 +157,19 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
   }
 
   @Override
-  public void handle(PartitionAccess partition, Asker asker) {
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     partition.<Seen>visitAll(
-        asker,
+        replyTo,
         (name, channel, seen) -> seen.complete(Seen.of(name, channel)),
-        channels -> readTimes(partition, channels, asker));
+        channels -> readTimes(partition, channels, replyTo));
   }
 
-  private static void readTimes(PartitionAccess partition, List<Seen> channels, Asker asker) {
+  private static void readTimes(
+      PartitionAccess partition, List<Seen> channels, ReplyTarget replyTo) {
     long first = partition.firstOffset();
     long tail = partition.tail();
     Restores restores = partition.restores();
-    // Counted before more is published.
+    // Counted before further messages are published.
     long held = restores.count(Math.max(first, partition.releasedTo()), tail);
     long[] offsets =
         LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
@@ -178,7 +180,7 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
             .toArray();
     new MessageReader(partition, offsets, 0, Long.MAX_VALUE)
         .read(
-            asker,
+            replyTo,
             read -> {
               Map<Long, Instant> times = new HashMap<>();
               read.messages()
@@ -196,7 +198,7 @@ public record DescribePartition() implements PartitionRequest, Repeatable {
                       channels.stream()
                           .map(seen -> lag(seen, tail, times, extent, restores))
                           .toList());
-              asker.answer(
+              replyTo.answer(
                   new PartitionDescription(
                       partition.isPaused(), AppliedSettings.of(partition), contents));
             });

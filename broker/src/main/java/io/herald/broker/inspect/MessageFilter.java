@@ -12,9 +12,10 @@ import java.util.List;
 /**
  * A condition on messages. Thread-safe.
  *
- * @param contains text in the body; empty = any
+ * @param contains a string that the body must contain; empty = any
  * @param field path of a field in a JSON body, with names separated by dots; empty = none
- * @param value of that field: its text, or a number, true, false or null as written in the body
+ * @param value the value of that field: a string, or a number, true, false or null as written in
+ *     the body
  * @param header {@code NAME=VALUE} of a header; empty = any
  */
 public record MessageFilter(String contains, String field, String value, String header) {
@@ -27,7 +28,7 @@ public record MessageFilter(String contains, String field, String value, String 
     return new Matcher(this);
   }
 
-  /** The filter with its texts as bytes. Not thread-safe. */
+  /** The filter with its strings encoded as bytes. Not thread-safe. */
   static final class Matcher {
     private final ByteSearch contained;
     private final List<String> path;
@@ -43,7 +44,9 @@ public record MessageFilter(String contains, String field, String value, String 
       header = filter.header().split("=", 2);
     }
 
-    /** {@code headers} are the message's, as JSON. */
+    /**
+     * Whether a message matches. {@code headers} holds its headers as JSON.
+     */
     boolean matches(String headers, byte[] bytes, int from, int to) {
       return (header.length < 2 || hasHeader(headers))
           && contained.isIn(bytes, from, to)

@@ -1,7 +1,7 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -10,19 +10,19 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * A request for messages of many partitions. Each partition limits its answer, but a client chooses
- * how many partitions there are. So {@link #collect} asks a few at a time.
+ * A query for messages across many partitions. Each partition limits the size of its response, but
+ * clients choose the number of partitions, so {@link #collect} queries only a few at a time.
  */
 public interface MessageQuery extends PartitionRequest {
-  /** When the answers have this size together, no further partitions are asked for messages. */
+  /** Once the responses reach this total size, no further partitions are queried for messages. */
   long TOTAL_BYTES = 4 << 20;
 
-  /** One partition's answer. */
-  interface Messages extends PartitionAnswer {
-    /** Whether the partition may have messages behind those in this answer. */
+  /** One partition's response. */
+  interface Messages extends PartitionResult {
+    /** Whether the partition may have messages after those in this response. */
     boolean mayHaveMore();
 
-    /** The approximate size of the messages in this answer. */
+    /** The approximate size of the messages in this response. */
     long shownBytes();
   }
 
@@ -32,14 +32,15 @@ public interface MessageQuery extends PartitionRequest {
   /** The number of bytes to return of each body. */
   int bodyBytesMax();
 
-  /** The same request for another partition, or {@link #ALL}, and with another limit. */
+  /** A copy of this request for another partition, or {@link #ALL}, with a different limit. */
   MessageQuery narrowed(int index, int messagesMax);
 
   /**
-   * Asks all partitions where they are, without messages, and then those that have some. The first
-   * answer stays for a partition whose messages do not fit; it says where to continue.
+   * First queries all partitions for their positions only, and then fetches messages from those
+   * that have any. If a partition's messages do not fit, its first response is returned, which
+   * indicates where to continue.
    *
-   * @param asking sends a request, and returns the answers by partition
+   * @param asking sends a request and returns the responses by partition
    */
   default <A extends Messages> CompletionStage<SortedMap<Integer, A>> collect(
       Function<MessageQuery, CompletionStage<SortedMap<Integer, A>>> asking) {
@@ -64,7 +65,7 @@ public interface MessageQuery extends PartitionRequest {
     if (wanted.isEmpty() || bytes >= TOTAL_BYTES) {
       return CompletableFuture.completedFuture(answers);
     }
-    // An answer with whole bodies can be much larger than one with previews.
+    // A response with full bodies can be much larger than one with previews.
     int count = Math.min(wanted.size(), bodyBytesMax() == Integer.MAX_VALUE ? 2 : 8);
     CompletionStage<SortedMap<Integer, A>> all = CompletableFuture.completedFuture(answers);
     for (int index : wanted.subList(0, count)) {

@@ -1,15 +1,15 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Reads single messages of a partition, batch by batch: the newest from memory, others from the
- * store, where a sparse index leads to within 256 KiB of the batch.
+ * Reads individual messages from a partition, batch by batch: the newest from memory, others from
+ * the store, where a sparse index points to within 256 KiB of the batch.
  */
 public final class MessageReader {
   private final PartitionAccess partition;
@@ -37,21 +37,21 @@ public final class MessageReader {
   }
 
   /**
-   * Reads the messages that are left.
+   * Reads the remaining messages.
    *
-   * @param asker refused if they cannot be read
+   * @param replyTo receives an error if they cannot be read
    * @param then receives the messages; runs in the partition's actor
    */
-  public void read(Asker asker, Consumer<MessagesRead> then) {
+  public void read(ReplyTarget replyTo, Consumer<MessagesRead> then) {
     while (next < offsets.length && bytes < totalBytesMax) {
       if (batch == null || !batch.contains(offsets[next])) {
         partition.when(
             partition.read(offsets[next]),
-            asker,
+            replyTo,
             found -> {
               batch = found.orElse(null);
               take();
-              read(asker, then);
+              read(replyTo, then);
             });
         return;
       }
@@ -60,7 +60,7 @@ public final class MessageReader {
     then.accept(new MessagesRead(messages, lost, next < offsets.length));
   }
 
-  /** Extracts the next message from the batch, or notes that it is lost. */
+  /** Extracts the next message from the batch, or records that it is lost. */
   private void take() {
     long offset = offsets[next++];
     if (batch != null && batch.contains(offset)) {
@@ -75,8 +75,8 @@ public final class MessageReader {
   /**
    * The messages that were read.
    *
-   * @param messages in the requested order, without those no longer stored
-   * @param lost the offsets of these
+   * @param messages in the requested order, excluding those no longer stored
+   * @param lost the offsets of messages that are no longer stored
    * @param isTruncated whether further messages were omitted because of their size
    */
   public record MessagesRead(List<StoredMessage> messages, List<Long> lost, boolean isTruncated) {

@@ -4,10 +4,10 @@ import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.ChannelView.Listed;
 import io.herald.broker.inspect.ChannelView.Peeked;
 import io.herald.broker.inspect.MessageReader.MessagesRead;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Repeatable;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -17,14 +17,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Shows the first messages of a channel in a given state without consuming them; answered with
- * {@link ChannelPeek}.
+ * Lists the first messages of a channel in a given state without consuming them; returns {@link
+ * ChannelPeek}.
  *
- * @param partition which one, {@link PartitionRequest#ALL} = every one
+ * @param partition the partition index, or {@link PartitionRequest#ALL}
  * @param limit maximum number of messages per partition, 0 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
- * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} for each partition, by its index;
- *     0 for those behind the end of the list
+ * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} per partition, by partition
+ *     index; 0 for partitions beyond the end of the list
  */
 public record PeekChannel(
     int partition,
@@ -33,19 +33,19 @@ public record PeekChannel(
     int limit,
     int bodyBytesMax,
     List<Integer> skip)
-    implements MessageQuery, Repeatable {
+    implements MessageQuery, Retryable {
 
   /**
-   * Messages of a channel on one partition, in the order of their state: in flight by offset,
-   * deferred by due time, ready as they would be delivered.
+   * Messages of a channel on one partition, in an order that depends on their state: in-flight
+   * messages by offset, deferred ones by due time, and ready ones in delivery order.
    *
    * @param entries up to the requested limit
-   * @param lost the ids of messages that belong here, but are missing from the log
-   * @param isTruncated whether there may be more below the limit: some were omitted because of
-   *     their size or because they wait in the log, or turned out to be deferred or for another
-   *     channel
+   * @param lost the IDs of matching messages that are missing from the log
+   * @param isTruncated whether entries may be missing although the limit was not reached.
+   * Messages are omitted if they are too large, are parked in the log, or turn out to be
+   * deferred or for another channel
    * @param seen number of messages up to the last one that was read, including skipped ones
-   * @param hasMore whether there are others behind it
+   * @param hasMore whether more messages follow
    * @param total number of messages in this state
    */
   public record ChannelPeek(
@@ -79,18 +79,18 @@ public record PeekChannel(
     READY,
     INFLIGHT,
     DEFERRED,
-    /** In flight, and then those that are ready. */
+    /** In-flight messages, followed by ready ones. */
     UNFINISHED
   }
 
   public static final int LIMIT_MAX = 1000;
 
-  /** Limit of messages to skip, because the partition's other work waits meanwhile. */
+  /** Maximum number of messages to skip, because skipping blocks the partition's other work. */
   public static final int SKIP_MAX = 100_000;
 
   /**
-   * Maximum size of the bodies from one partition, except the last; the same as for one delivery to
-   * another node.
+   * Maximum size of the bodies from one partition, excluding the last one; the same as for one
+   * delivery to another node.
    */
   static final long BYTES_MAX = 256 * 1024;
 
@@ -106,26 +106,26 @@ public record PeekChannel(
   }
 
   @Override
-  public void handle(PartitionAccess access, Asker asker) {
+  public void handle(PartitionAccess access, ReplyTarget replyTo) {
     int index = access.id().index();
     int passed = index < skip.size() ? skip.get(index) : 0;
     access.when(
         access.<Listed>visit(
             channel,
-            asker,
+            replyTo,
             (inChannel, seen) ->
                 seen.complete(new ChannelView(channel, inChannel).peek(state, passed, limit + 1))),
-        asker,
-        listed -> read(access, passed, listed, asker));
+        replyTo,
+        listed -> read(access, passed, listed, replyTo));
   }
 
-  /** Reads the messages. One more than requested shows that there are others. */
-  private void read(PartitionAccess access, int passed, Listed listed, Asker asker) {
+  /** Reads the messages. One more than requested is listed, to detect whether more follow. */
+  private void read(PartitionAccess access, int passed, Listed listed, ReplyTarget replyTo) {
     List<Peeked> found = listed.messages();
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));
     new MessageReader(
             access, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
-        .read(asker, read -> asker.answer(answer(access.id().index(), passed, listed, read)));
+        .read(replyTo, read -> replyTo.answer(answer(access.id().index(), passed, listed, read)));
   }
 
   private ChannelPeek answer(int index, int passed, Listed listed, MessagesRead read) {

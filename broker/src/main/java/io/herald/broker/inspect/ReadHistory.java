@@ -1,10 +1,10 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Repeatable;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.Headers;
@@ -16,33 +16,37 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Reads a part of a partition's history as it is stored; answered with {@link HistoryPart}. Copies
- * for a single channel, such as redriven messages, are left out: they are in history already.
+ * Reads a range of a partition's retained messages in their stored format; returns {@link
+ * HistoryPart}. Copies for a single channel, such as redriven messages, are omitted, because the
+ * originals are already in the log.
  *
- * @param from where to begin; if earlier than history, the start of history
+ * @param from where to start; clamped to the oldest retained message
  */
-public record ReadHistory(int partition, SeekTarget from) implements PartitionRequest, Repeatable {
-  /** The size of an answer, unless a single message is larger: small enough for another node. */
+public record ReadHistory(int partition, SeekTarget from) implements PartitionRequest, Retryable {
+  /**
+   * Maximum size of a response, unless a single message is larger; small enough to send to another
+   * node.
+   */
   private static final int BYTES_MAX = 1 << 20;
 
   /**
-   * What was read.
+   * The messages that were read.
    *
-   * @param fromOffset at which this begins
-   * @param nextOffset at which to continue
-   * @param endOffset behind the last message that is stored
-   * @param frames as sent to a consumer that knows headers (NSQ protocol, frame types 2 and 3)
+   * @param fromOffset the offset at which this part starts
+   * @param nextOffset the offset at which to continue
+   * @param endOffset the offset after the last stored message
+   * @param frames as sent to a consumer that supports headers (NSQ protocol, frame types 2 and 3)
    */
   public record HistoryPart(long fromOffset, long nextOffset, long endOffset, byte[] frames)
-      implements PartitionAnswer {}
+      implements PartitionResult {}
 
   @Override
-  public void handle(PartitionAccess access, Asker asker) {
+  public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long tail = access.tail();
     access.when(
         SearchMessages.scan(access, from, Part::new).thenApply(part -> part.found(tail)),
-        asker,
-        asker::answer);
+        replyTo,
+        replyTo::answer);
   }
 
   /** Collects batches until the part is full. Not thread-safe. */
@@ -60,7 +64,7 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     @Override
     public boolean test(MessageBatch stored) {
       if (stored.endOffset() <= next) {
-        return true; // the store's index leads to a place before it
+        return true; // the store's index points to an earlier position
       }
       MessageBatch batch = stored.from(Math.max(next, stored.baseOffset()));
       if (bytes > 0 && bytes + batch.sizeBytes() > BYTES_MAX) {
@@ -79,7 +83,7 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
       return next == batch.endOffset();
     }
 
-    /** The first frames of a batch that fit into an answer; at least one. */
+    /** The first frames of a batch that fit into a response; at least one. */
     private static FrameSlice head(MessageBatch batch) {
       if (batch.sizeBytes() <= BYTES_MAX) {
         return new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count());
@@ -99,9 +103,10 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     }
 
     /**
-     * The result. Where the store has lost everything up to its end, there is nothing to wait for.
+     * Builds the result. If the store has lost all remaining messages, the caller need not wait
+     * for them.
      *
-     * @param tail the offset after the last message when the read began
+     * @param tail the offset after the last message when the read started
      */
     HistoryPart found(long tail) {
       long at = next == from ? Math.max(next, tail) : next;

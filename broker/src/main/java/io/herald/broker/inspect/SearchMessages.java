@@ -1,11 +1,11 @@
 package io.herald.broker.inspect;
 
 import io.herald.broker.history.PartitionHistory;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.protocol.message.MessageBatch;
@@ -20,15 +20,15 @@ import java.util.function.LongFunction;
 import java.util.function.Predicate;
 
 /**
- * Searches the history of partitions; answered with {@link SearchFound}. A thread of its own reads
- * and searches one batch at a time.
+ * Searches the retained messages of partitions; returns {@link SearchFound}. A dedicated thread
+ * reads and searches one batch at a time.
  *
- * @param partition which one, {@link PartitionRequest#ALL} = every one
- * @param from start of the search; if earlier than history, the start of history
- * @param toNanos end of the search, in nanoseconds since 1970
+ * @param partition the partition index, or {@link PartitionRequest#ALL}
+ * @param from start of the search; clamped to the oldest retained message
+ * @param toNanos end of the search, in epoch nanoseconds
  * @param filter condition on the bodies
  * @param limit maximum number of hits per partition; with 0, nothing is searched
- * @param scanBytes maximum number of bytes to search per partition, except the last message
+ * @param scanBytes maximum number of bytes to search per partition, excluding the last message
  * @param bodyBytesMax number of bytes to return of each body
  */
 public record SearchMessages(
@@ -44,7 +44,7 @@ public record SearchMessages(
   /**
    * The hits in one partition, and the range that was searched.
    *
-   * @param hits by offset
+   * @param hits sorted by offset
    */
   public record SearchFound(SearchedRange range, List<StoredMessage> hits)
       implements MessageQuery.Messages {
@@ -64,8 +64,8 @@ public record SearchMessages(
    *
    * @param fromOffset first offset searched
    * @param nextOffset offset at which to continue the search
-   * @param fromTime publishing time of the first message searched
-   * @param toTime publishing time of the last message searched
+   * @param fromTime publish time of the first message searched
+   * @param toTime publish time of the last message searched
    * @param messages number of messages searched
    * @param bytes size of these messages
    * @param isComplete whether the search has reached its end
@@ -87,13 +87,13 @@ public record SearchMessages(
   }
 
   @Override
-  public void handle(PartitionAccess access, Asker asker) {
+  public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long tail = access.tail();
     access.when(
         scan(access, from, start -> new HistorySearch(this, start))
             .thenApply(search -> search.found(tail)),
-        asker,
-        asker::answer);
+        replyTo,
+        replyTo::answer);
   }
 
   /**
@@ -105,7 +105,7 @@ public record SearchMessages(
       PartitionAccess access, SeekTarget from, LongFunction<V> visitor) {
     if (access.id().topic().isEphemeral()) {
       return CompletableFuture.failedStage(
-          new BrokerException(Reason.INVALID, "topic: ephemeral topics have no history"));
+          new BrokerException(Reason.INVALID, "topic: ephemeral topics have no retained messages"));
     }
     PartitionHistory history = access.history();
     long tail = access.tail();
@@ -120,11 +120,14 @@ public record SearchMessages(
   }
 
   /**
-   * Searches the batches of a partition until it has found or read enough. Keeps the hits only, no
-   * batches. Not thread-safe.
+   * Searches the batches of a partition until it has found or read enough. Retains only the hits,
+   * not the batches. Not thread-safe.
    */
   static final class HistorySearch implements Predicate<MessageBatch> {
-    /** Maximum size of the bodies found in one partition, except the last; as for peek. */
+    /**
+     * Maximum size of the bodies found in one partition, excluding the last one; the same limit as
+     * for peek.
+     */
     private static final long HIT_BYTES_MAX = 256 * 1024;
 
     private final SearchMessages search;
@@ -191,7 +194,7 @@ public record SearchMessages(
     }
 
     /**
-     * The result.
+     * Builds the result.
      *
      * @param tail the offset after the last stored message
      */

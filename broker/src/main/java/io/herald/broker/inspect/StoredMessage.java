@@ -16,13 +16,13 @@ import java.util.Optional;
  * A message from the log.
  *
  * @param id contains its partition and offset; see {@link io.herald.protocol.message.MessageId}
- * @param timestampNanos when it was published, in nanoseconds since 1970
- * @param dueMillis due time of a deferred publish (DPUB), in milliseconds since 1970; else 0
+ * @param timestampNanos when it was published, in epoch nanoseconds
+ * @param dueMillis due time of a deferred publish (DPUB), in epoch milliseconds; otherwise 0
  * @param publishedBy address of the publisher, such as {@code 10.0.0.7:53124}; empty = unknown
  * @param audience the only channel that receives it; empty = all channels
  * @param headers as JSON; empty = none
  * @param bodyBytes size of the whole body, at least 1
- * @param body the whole body or its beginning
+ * @param body the whole body or a prefix of it
  */
 public record StoredMessage(
     long id,
@@ -34,7 +34,7 @@ public record StoredMessage(
     int bodyBytes,
     byte[] body) {
 
-  /** Refuses a request for a message that does not exist. */
+  /** The error for a request for a message that does not exist. */
   static BrokerException notFound(long id, PartitionAccess partition) {
     return new BrokerException(
         Reason.MESSAGE_NOT_FOUND,
@@ -46,7 +46,7 @@ public record StoredMessage(
     return headers.length() + body.length;
   }
 
-  /** The same with an estimate of its other fields. */
+  /** Like {@link #shownBytes}, plus an estimate for the other fields. */
   long heapBytes() {
     return shownBytes() + 200L;
   }
@@ -56,8 +56,8 @@ public record StoredMessage(
   }
 
   /**
-   * The dead letter in the whole body; empty if a client has published the message, whatever it
-   * looks like. See {@link MessageBatch#isDeadLetter}.
+   * The dead letter parsed from the full body; empty if a client published the message, regardless
+   * of its content. See {@link MessageBatch#isDeadLetter}.
    */
   public Optional<DeadLetter> deadLetter() {
     return publishedBy.isEmpty() && audience.isEmpty() ? DeadLetter.parse(body) : Optional.empty();
@@ -67,7 +67,7 @@ public record StoredMessage(
     return audience.isEmpty() || audience.get().equals(channel);
   }
 
-  /** The message whose frame begins at {@code at}; the batch's bytes may be released afterwards. */
+  /** The message whose frame starts at {@code at}; the batch's bytes may be released afterwards. */
   public static StoredMessage of(MessageBatch batch, int at, long offset, int bodyBytesMax) {
     byte[] frames = batch.bytes();
     int bodyAt = at + MessageFrame.HEADER_BYTES;

@@ -1,29 +1,29 @@
 package io.herald.broker.inspect;
 
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Repeatable;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageId;
 import java.util.List;
 
 /**
- * Asks for the state of a message in all channels; answered with a {@link MessageTrace}, or refused
- * with MESSAGE_NOT_FOUND.
+ * Queries the state of a message in all channels; returns a {@link MessageTrace}, or fails with
+ * MESSAGE_NOT_FOUND.
  *
  * @param bodyBytesMax number of bytes to return of its body
  */
-public record TraceMessage(long id, int bodyBytesMax) implements PartitionRequest, Repeatable {
+public record TraceMessage(long id, int bodyBytesMax) implements PartitionRequest, Retryable {
 
   /**
    * A message and its state in each channel.
    *
-   * @param channels its state in each channel, by name
+   * @param channels its state in each channel, sorted by channel name
    */
   public record MessageTrace(StoredMessage message, List<ChannelTrace> channels)
-      implements PartitionAnswer {}
+      implements PartitionResult {}
 
   @Override
   public int partition() {
@@ -31,24 +31,25 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
   }
 
   @Override
-  public void handle(PartitionAccess partition, Asker asker) {
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     long[] offset = {MessageId.offset(id)};
     new MessageReader(partition, offset, bodyBytesMax, Long.MAX_VALUE)
         .read(
-            asker,
+            replyTo,
             read -> {
               if (read.messages().isEmpty()) {
-                asker.refuse(StoredMessage.notFound(id, partition));
+                replyTo.refuse(StoredMessage.notFound(id, partition));
               } else {
-                traceInChannels(partition, read.messages().get(0), asker);
+                traceInChannels(partition, read.messages().get(0), replyTo);
               }
             });
   }
 
-  private void traceInChannels(PartitionAccess partition, StoredMessage message, Asker asker) {
+  private void traceInChannels(
+      PartitionAccess partition, StoredMessage message, ReplyTarget replyTo) {
     long offset = MessageId.offset(id);
     partition.<ChannelTrace>visitAll(
-        asker,
+        replyTo,
         (name, channel, seen) ->
             channel.timeline(
                 offset,
@@ -60,6 +61,6 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
                                 .publishedFor(message.dueMillis(), NodeClock.millis())
                                 .with(happened)
                             : ChannelTrace.notFor(name))),
-        traces -> asker.answer(new MessageTrace(message, traces)));
+        traces -> replyTo.answer(new MessageTrace(message, traces)));
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Questions about messages and channels, each a record with its answer in it: where a message is,
- * what a channel has waiting, what a search finds, how far channels lag, and whether their books
- * balance. They cost nothing until they are asked. Only {@link
- * io.herald.broker.inspect.CancelMessage} changes anything.
+ * Queries for the state of a message, a channel's waiting messages, searches, channel lag, and
+ * consistency checks. Each query is a record with a nested response type. They have no overhead
+ * until they are run. Only {@link io.herald.broker.inspect.CancelMessage} modifies state.
  */
 package io.herald.broker.inspect;

@@ -34,29 +34,30 @@ import java.util.function.Function;
 import org.slf4j.event.Level;
 
 /**
- * Stores the events of a persistence id for a plain actor, its owner, which makes all decisions.
- * The owner can continue to work while an event is being written. It sends one {@link Persist} at a
- * time; see {@link KeptState}.
+ * Stores the events of a persistence ID on behalf of a plain actor, its owner, which makes all
+ * decisions. The owner can keep working while an event is being written. It sends one {@link
+ * Persist} at a time; see {@link KeptState}.
  *
- * <p>Events confirmed with {@link Persisted} survive a crash; after {@link PersistFailed}, it is
- * unknown.
+ * <p>Events confirmed with {@link Persisted} survive a crash; after {@link PersistFailed}, the
+ * outcome is unknown.
  *
  * <p>The event-sourced actor is a child, {@link Writer}, which is replaced after each failure. If
  * Akka restarted it in place, the journal's remaining replies to the failed attempt would end up in
- * its stash. Akka stops unstashing at each of them, so a write behind them would wait forever.
+ * its stash. Akka stops unstashing at each of them, so a write stashed after them would wait
+ * forever.
  */
 public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeeper.Command<E>> {
 
   /** Commands from the owner. */
   public sealed interface Command<E> {}
 
-  /** Stores the events, either all or none. */
+  /** Stores the events atomically. */
   public record Persist<E>(List<E> events) implements Command<E> {}
 
-  /** Sets the ownership under which events are written; must come before the first one. */
+  /** Sets the ownership under which events are written; must be sent before the first event. */
   record Own<E>(Ownership ownership) implements Command<E> {}
 
-  /** Stops after the write that has been requested, if any. */
+  /** Stops after the pending write, if any. */
   public record Stop<E>() implements Command<E> {}
 
   /** A report from a {@link Writer}, or the end of a backoff; runs in this actor. */
@@ -73,7 +74,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   /** The write has failed, and it is unknown whether the events are stored. */
   public record PersistFailed<S>() implements Reply<S> {}
 
-  /** The state cannot be read. Repeated for each attempt, until {@link Recovered} follows. */
+  /** The state cannot be read. Sent after each failed attempt until {@link Recovered} is sent. */
   public record Unreadable<S>(String reason) implements Reply<S> {}
 
   private static final int EVENTS_PER_SNAPSHOT = 200;
@@ -82,12 +83,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private static final Duration BACKOFF_MIN = Duration.ofMillis(200);
   private static final Duration BACKOFF_MAX = Duration.ofSeconds(10);
 
-  /** The backoff starts at its minimum again after a writer has worked for this long. */
+  /** The backoff resets to its minimum after a writer has run for this long without failing. */
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
 
   /**
-   * The keeper stops a failed writer before this elapses. Without a backoff, Akka would log a stack
-   * trace for each actor; see {@link StoreTrouble}.
+   * A backoff that never elapses, because the keeper stops a failed writer first. Without a
+   * backoff, Akka would log a stack trace for each actor; see {@link StoreErrorLog}.
    */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(BACKOFF_MAX, BACKOFF_MAX, 0).withLogLevel(Level.DEBUG);
@@ -101,7 +102,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private Ownership ownership; // null until it is set
   private ActorRef<WriteEvents<E>> writer; // null during a backoff
   private Phase phase;
-  private Persist<E> waiting; // until the writer has recovered
+  private Persist<E> waiting; // held until the writer has recovered
   private boolean isStopping;
   private long recoveredNanos;
   private Duration backoff = BACKOFF_MIN;
@@ -130,7 +131,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     startWriter();
   }
 
-  /** Converts the keeper's replies to messages of the owner. */
+  /** Converts the keeper's replies to the owner's message type. */
   public static <T, S> Consumer<Reply<S>> replies(
       ActorContext<T> owner, Function<Reply<S>, ? extends T> wrap) {
     ActorRef<T> self = owner.getSelf();
@@ -229,7 +230,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     getContext().watchWith(started, from(started, () -> failed("the writer has stopped")));
   }
 
-  /** What a writer reports after it has been replaced is ignored. */
+  /** Ignores reports from a writer that has been replaced. */
   private Command<E> from(ActorRef<WriteEvents<E>> sender, Runnable report) {
     return new Resumed<>(
         () -> {
@@ -252,19 +253,19 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private void failed(String reason) {
     if (phase == Phase.RECOVERING) {
-      StoreTrouble.tell(persistenceId.id(), "cannot be read: " + reason);
+      StoreErrorLog.report(persistenceId.id(), "cannot be read: " + reason);
       owner.accept(new Unreadable<>(reason));
     } else if (System.nanoTime() - recoveredNanos > BACKOFF_RESET.toNanos()) {
       backoff = BACKOFF_MIN;
     }
     if (phase == Phase.WRITING) {
-      StoreTrouble.tell(persistenceId.id(), "could not be written");
+      StoreErrorLog.report(persistenceId.id(), "could not be written");
       owner.accept(new PersistFailed<>());
     }
     getContext().stop(writer);
     writer = null;
     phase = Phase.RECOVERING;
-    // The jitter keeps thousands of keepers from retrying at the same moment.
+    // The jitter prevents thousands of keepers from retrying at the same moment.
     Duration delay = backoff.plusNanos(ThreadLocalRandom.current().nextLong(backoff.toNanos() / 5));
     getContext().scheduleOnce(delay, getContext().getSelf(), new Resumed<>(this::startWriter));
     backoff = Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
@@ -343,10 +344,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       report(() -> recovered(state));
     }
 
-    /** Not critical, because the events are not deleted. */
+    /**
+     * Handles a failed snapshot. This is not critical, because the events are not deleted.
+     */
     private void snapshotFailed(SnapshotFailed signal) {
       String reason = signal.getFailure().getMessage();
-      StoreTrouble.tell(persistenceId.id(), "could not store a snapshot: " + reason);
+      StoreErrorLog.report(persistenceId.id(), "could not store a snapshot: " + reason);
     }
 
     private void report(Runnable inKeeper) {
@@ -358,9 +361,9 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
    * The owner's side of an {@link EventKeeper}: the stored state and a queue of events to be
    * written.
    *
-   * <p>In a shared store, a failed write may still arrive after the keeper has recovered. So the
-   * next write is one that changes nothing and takes its sequence number. Owners that are {@link
-   * #outlivingLease} do without it, and ask {@link #isInDoubt}.
+   * <p>In a shared store, a failed write may still arrive after the keeper has recovered. The next
+   * write is therefore a no-op that occupies the failed write's sequence number. Owners that use
+   * {@link #outlivingLease} skip the no-op and check {@link #isInDoubt}.
    */
   public static final class KeptState<E, S> {
     private final ActorRef<EventKeeper.Command<E>> keeper;
@@ -378,11 +381,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private record Write<E>(List<E> events, Runnable onPersisted, Runnable onFailed) {}
 
     /**
-     * For an owner that must stop without its lease. If the lease is lost, a write or reply throws
-     * {@link LeaseLostException}, and the owner restarts from the store.
+     * Creates the state for an owner that must stop when it loses its lease. If the lease is
+     * lost, a write or reply throws {@link LeaseLostException}, and the owner restarts from the
+     * store.
      *
-     * @param ownership must be valid for a stored event to count; otherwise, another node may have
-     *     written in the meantime
+     * @param ownership a stored event is accepted only while this is valid, because otherwise
+     * another node may have written in the meantime
      */
     public KeptState(ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {
       this(keeper, ownership, false);
@@ -397,8 +401,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     /**
-     * For an owner that continues while its lease is in doubt. Events stored during that time count
-     * as failed, and the owner may retry.
+     * Creates the state for an owner that keeps running while its lease is in doubt. Events
+     * stored during that time count as failed, and the owner may retry.
      */
     public static <E, S> KeptState<E, S> outlivingLease(
         ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {
@@ -410,12 +414,15 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       return state;
     }
 
-    /** Whether events are being written or waiting. */
+    /** Whether events are being written or are queued. */
     public boolean isWriting() {
       return !writes.isEmpty();
     }
 
-    /** Whether a failed write may still change the stored state, because none has followed it. */
+    /**
+     * Whether a failed write may still change the stored state, because no later write has
+     * completed.
+     */
     public boolean isInDoubt() {
       return isInDoubt;
     }
@@ -433,7 +440,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       }
     }
 
-    /** Starts the next write, after checking the lease; it is checked again after the write. */
+    /** Checks the lease and starts the next write; the lease is checked again after the write. */
     private void writeNext() {
       checkLease();
       keeper.tell(new EventKeeper.Persist<>(writes.element().events()));
@@ -445,7 +452,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       }
     }
 
-    /** Handles a reply of the keeper; returns whether it was the first recovery. */
+    /** Handles a reply from the keeper; returns whether it was the first recovery. */
     public boolean replied(EventKeeper.Reply<S> reply) {
       if (reply instanceof EventKeeper.Recovered<S> recovered) {
         boolean isFirst = state == null;

@@ -6,8 +6,9 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.herald.persistence.lease.Ownership;
 
 /**
- * This node may no longer own the data that an actor has just written, so the write does not count.
- * The actor fails, and restarts from the store when the node owns the data again.
+ * Thrown when this node may no longer own the data that an actor has just written, which
+ * invalidates the write. The actor fails and restarts from the store when the node owns the data
+ * again.
  */
 public final class LeaseLostException extends RuntimeException {
   private static final long serialVersionUID = 1L;

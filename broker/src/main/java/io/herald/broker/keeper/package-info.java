@@ -1,5 +1,5 @@
 /**
  * Durable state for plain actors. An {@link io.herald.broker.keeper.EventKeeper} stores the events
- * of a persistence id, while its owner makes the decisions and continues to work.
+ * of a persistence ID while its owner makes the decisions and keeps working.
  */
 package io.herald.broker.keeper;

@@ -23,14 +23,18 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     executor = new LoopService(EventLoops.named(config.getString("herald-loop")));
   }
 
-  /** Akka calls this again after the dispatcher was idle; it always gets the same loop. */
+  /**
+   * Always returns the same loop. Akka calls this again after the dispatcher has been idle.
+   */
   @Override
   public ExecutorServiceFactory createExecutorServiceFactory(
       String id, ThreadFactory threadFactory) {
     return () -> executor;
   }
 
-  /** The loop as an ExecutorService that only {@link EventLoops} can shut down, not Akka. */
+  /**
+   * Wraps the loop in an ExecutorService that Akka cannot shut down; only {@link EventLoops} can.
+   */
   private static final class LoopService extends AbstractExecutorService {
     private final EventLoop loop;
 
@@ -67,7 +71,9 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     }
   }
 
-  /** Netty only logs what a task throws, but Akka must learn of fatal errors. */
+  /**
+   * Forwards fatal errors to Akka, because Netty only logs exceptions from tasks.
+   */
   private record Guarded(Runnable task) implements Runnable {
     @Override
     public void run() {

@@ -23,14 +23,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A node's event loops. Each is the executor of one Akka dispatcher: loop 0 of {@code
- * akka.actor.default-dispatcher}, the others of {@code herald.loop-1} and so on. They must start
- * before the ActorSystem and end after it, because Akka needs their threads.
+ * A node's event loops. Each is the executor of one Akka dispatcher: loop 0 runs {@code
+ * akka.actor.default-dispatcher}, and the others run {@code herald.loop-1} and so on. They must
+ * start before the ActorSystem and stop after it, because Akka needs their threads.
  */
 public final class EventLoops {
   private static final AtomicInteger IDS = new AtomicInteger();
 
-  /** Akka creates executors by class name from configuration, so they find their loop by name. */
+  /**
+   * The loops by name. Akka instantiates executors from configuration, so they must look up
+   * their loop here.
+   */
   private static final Map<String, EventLoop> BY_NAME = new ConcurrentHashMap<>();
 
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(1);
@@ -40,16 +43,16 @@ public final class EventLoops {
   private final List<EventLoop> loops = new ArrayList<>();
 
   /**
-   * The listening sockets. Netty would end the loops without closing them. The group uses a
-   * separate executor, so that it can still report the closing when a node is stopped twice.
+   * The listening sockets, which Netty would leave open when the loops stop. The group uses a
+   * separate executor, so that its close future still completes when a node is stopped twice.
    */
   private final ChannelGroup servers;
 
   /**
    * Starts the loops.
    *
-   * @param count how many; 0 = half the cores, at least 1
-   * @throws IllegalStateException if that does not work on this machine
+   * @param count the number of loops; 0 = half the cores, at least 1
+   * @throws IllegalStateException if the socket API is not available on this machine
    */
   public EventLoops(int count, SocketApi api) {
     int wanted = count > 0 ? count : Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
@@ -62,7 +65,10 @@ public final class EventLoops {
     LoopWatchdog.watch(group);
   }
 
-  /** Loads the library that most machines need, which the first loops would otherwise wait for. */
+  /**
+   * Preloads the native library that most machines need, so that the first loops need not wait for
+   * it.
+   */
   public static void load() {
     try {
       SocketClasses.of(SocketApi.IO_URING);
@@ -92,9 +98,9 @@ public final class EventLoops {
   }
 
   /**
-   * Completes when all loops have run their waiting tasks and the tasks that followed from these:
-   * for example, when a partition has answered a publish and has informed its channels. Does not
-   * wait for loops that hang.
+   * Completes when all loops have run their queued tasks and any follow-up tasks, such as a
+   * partition acknowledging a publish and then notifying its channels. Does not wait for stuck
+   * loops.
    */
   public CompletionStage<Void> caughtUp() {
     CompletableFuture<?>[] turns =
@@ -111,8 +117,8 @@ public final class EventLoops {
   }
 
   /**
-   * A server for one address, TCP or unix, that runs on these loops. The caller adds handlers and
-   * options, and starts it with {@code bind()} without an argument.
+   * A server for one address, TCP or Unix, that runs on these loops. The caller adds handlers and
+   * options, and starts it with {@code bind()} without arguments.
    */
   public ServerBootstrap server(SocketAddress address) {
     return group
@@ -130,7 +136,7 @@ public final class EventLoops {
     return loops.indexOf(channelLoop);
   }
 
-  /** The Akka dispatcher that runs on the loop of this index. */
+  /** The Akka dispatcher that runs on the loop with this index. */
   public static String dispatcher(int index) {
     return index == 0 ? "akka.actor.default-dispatcher" : "herald.loop-" + index;
   }
@@ -151,8 +157,8 @@ public final class EventLoops {
   }
 
   /**
-   * Closes the listening sockets and ends the loops. May be called repeatedly. The ActorSystem must
-   * have ended before.
+   * Closes the listening sockets and stops the loops. May be called repeatedly. The ActorSystem
+   * must already have terminated.
    */
   public CompletionStage<Void> shutDown() {
     for (int index = 0; index < loops.size(); index++) {

@@ -38,16 +38,16 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Netty's event loops, all of which use sockets in the same way, and the servers on them. */
+/** A group of Netty event loops that use the same socket API, and the servers that run on them. */
 final class LoopGroup extends MultiThreadIoEventLoopGroup {
   private static final Logger LOG = LoggerFactory.getLogger(LoopGroup.class);
 
-  /** How long tasks may run before sockets are served again. Netty's default, 1 s, starves them. */
+  /** How long tasks may run before sockets are polled again. Netty's default, 1 s, starves I/O. */
   private static final long TASK_MILLIS_MAX = 2;
 
   /**
-   * Time limit for the test. A byte from this machine to itself takes a millisecond, unless the
-   * machine is very busy.
+   * Timeout for the self-test. Sending a byte over loopback takes a millisecond unless the machine
+   * is very busy.
    */
   private static final Duration TRIAL_LIMIT = Duration.ofSeconds(10);
 
@@ -83,7 +83,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
    * Starts loops and tests them, because an API can be unavailable for many reasons in kernels,
    * containers and sandboxes.
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // of stopping faulty loops
+  @SuppressWarnings("FutureReturnValueIgnored") // the result of stopping failed loops is irrelevant
   private static LoopGroup tried(SocketApi api, int count) {
     LoopGroup group = null;
     try {
@@ -96,11 +96,13 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (group != null) {
         group.shutdownGracefully(0, 0, TimeUnit.SECONDS);
       }
-      throw new IllegalStateException("--transport=" + api + " does not work here", failure);
+      throw new IllegalStateException(
+          "--transport=" + api + " is not available on this machine", failure);
     }
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // a server that does not close takes no connection
+  @SuppressWarnings(
+      "FutureReturnValueIgnored") // a failure to close the test server is harmless
   private void receiveOneByte() throws Exception {
     CompletableFuture<Void> received = new CompletableFuture<>();
     Channel server =
@@ -142,7 +144,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     return new Loop(this, executor, ioHandlerFactory, (Long) taskQuantumMillis[0]);
   }
 
-  /** Polls before it sleeps, as far as its {@link PollBudget} allows. */
+  /** Busy-polls before sleeping, as long as its {@link PollBudget} allows. */
   private static final class Loop extends SingleThreadIoEventLoop {
     private final PollBudget budget = new PollBudget();
     private boolean isPolling;
@@ -174,14 +176,14 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (events > 0 || hasTasks()) {
         return events;
       }
-      budget.slept(); // also after a failed poll, or one pause of a client would use up the budget
+      budget.slept(); // even after a failed poll, or one client pause would exhaust the budget
       return super.runIo();
     }
 
-    @SuppressWarnings("ThreadPriorityCheck") // only speed depends on the yield
+    @SuppressWarnings("ThreadPriorityCheck") // the yield affects only performance
     private int poll() {
       int events = super.runIo();
-      if (events == 0) { // else there was nothing to wait for, and polling has saved nothing
+      if (events == 0) { // otherwise work was already pending, and polling saved nothing
         long began = System.nanoTime();
         long time;
         do {
@@ -194,7 +196,9 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       return events;
     }
 
-    /** Netty's transports do not sleep while a loop has tasks. */
+    /**
+     * Overridden for busy-polling, because Netty transports do not sleep while a loop has tasks.
+     */
     @Override
     protected boolean hasTasks() {
       return isPolling || super.hasTasks();
@@ -202,7 +206,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
   }
 
   /**
-   * Netty's classes for one {@link SocketApi}.
+   * The Netty classes for one {@link SocketApi}.
    *
    * @param api never {@code AUTO}
    */
@@ -222,10 +226,10 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     private static final int COMPLETIONS = 32 * 1024;
 
     /**
-     * Loads the classes, and the library that belongs to them.
+     * Loads the classes and their native library.
      *
-     * @throws LinkageError if this system does not have the API or forbids it, or if the library
-     *     cannot be loaded; the cause says which
+     * @throws LinkageError if this system lacks or blocks the API, or if the library cannot be
+     *     loaded; see the cause
      */
     static SocketClasses of(SocketApi api) {
       return switch (api) {
@@ -244,17 +248,17 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
                 NioIoHandler.newFactory(),
                 NioServerSocketChannel.class,
                 NioServerDomainSocketChannel.class);
-        case AUTO -> throw new IllegalArgumentException("stands for one of the others");
+        case AUTO -> throw new IllegalArgumentException("AUTO must be resolved first");
       };
     }
 
     private static SocketClasses ioUring() {
-      // Otherwise an idle node looks like one that waits for its disk. Linux 6.15 and newer.
+      // Otherwise an idle node appears to be in iowait. Requires Linux 6.15 or later.
       String noWait = "io.netty.iouring.enterNoIoWaitEnabled";
       System.setProperty(noWait, System.getProperty(noWait, "true"));
       IoUring.ensureAvailability();
       IoUringIoHandlerConfig rings = new IoUringIoHandlerConfig().setRingSize(SUBMISSIONS);
-      if (rings.getCqSize() > 0) { // older kernels choose it themselves
+      if (rings.getCqSize() > 0) { // older kernels choose the size themselves
         rings.setCqSize(COMPLETIONS);
       }
       return new SocketClasses(
@@ -270,8 +274,8 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     /**
-     * Converts an address, because Netty's own classes use another type for the paths of unix
-     * sockets.
+     * Converts an address, because the native Netty transports use a different type for Unix socket
+     * paths.
      */
     SocketAddress converted(SocketAddress address) {
       return api != SocketApi.NIO && address instanceof UnixDomainSocketAddress path

@@ -13,11 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ends the process when an event loop has not run a task for a minute, so that its supervisor
- * restarts it. An orderly shutdown would need that loop.
+ * Terminates the process when an event loop has not run a task for a minute, so that the supervisor
+ * restarts it. A graceful shutdown would need that loop.
  *
- * <p>It counts its own checks instead of reading a clock. A pause of the whole process (SIGSTOP, a
- * suspended VM, garbage collection) stops the watchdog too, and so counts as one check at most.
+ * <p>The watchdog counts checks instead of reading a clock. A pause of the whole process (SIGSTOP,
+ * a suspended VM, garbage collection) also pauses the watchdog, so it counts as at most one check.
  */
 public final class LoopWatchdog {
   private static final Logger LOG = LoggerFactory.getLogger(LoopWatchdog.class);
@@ -30,7 +30,7 @@ public final class LoopWatchdog {
 
   private final List<Probe> probes = new ArrayList<>();
 
-  /** A task that is queued on a loop at most once at a time. */
+  /** A task that is never queued on a loop more than once at a time. */
   private static final class Probe {
     final EventExecutor loop;
     volatile boolean isQueued;
@@ -76,7 +76,10 @@ public final class LoopWatchdog {
     return probes.stream().filter(Probe::isStuck).map(probe -> probe.loop).findFirst();
   }
 
-  /** Logs on another thread, because the loop may be stuck in the logger and hold its lock. */
+  /**
+   * Terminates the process. Logs from another thread, because the loop may be stuck in the
+   * logger, holding its lock.
+   */
   private static void exit(EventExecutor loop) {
     var logged = new CompletableFuture<Void>();
     try {
@@ -94,7 +97,7 @@ public final class LoopWatchdog {
   private static void logStack(EventExecutor loop) {
     Optional<Thread> thread =
         Thread.getAllStackTraces().keySet().stream().filter(loop::inEventLoop).findFirst();
-    var stack = new IllegalStateException("the stack of the event loop");
+    var stack = new IllegalStateException("event loop stack trace");
     thread.map(Thread::getStackTrace).ifPresent(stack::setStackTrace);
     LOG.error(
         "Event loop {} has been stuck for {} s. Exiting, so that the node can be restarted. Unless"

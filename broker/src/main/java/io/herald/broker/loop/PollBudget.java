@@ -1,22 +1,22 @@
 package io.herald.broker.loop;
 
 /**
- * Whether an event loop without work polls its sockets or sleeps. A client on the same machine
- * often sends its next command sooner than a thread falls asleep and wakes up again. So a loop
- * polls for as long as its polls take less than that on average, and else tries it again after many
- * sleeps. Times are in nanoseconds. Not thread-safe.
+ * Decides whether an idle event loop busy-polls its sockets or sleeps. A local client often sends
+ * its next command in less time than a thread takes to sleep and wake up. A loop therefore keeps
+ * polling while its average poll is shorter than that; otherwise it tries polling again only after
+ * many sleeps. Times are in nanoseconds. Not thread-safe.
  */
 final class PollBudget {
-  /** A poll that has found nothing for so long has failed. */
+  /** A poll fails if it finds nothing within this time. */
   static final long POLL_MAX = 100_000;
 
-  /** About what sleeping and waking up take on a virtual machine. */
+  /** The approximate cost of sleeping and waking up on a virtual machine. */
   private static final long SAVED_BY_POLL = 30_000;
 
-  /** What each sleep sets aside for the next try. */
+  /** The credit that each sleep adds toward the next polling attempt. */
   private static final long SAVED_BY_SLEEP = 250;
 
-  /** Polling begins with this balance, so that single slow polls do not end it. */
+  /** The balance at which polling starts, so that an occasional slow poll does not stop it. */
   private static final long FULL = 1_000_000;
 
   private long balance;
@@ -30,7 +30,10 @@ final class PollBudget {
     add(SAVED_BY_SLEEP);
   }
 
-  /** A poll takes longer than {@link #POLL_MAX} if another thread has had the core meanwhile. */
+  /**
+   * Records the duration of a poll, which can exceed {@link #POLL_MAX} if this thread was
+   * preempted.
+   */
   void polled(long time) {
     add(time < POLL_MAX ? SAVED_BY_POLL - time : -time);
   }

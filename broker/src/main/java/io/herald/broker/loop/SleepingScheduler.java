@@ -18,7 +18,7 @@ import scala.concurrent.ExecutionContext;
 import scala.concurrent.duration.FiniteDuration;
 
 /**
- * Akka's timers, on a thread that sleeps until one is due. Akka's own scheduler wakes up at every
+ * Akka's timers, on a thread that sleeps until one is due. The default scheduler wakes up at every
  * tick, a hundred times a second, which is half of the CPU time of an idle node.
  *
  * <p>As there, a timer fires at the first tick after it is due. So timers share a wake-up, and what

@@ -1,16 +1,16 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.KeyLog;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -22,24 +22,24 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Appends that wait while a batch is being written. All waiting appends form the next batch. An
- * append is never split, so an MPUB is stored completely or not at all. An append with a known
- * publish key is answered when its turn comes, but not written; until then, the first message with
- * that key may still be in progress.
+ * Queues appends while a batch is being written. All waiting appends form the next batch. An append
+ * is never split, so an MPUB is stored atomically. An append with a known deduplication key is not
+ * written, but is acknowledged only when it reaches the head of the queue, because until then the
+ * first message with that key may still be in progress.
  */
 final class AppendQueue {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final int partition;
   private final int batchBytesMax; // unless a single append is larger
-  private final KeyWindow keys;
+  private final DedupWindow keys;
   private final Deque<Append> waiting = new ArrayDeque<>();
-  private long earliestMillis = Long.MAX_VALUE; // the start, or when the clock stepped back
+  private long earliestMillis = Long.MAX_VALUE; // startup time, or when the clock stepped back
   private Batch writing = new Batch();
-  private long waitingSinceNanos; // the first of those waiting
-  private long writingSinceNanos; // the first of those being written has waited since
+  private long waitingSinceNanos; // when the oldest waiting append arrived
+  private long writingSinceNanos; // when the oldest append being written arrived
 
-  AppendQueue(int partition, int batchBytesMax, KeyWindow keys) {
+  AppendQueue(int partition, int batchBytesMax, DedupWindow keys) {
     this.partition = partition;
     this.batchBytesMax = batchBytesMax;
     this.keys = keys;
@@ -56,37 +56,40 @@ final class AppendQueue {
     return waiting.isEmpty();
   }
 
-  /** The size that the next batch does not exceed; something must be waiting. */
+  /** An upper bound for the size of the next batch; the queue must not be empty. */
   long nextBytesMax() {
     return Math.max(batchBytesMax, waiting.getFirst().sizeBytes());
   }
 
-  /** Whether the append has a known publish key and need not be stored. */
-  boolean isRepeat(Append append, long nowMillis) {
-    return firstOffset(append, nowMillis) != KeyWindow.NONE;
+  /** Whether the append has a known deduplication key and need not be stored. */
+  boolean isDuplicate(Append append, long nowMillis) {
+    return firstOffset(append, nowMillis) != DedupWindow.NONE;
   }
 
   private long firstOffset(Append append, long nowMillis) {
     return append.metadata().key().isEmpty()
-        ? KeyWindow.NONE
+        ? DedupWindow.NONE
         : keys.find(append.metadata().key().get(), nowMillis);
   }
 
-  /** Replaces the known keys; those that a wrong clock has dated ahead count from the start. */
+  /**
+   * Replaces the known keys. Keys with a future timestamp from an incorrect clock are aged from
+   * startup.
+   */
   void recovered(KeyLog stored, long nowMillis) {
     earliestMillis = Math.min(earliestMillis, nowMillis);
     keys.clear();
     for (int n = 0; n < stored.size(); n++) {
       boolean isFuture = NodeClock.isFuture(stored.millis(n), nowMillis);
-      keys.remember(stored.key(n), stored.offset(n), isFuture ? earliestMillis : stored.millis(n));
+      keys.add(stored.key(n), stored.offset(n), isFuture ? earliestMillis : stored.millis(n));
     }
   }
 
   /**
-   * Creates a batch from the waiting appends, up to the size limit but with at least one. Answers
-   * repeated publishes.
+   * Creates a batch from the waiting appends, up to the size limit but with at least one append.
+   * Acknowledges duplicates.
    *
-   * @return null if nothing is to be stored
+   * @return null if there is nothing to store
    */
   MessageBatch nextBatch(long baseOffset, long timestampNanos) {
     long nowMillis = timestampNanos / NANOS_PER_MILLI;
@@ -94,34 +97,34 @@ final class AppendQueue {
     while (!waiting.isEmpty() && writing.takes(waiting.peekFirst(), batchBytesMax)) {
       Append append = waiting.pollFirst();
       long first = firstOffset(append, nowMillis);
-      if (first == KeyWindow.NONE) {
+      if (first == DedupWindow.NONE) {
         writing.add(append, append.metadata().key().isPresent() && keys.isOn());
       } else {
         long firstId = MessageId.of(partition, first);
         append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, true));
       }
     }
-    waitingSinceNanos = System.nanoTime(); // the rest of a full batch waits from now on
+    waitingSinceNanos = System.nanoTime(); // the wait restarts for appends that did not fit
     if (writing.isEmpty()) {
       return null;
     }
     long keptFrom = 0;
     if (writing.hasKeys()) {
-      keys.forget(nowMillis);
+      keys.evict(nowMillis);
       keptFrom = keys.keptFrom(baseOffset);
     }
     return writing.stamped(partition, baseOffset, timestampNanos, keptFrom);
   }
 
-  /** How long the first publish of the batch has waited for its answer. */
+  /** How long the first publish of the batch has waited for its acknowledgment. */
   long waitedNanos() {
     return System.nanoTime() - writingSinceNanos;
   }
 
-  /** Confirms a stored batch; returns the size of its message bodies. */
+  /** Acknowledges a stored batch; returns the size of its message bodies. */
   long acknowledge(MessageBatch batch) {
-    for (BatchMetadata.PublishKeys.Entry entry : batch.metadata().keys().entries()) {
-      keys.remember(entry.key(), entry.offset(), batch.publishedMillis());
+    for (BatchMetadata.DedupKeys.Entry entry : batch.metadata().keys().entries()) {
+      keys.add(entry.key(), entry.offset(), batch.publishedMillis());
     }
     long bodyBytes = writing.acknowledge(partition, batch.baseOffset());
     writing = new Batch();
@@ -129,22 +132,22 @@ final class AppendQueue {
   }
 
   /**
-   * Refuses all appends; returns their number of messages. Those that wait are not stored; for
-   * those being written it is unknown.
+   * Rejects all appends and returns their message count. Waiting appends are not stored; for those
+   * being written, the outcome is unknown.
    */
   long reject(String reason) {
     long refused = writing.count + waiting.stream().mapToLong(Append::count).sum();
-    answerWriting(append -> append.giveUp(reason));
+    answerWriting(append -> append.failWithUnknownOutcome(reason));
     answerWaiting(append -> append.refuse(reason));
     return refused;
   }
 
-  /** Refuses the waiting appends, except for repeats; returns their number of messages. */
+  /** Rejects the waiting appends, except duplicates; returns their message count. */
   long rejectNew(String reason, long nowMillis) {
     long refused = 0;
     for (int left = waiting.size(); left > 0; left--) {
       Append append = waiting.removeFirst();
-      if (isRepeat(append, nowMillis)) {
+      if (isDuplicate(append, nowMillis)) {
         waiting.addLast(append);
       } else {
         append.refuse(reason);
@@ -155,23 +158,25 @@ final class AppendQueue {
   }
 
   /**
-   * The partition has stopped. Waiting appends are not stored; for those being written it is
-   * unknown.
+   * Called when the partition has stopped. Waiting appends are not stored; for those being written,
+   * the outcome is unknown.
    */
   void end(String reason) {
-    answerWriting(append -> append.giveUp(reason));
-    answerWaiting(Append::turnAway);
+    answerWriting(append -> append.failWithUnknownOutcome(reason));
+    answerWaiting(Append::redirect);
   }
 
-  /** The topic was deleted; its publishers may use the next topic of that name. */
-  void turnAway() {
-    answerWriting(Append::turnAway);
-    answerWaiting(Append::turnAway);
+  /**
+   * Called when the topic was deleted; its publishers may retry on a new topic with the same name.
+   */
+  void redirect() {
+    answerWriting(Append::redirect);
+    answerWaiting(Append::redirect);
   }
 
   private void answerWriting(Consumer<Append> answer) {
     writing.appends.forEach(answer);
-    writing.repeats.forEach(answer);
+    writing.duplicates.forEach(answer);
     writing = new Batch();
   }
 
@@ -180,7 +185,7 @@ final class AppendQueue {
     waiting.clear();
   }
 
-  /** The appends that form one event, and repeats of them. All have the same audience. */
+  /** The appends that form one event, and their duplicates. All have the same audience. */
   private static final class Batch {
     private final List<Append> appends = new ArrayList<>();
     private final BatchMetadata.Publishers.Builder publishers =
@@ -192,10 +197,10 @@ final class AppendQueue {
     private int count;
 
     /** The position of the first message with each key; null if there are no keys. */
-    private Map<PublishKey, Integer> keys;
+    private Map<DedupKey, Integer> keys;
 
-    private List<BatchMetadata.PublishKeys.Entry> entries = List.of(); // offsets from 0
-    private List<Append> repeats = List.of();
+    private List<BatchMetadata.DedupKeys.Entry> entries = List.of(); // offsets start at 0
+    private List<Append> duplicates = List.of();
 
     boolean isEmpty() {
       return appends.isEmpty();
@@ -212,12 +217,12 @@ final class AppendQueue {
     }
 
     /**
-     * Adds an append. If the batch already contains its key, it is answered like the first one and
-     * not written.
+     * Adds an append. If the batch already contains its key, it gets the same response as the
+     * original and is not written.
      */
     void add(Append append, boolean hasKey) {
       if (hasKey && !isFirst(append)) {
-        repeats.add(append);
+        duplicates.add(append);
         return;
       }
       if (appends.isEmpty()) {
@@ -232,23 +237,23 @@ final class AppendQueue {
     }
 
     private boolean isFirst(Append append) {
-      PublishKey key = append.metadata().key().get();
+      DedupKey key = append.metadata().key().get();
       if (keys == null) {
         keys = new HashMap<>();
         entries = new ArrayList<>();
-        repeats = new ArrayList<>();
+        duplicates = new ArrayList<>();
       }
       if (keys.putIfAbsent(key, count) != null) {
         return false;
       }
-      entries.add(new BatchMetadata.PublishKeys.Entry(count, key));
+      entries.add(new BatchMetadata.DedupKeys.Entry(count, key));
       return true;
     }
 
     /**
-     * The messages with ids and timestamps.
+     * The messages with IDs and timestamps.
      *
-     * @param keptFrom publish keys of messages below this offset are forgotten
+     * @param keptFrom deduplication keys of messages below this offset are evicted
      */
     MessageBatch stamped(int partition, long baseOffset, long timestampNanos, long keptFrom) {
       Deferrals due = deferrals.startingAt(timestampNanos / NANOS_PER_MILLI);
@@ -256,20 +261,20 @@ final class AppendQueue {
           .with(
               new BatchMetadata(
                   publishers.build(),
-                  publishKeys(baseOffset, keptFrom),
+                  dedupKeys(baseOffset, keptFrom),
                   audience,
                   headers.build().shifted(baseOffset)));
     }
 
-    private BatchMetadata.PublishKeys publishKeys(long baseOffset, long keptFrom) {
+    private BatchMetadata.DedupKeys dedupKeys(long baseOffset, long keptFrom) {
       if (keys == null) {
-        return BatchMetadata.PublishKeys.NONE;
+        return BatchMetadata.DedupKeys.NONE;
       }
-      return new BatchMetadata.PublishKeys(
+      return new BatchMetadata.DedupKeys(
           entries.stream()
               .map(
                   entry ->
-                      new BatchMetadata.PublishKeys.Entry(baseOffset + entry.offset(), entry.key()))
+                      new BatchMetadata.DedupKeys.Entry(baseOffset + entry.offset(), entry.key()))
               .toList(),
           keptFrom);
     }
@@ -287,7 +292,7 @@ final class AppendQueue {
       return frames;
     }
 
-    /** Confirms a stored batch; returns the size of its message bodies. */
+    /** Acknowledges a stored batch; returns the size of its message bodies. */
     long acknowledge(int partition, long baseOffset) {
       long bodyBytes = 0;
       long offset = baseOffset;
@@ -297,7 +302,7 @@ final class AppendQueue {
         append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, false));
         offset += append.count();
       }
-      for (Append repeat : repeats) {
+      for (Append repeat : duplicates) {
         long first = baseOffset + keys.get(repeat.metadata().key().orElseThrow());
         long firstId = MessageId.of(partition, first);
         repeat.replyTo().tell(new AppendReply.Appended(repeat.token(), firstId, true));

@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 
 /** Replies once, after a given number of confirmations. */
 public final class Countdown {
-  /** Time limit; longer than any caller waits for the reply. */
+  /** Timeout; longer than any caller waits for the reply. */
   private static final Duration LIMIT = Duration.ofMinutes(5);
 
   private enum TooLate {
@@ -36,7 +36,7 @@ public final class Countdown {
         told -> told == TooLate.INSTANCE ? Behaviors.stopped() : counting(left - 1, replyTo));
   }
 
-  /** Handles a single message, and stops. */
+  /** Handles a single message and stops. */
   public static <M> Behavior<M> one(Consumer<M> handler) {
     return Behaviors.receiveMessage(
         message -> {

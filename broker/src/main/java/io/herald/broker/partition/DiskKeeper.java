@@ -24,13 +24,13 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 
 /**
- * Deletes finished messages of all topics of a node, the oldest first, while the disk has less free
- * space than its {@link DiskReserve}: first whole segments, then those between few unfinished ones.
- * If there are none left and the disk is full, publishes are refused until there is space again;
- * unless other nodes with copies have room, and take the topics over.
+ * Deletes finished messages from all topics on a node, oldest first, while the disk has less free
+ * space than its {@link DiskReserve}: it first deletes whole segments, and then compacts segments
+ * with few unfinished messages. If nothing is left to delete and the disk is full, publishes are
+ * rejected until space is available, unless the topics can fail over to replicas that have space.
  *
  * <pre>
- * IDLE ──short of space──► ASKING ──segments──► DELETING ──► (check again)
+ * IDLE ───low on space───► ASKING ──segments──► DELETING ──► (check again)
  *                            ▲ │ none                │ none deleted
  *                            │ └──► PAUSING, a few times, ◄───┘
  *                            └────────┘ because channels store progress at intervals
@@ -46,16 +46,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Frees space for a partition that cannot write. It gets {@link TopicPartition.DiskChecked}
-   * afterwards, whether that has succeeded or not.
+   * Frees space for a partition that cannot write. The partition receives {@link
+   * TopicPartition.DiskChecked} afterwards, whether or not any space was freed.
    */
-  record MakeRoom(ActorRef<TopicPartition.Command> partition) implements Command {}
+  record FreeSpace(ActorRef<TopicPartition.Command> partition) implements Command {}
 
   /**
    * The finished segments of a partition.
    *
-   * @param isClosing whether the partition is closing another one, which can be deleted soon
-   * @param unfinished the oldest closed segment that a channel still needs something of, if any
+   * @param isClosing whether the partition is closing another segment, which can be deleted soon
+   * @param unfinished the oldest closed segment that a channel still needs, if any
    */
   record Offered(
       int round,
@@ -91,16 +91,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  /** Time limit for the answers of partitions, one of which may just be stopping. */
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  /** Timeout for replies from partitions, one of which may be stopping. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** Pause between two rounds, in which channels store that messages are finished. */
+  /** Delay between rounds, which gives channels time to store their progress. */
   private static final Duration PAUSE = Duration.ofMillis(250);
 
-  /** Number of rounds without a deletion after which publishes are refused. */
+  /** Number of rounds without a deletion after which publishes are rejected. */
   private static final int ROUNDS_MAX = 3;
 
-  /** How long publishers wait for other nodes to take over, before they are refused. */
+  /** How long publishes wait for a failover before they are rejected. */
   static final Duration MOVE_MAX = Duration.ofSeconds(10);
 
   private static final Duration LOG_INTERVAL = Duration.ofHours(1);
@@ -112,14 +112,14 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
   private final List<Piece> offers = new ArrayList<>();
   private final List<Piece> unfinished = new ArrayList<>();
-  private final Set<ActorRef<TopicPartition.Command>> spared = new HashSet<>(); // nothing to gain
+  private final Set<ActorRef<TopicPartition.Command>> spared = new HashSet<>(); // already tried
   private Phase phase = Phase.IDLE;
   private int round;
   private int missingAnswers;
   private long deletedBytes; // in this round
   private int fruitlessRounds;
   private boolean isClosing;
-  private boolean isTakenOver;
+  private boolean isFailedOver;
   private boolean isMoveLate;
   private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
 
@@ -153,7 +153,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     try {
       execute(command);
       return this;
-    } catch (RuntimeException failure) { // such as a data directory that has gone
+    } catch (RuntimeException failure) { // for example, the data directory has disappeared
       release();
       throw failure;
     }
@@ -162,7 +162,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void execute(Command command) {
     if (command == Check.INSTANCE) {
       onCheck();
-    } else if (command instanceof MakeRoom wanted) {
+    } else if (command instanceof FreeSpace wanted) {
       waiting.add(wanted.partition());
       onCheck();
     } else if (command instanceof Offered offered) {
@@ -194,10 +194,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void look() {
-    reserve.endBackupsIfShort();
+    reserve.abortBackupsIfLow();
     boolean isDone = reserve.missingBytes() == 0;
     if (isDone || reserve.isAmple()) {
-      finish(); // nobody waits for what is deleted for a copy that can be spared
+      finish(); // publishes do not wait for deletions that only benefit an optional replica
     }
     if (isDone) {
       return;
@@ -217,7 +217,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (answers == 0) {
       allAnswered();
     } else {
-      timers.startSingleTimer(Phase.ASKING, new Overdue(round), PATIENCE);
+      timers.startSingleTimer(Phase.ASKING, new Overdue(round), TIMEOUT);
     }
   }
 
@@ -256,7 +256,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (phase == Phase.ASKING && !offers.isEmpty()) {
       delete();
     } else if (!unfinished.isEmpty()) {
-      carryOver();
+      compact();
     } else {
       nothingDeleted();
     }
@@ -283,8 +283,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
                 new TopicPartition.DeleteFinished(round, offset, getContext().getSelf())));
   }
 
-  /** One partition at a time, so that no more than necessary is deleted. */
-  private void carryOver() {
+  /** Compacts one partition at a time, so that no more is deleted than necessary. */
+  private void compact() {
     unfinished.sort(OLDEST_FIRST);
     ActorRef<TopicPartition.Command> partition = unfinished.remove(0).partition();
     spared.add(partition);
@@ -292,12 +292,12 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     deletedBytes = 0;
     await(Phase.DELETING, 1);
     partition.tell(
-        new TopicPartition.CarryOverUnfinished(
+        new TopicPartition.CompactUnfinished(
             round, reserve.missingBytes(), getContext().getSelf()));
   }
 
   private void logDeletion() {
-    if (deletionLines.ending(System.nanoTime()) != null) {
+    if (deletionLines.suffix(System.nanoTime()) != null) {
       Level disk = reserve.fullest();
       getContext()
           .getLog()
@@ -325,10 +325,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void finish() {
     boolean isExhausted = reserve.isExhausted();
-    // Topics that have left come back only when the whole reserve is free.
-    boolean isFull = isExhausted || (isTakenOver && reserve.isShort());
-    isTakenOver = reserve.others().takeOverIf(isFull, reserve.own().reserveBytes());
-    boolean isMoving = isTakenOver && !partitions.get().isEmpty();
+    // Topics that have failed over return only when the whole reserve is free.
+    boolean isFull = isExhausted || (isFailedOver && reserve.isLow());
+    isFailedOver = reserve.others().failOverIf(isFull, reserve.own().reserveBytes());
+    boolean isMoving = isFailedOver && !partitions.get().isEmpty();
     if (!isMoving) {
       timers.cancel(NotMoved.INSTANCE);
       isMoveLate = false;
@@ -336,10 +336,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
     }
     boolean refuses =
-        (isExhausted && (!isTakenOver || isMoveLate)) || reserve.isExhaustedElsewhere();
+        (isExhausted && (!isFailedOver || isMoveLate)) || reserve.isExhaustedElsewhere();
     decide(isFull, refuses);
     if (isMoving && !isMoveLate) {
-      phase = Phase.IDLE; // partitions wait on, and pass their publishes to the next owner
+      phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next owner
     } else {
       release();
     }
@@ -348,21 +348,21 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void decide(boolean isFull, boolean refuses) {
     boolean isKnown =
         isFull == (reserve.trouble() != null) && refuses == (reserve.refusal() != null);
-    reserve.set(isFull, refuses); // with the free space of now
+    reserve.set(isFull, refuses); // with the current free space
     if (isKnown) {
       return;
     }
     Logger log = getContext().getLog();
     if (refuses) {
-      log.error("refusing publishes: {}", reserve.refusal());
+      log.error("rejecting publishes: {}", reserve.refusal());
     } else if (isFull) {
-      log.error("other nodes take over this node's topics, because {}", reserve.trouble());
+      log.error("this node's topics are failing over to other nodes because {}", reserve.trouble());
     } else {
       log.info("there is enough disk space again; accepting publishes");
     }
   }
 
-  /** Ends the search for space; the partitions check whether they can write now. */
+  /** Stops freeing space; the partitions then check whether they can write. */
   private void release() {
     phase = Phase.IDLE;
     waiting.forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));

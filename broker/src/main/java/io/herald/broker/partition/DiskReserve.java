@@ -4,18 +4,19 @@ import akka.actor.typed.ActorRef;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.lease.PeerDisks;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
- * Keeps space on the disk free, so that channels can still store their progress when publishers
- * have filled the rest. Every partition calls {@link #roomFor} before it writes messages. {@link
- * DiskKeeper} deletes finished messages when the disk is filling up.
+ * Reserves disk space, so that channels can still store their progress when publishers have filled
+ * the rest. Every partition calls {@link #roomFor} before it writes messages. {@link DiskKeeper}
+ * deletes finished messages when the disk is filling up.
  *
- * <p>With copies, messages are deleted and refused for {@link OtherDisks} as well.
+ * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
+ * publishes to be rejected.
  *
  * <p>Thread-safe.
  */
@@ -26,17 +27,17 @@ public final class DiskReserve {
   private static final int RESERVE_DIVISOR = 20; // 5%
   private static final int SEGMENTS_MIN = 32;
 
-  /** The answer to a partition that wants to write messages. */
+  /** Whether a partition's messages fit on the disk. */
   enum Room {
     ENOUGH,
-    /** They fit, but {@link DiskKeeper} should delete finished ones. */
+    /** The messages fit, but {@link DiskKeeper} should delete finished ones. */
     SHORT,
-    /** They do not fit until other messages have been deleted. */
+    /** The messages do not fit until others have been deleted. */
     NONE
   }
 
   private final DiskSpace disk;
-  private final OtherDisks others;
+  private final PeerDisks others;
   private final long reserve;
   private final long segmentBytesMax; // calculated once, because every batch needs it
 
@@ -48,11 +49,11 @@ public final class DiskReserve {
   private volatile String refusal;
 
   /**
-   * Creates the reserve of a disk.
+   * Creates the reserve for a disk.
    *
-   * @param minFreeBytes the setting {@code --min-free-space}; 0 = by the size of the disk
+   * @param minFreeBytes the setting {@code --min-free-space}; 0 = derived from the disk size
    */
-  public DiskReserve(DiskSpace disk, OtherDisks others, long minFreeBytes) {
+  public DiskReserve(DiskSpace disk, PeerDisks others, long minFreeBytes) {
     this.disk = disk;
     this.others = others;
     long bySize = Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, disk.totalBytes() / RESERVE_DIVISOR));
@@ -64,12 +65,14 @@ public final class DiskReserve {
     keeper = diskKeeper;
   }
 
-  /** Why this disk takes no messages now; null if it does. */
+  /** Why this disk currently cannot accept messages; null if it can. */
   public String trouble() {
     return trouble;
   }
 
-  /** Why publishes are refused, for this disk or another; null if other nodes take them. */
+  /**
+   * Why publishes are rejected because of this disk or another; null if other nodes accept them.
+   */
   public String refusal() {
     return refusal;
   }
@@ -82,7 +85,8 @@ public final class DiskReserve {
     long writable = tightest(own).writableBytes() - bytes;
     long spare = Math.min(writable, own.freeBytes() - reserve - bytes);
     if (spare >= 0) {
-      // Only a part, because others write too, and recent writes may still be in the page cache.
+      // Only a fraction, because other writers share the disk and recent writes may still be in the
+      // page cache.
       allowance.set(spare / 8);
       return Room.ENOUGH;
     }
@@ -93,12 +97,14 @@ public final class DiskReserve {
     return new Level("", disk.freeBytes(), reserve);
   }
 
-  /** Of the disks without which nothing is stored, the one that takes the least. */
+  /**
+   * Of the disks that a write must reach, the one with the least available space.
+   */
   private Level tightest(Level own) {
     return least(own, others.needed(), Comparator.comparingLong(Level::writableBytes));
   }
 
-  /** The disk for which the most is to be deleted. */
+  /** The disk on which the most space must be freed. */
   Level fullest() {
     return least(own(), others.all(), Comparator.comparingLong(Level::missingBytes).reversed());
   }
@@ -107,7 +113,7 @@ public final class DiskReserve {
     return Stream.concat(Stream.of(own), others.stream()).min(order).orElseThrow();
   }
 
-  /** Has the next write measure the free space, which others may have taken. */
+  /** Forces the next write to measure the free space, which other writers may have used. */
   void endAllowance() {
     allowance.set(0);
   }
@@ -117,24 +123,30 @@ public final class DiskReserve {
     keeper.tell(DiskKeeper.Check.INSTANCE);
   }
 
-  /** The same for a partition, which gets {@link TopicPartition.DiskChecked} afterwards. */
+  /**
+   * Like {@link #free}, on behalf of a partition, which receives {@link TopicPartition.DiskChecked}
+   * afterwards.
+   */
   void freeFor(ActorRef<TopicPartition.Command> partition) {
-    keeper.tell(new DiskKeeper.MakeRoom(partition));
+    keeper.tell(new DiskKeeper.FreeSpace(partition));
   }
 
-  /** Unless they are ended, what is deleted frees nothing on this disk. */
-  void endBackupsIfShort() {
-    if (isShort()) {
-      disk.endBackups();
+  /**
+   * Aborts running backups if space is low, because deletions free nothing on this disk while they
+   * run.
+   */
+  void abortBackupsIfLow() {
+    if (isLow()) {
+      disk.abortBackups();
     }
   }
 
-  OtherDisks others() {
+  PeerDisks others() {
     return others;
   }
 
-  /** Whether this node's own disk lacks some of the reserve. */
-  boolean isShort() {
+  /** Whether this node's own disk has less free space than the reserve. */
+  boolean isLow() {
     return disk.freeBytes() < reserve && disk.absence().isEmpty();
   }
 
@@ -143,22 +155,24 @@ public final class DiskReserve {
     return disk.absence().isPresent() ? 0 : fullest().missingBytes();
   }
 
-  /** Whether only the space for the progress of channels is left, or the disk is unavailable. */
+  /** Whether only the space reserved for channel progress is left, or the disk is unavailable. */
   boolean isExhausted() {
     return own().isExhausted() || disk.absence().isPresent();
   }
 
-  /** The same for a disk of another node, without which nothing can be stored. */
+  /**
+   * Like {@link #isExhausted}, for another node's disk that writes must reach.
+   */
   boolean isExhaustedElsewhere() {
     return others.needed().stream().anyMatch(Level::isExhausted);
   }
 
-  /** Whether every disk for which publishes can be refused has its reserve. */
+  /** Whether the full reserve is free on every disk that can cause publishes to be rejected. */
   boolean isAmple() {
-    return !isShort() && others.needed().stream().allMatch(other -> other.missingBytes() == 0);
+    return !isLow() && others.needed().stream().allMatch(other -> other.missingBytes() == 0);
   }
 
-  /** Notes what {@link DiskKeeper} has found and decided. */
+  /** Records the result of {@link DiskKeeper}'s check. */
   void set(boolean isFull, boolean refuses) {
     trouble = isFull ? explanation(own()) : null;
     refusal = refuses ? explanation() : null;
@@ -174,9 +188,9 @@ public final class DiskReserve {
   }
 
   private static String fullness(Level full) {
-    return ("%s is full: %s free, which is kept for the progress of channels, and no finished"
-            + " messages are left to delete; let consumers finish messages, delete topics or"
-            + " channels, or free space on the disk")
+    return ("%s is full: %s free, which is reserved for channel progress, and no"
+            + " finished messages are left to delete; let consumers finish messages,"
+            + " delete topics or channels, or free space on the disk")
         .formatted(name(full), free(full));
   }
 
@@ -188,7 +202,10 @@ public final class DiskReserve {
     return ByteSize.format(Math.max(0, disk.freeBytes()) / MIB * MIB);
   }
 
-  /** Maximum size of a segment. It is lower on a small disk, so that there is one to delete. */
+  /**
+   * Maximum size of a segment. It is lower on a small disk, so that there is always a segment to
+   * delete.
+   */
   long segmentBytesMax() {
     return segmentBytesMax;
   }

@@ -1,9 +1,9 @@
 package io.herald.broker.partition;
 
 /**
- * Calculates the first offset of a new topic, which increases with time. Message ids contain
- * offsets, and a topic that is deleted and created again must not reuse ids, because clients
- * recognize duplicates by them.
+ * Calculates the first offset of a new topic, which increases with time. Message IDs contain
+ * offsets, and a topic that is deleted and re-created must not reuse IDs, because clients use them
+ * to detect duplicates.
  *
  * <pre>
  *  47                                 12 11          0
@@ -19,14 +19,14 @@ final class FirstOffset {
 
   private FirstOffset() {}
 
-  /** The first offset of a topic created at {@code millis} since 1970. */
+  /** The first offset of a topic created at {@code millis} (epoch milliseconds). */
   static long of(long millis) {
     return Math.max(0, millis - EPOCH_MILLIS) >> 4 << 12;
   }
 
   /**
-   * The offset at which a partition continues after a restore. It is beyond all that were issued
-   * since the backup, for the same reason. If the clock is of no use, it is a guess.
+   * The offset at which a partition continues after a restore. To avoid reusing IDs, it is beyond
+   * all offsets issued since the backup. If the clock is unusable, it is a guess.
    */
   static long afterRestore(long tail, long nowMillis) {
     return of(nowMillis) > tail ? of(nowMillis) : tail + BLIND_GAP;

@@ -4,7 +4,7 @@ import akka.Done;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper.KeptState;
-import io.herald.broker.keeper.StoreTrouble;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.topic.TopicContext;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
@@ -21,22 +21,21 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Deletes the segments of a {@link PartitionLog} that need not be kept, by the rules of {@link
+ * Deletes the segments of a {@link PartitionLog} that are no longer needed, according to {@link
  * Retention}. Part of the actor {@link TopicPartition}.
  *
- * <p>If the topic is full, unfinished messages are dropped in three steps, each of which is
- * continued after a restart. First, the manifest records up to which offset, so that no channel
- * returns there. Then the channels skip these messages and store that. Finally, the segments are
+ * <p>If the topic is full, unfinished messages are dropped in three steps, each of which resumes
+ * after a restart. First, the manifest records the cutoff offset, so that no channel can seek below
+ * it. Then the channels skip these messages and store their progress. Finally, the segments are
  * deleted like any finished ones.
  */
 final class LogCleaner {
   /**
-   * Shortest time between two checks for deletable messages that publishes to a full partition
-   * cause.
+   * Minimum time between checks for deletable messages triggered by publishes to a full partition.
    */
   private static final long FULL_CHECK_MILLIS = 100;
 
-  /** Size from which an open segment is closed early when the disk is filling up. */
+  /** Minimum size at which an open segment is closed early when the disk is filling up. */
   private static final long CLOSED_PARTLY_FROM_BYTES = 1 << 20;
 
   private static final Duration PURGE_AGAIN_AFTER = Duration.ofSeconds(1);
@@ -50,7 +49,7 @@ final class LogCleaner {
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
   private Retention retention;
   private long droppingTo;
-  private long blockedBelow; // segments below are being replaced
+  private long blockedBelow; // segments below this offset are being replaced
   private long nextFullCheckMillis = Long.MIN_VALUE; // monotonic
 
   LogCleaner(PartitionLog log) {
@@ -70,15 +69,15 @@ final class LogCleaner {
     return retention;
   }
 
-  /** Tells the operator until when the history in a backup is kept. */
+  /** Logs how long the messages restored from a backup will be retained. */
   void warnOfRestoredHistory(long nowMillis) {
     if (log.storedBytes() > 0) {
       context
           .getLog()
           .warn(
-              "partition {} was restored from a backup. Its finished messages are kept for another"
-                  + " retention-age, until {}; raise that setting to keep them longer. Message IDs"
-                  + " skip ahead, so that none is issued twice",
+              "partition {} was restored from a backup. Its finished messages are kept"
+                  + " for another retention-age, until {}; raise that setting to keep them"
+                  + " longer. Message IDs skip ahead, so that no ID is issued twice",
               id,
               Instant.ofEpochSecond((nowMillis + retention.ageMillis()) / 1000));
     }
@@ -90,9 +89,7 @@ final class LogCleaner {
 
   /** Whether a segment still has all its messages, and none are being deleted. */
   boolean isComplete(Segment segment) {
-    return !isBeingDeleted(segment)
-        && !segment.isCarriedOver()
-        && segment.endOffset() > blockedBelow;
+    return !isBeingDeleted(segment) && !segment.isCompacted() && segment.endOffset() > blockedBelow;
   }
 
   /** Whether segments are being deleted. */
@@ -100,7 +97,7 @@ final class LogCleaner {
     return !purging.isEmpty();
   }
 
-  /** Tries to free space in a full partition; returns why it still refuses messages, or null. */
+  /** Tries to free space in a full partition; returns why it still rejects messages, or null. */
   String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     long now = NodeClock.monotonicMillis();
     if (now >= nextFullCheckMillis && !log.isDown()) {
@@ -115,7 +112,7 @@ final class LogCleaner {
   }
 
   /**
-   * Deletes what the rules allow.
+   * Deletes the segments that the retention policy allows.
    *
    * @param finishedTo all channels have finished all messages below this offset
    * @param dropped receives the offset below which messages are dropped, once that is stored
@@ -124,7 +121,7 @@ final class LogCleaner {
     if (isEphemeral || log.isDown()) {
       return;
     }
-    if (log.openBytes() > 0 && log.isWritable() && isOpenSegmentInTheWay(finishedTo)) {
+    if (log.openBytes() > 0 && log.isWritable() && isOpenSegmentBlocking(finishedTo)) {
       log.roll(); // it can be deleted after it has been closed
       nextFullCheckMillis = Long.MIN_VALUE;
     }
@@ -132,7 +129,7 @@ final class LogCleaner {
     dropOldest(finishedTo, dropped);
   }
 
-  private boolean isOpenSegmentInTheWay(long finishedTo) {
+  private boolean isOpenSegmentBlocking(long finishedTo) {
     boolean isFull = retention.isFull(log.storedBytes());
     boolean isOld = log.idleMillis() >= retention.ageMillis();
     boolean isTooLarge =
@@ -161,10 +158,10 @@ final class LogCleaner {
   }
 
   /**
-   * Closes the open segment if all channels have finished it, or enough of it that the rest should
-   * not be in the way of the disk's space for long.
+   * Closes the open segment if all channels have finished it, or so much of it that the rest is
+   * unlikely to hold disk space for long.
    *
-   * @return whether the partition has one that can be deleted soon
+   * @return whether the partition has a segment that can be deleted soon
    */
   boolean closeFinished(long finishedTo) {
     Segment open = manifest.state().openSegment();
@@ -191,9 +188,9 @@ final class LogCleaner {
   }
 
   /**
-   * Deletes finished segments, whatever the retention rules say.
+   * Deletes finished segments, regardless of the retention policy.
    *
-   * @param deleted receives their size when they are gone; runs on any thread
+   * @param deleted receives their size once they are deleted; runs on any thread
    */
   void deleteFinished(long finishedTo, LongConsumer deleted) {
     List<Segment> finished = finished(finishedTo);
@@ -205,7 +202,10 @@ final class LogCleaner {
             .whenComplete((done, failure) -> deleted.accept(failure == null ? bytes : 0));
   }
 
-  /** Those of {@link Retention#overdue} that unfinished messages keep from being deleted. */
+  /**
+   * The segments from {@link Retention#overdue} that cannot be deleted because of unfinished
+   * messages.
+   */
   List<Segment> overdue(long finishedTo) {
     return unfinished(retention.overdue(manifest.state(), log.openBytes(), log.ages()), finishedTo);
   }
@@ -220,7 +220,7 @@ final class LogCleaner {
     return retention.isFull(log.storedBytes() - finishedBytes);
   }
 
-  /** The closed segments from the oldest unfinished message on. */
+  /** The closed segments, starting with the one that holds the oldest unfinished message. */
   List<Segment> unfinished(long finishedTo) {
     return unfinished(manifest.state().segments(), finishedTo);
   }
@@ -234,7 +234,7 @@ final class LogCleaner {
   }
 
   /**
-   * Prevents channels from returning to messages below {@code offset}; 0 = allows all stored
+   * Prevents channels from seeking to messages below {@code offset}; 0 = allows all stored
    * messages.
    */
   void blockBelow(long offset) {
@@ -242,7 +242,7 @@ final class LogCleaner {
   }
 
   /**
-   * Replaces a segment by a smaller one, and then deletes it.
+   * Replaces a segment with a smaller one, and then deletes the original.
    *
    * @param event describes the replacement
    */
@@ -260,7 +260,10 @@ final class LogCleaner {
         onFailed);
   }
 
-  /** Also called after a restart, which may have interrupted the deletion. */
+  /**
+   * Deletes a replaced segment. Also called after a restart, which may have interrupted the
+   * deletion.
+   */
   void deleteReplaced(Segment segment) {
     var unused = delete(segment);
   }
@@ -278,7 +281,7 @@ final class LogCleaner {
     return purged;
   }
 
-  /** The segment's data has been deleted, or that has failed. */
+  /** Called when the deletion of a segment's data has succeeded or failed. */
   private void segmentPurged(long number, boolean isPurged) {
     if (isPurged) {
       nextFullCheckMillis = Long.MIN_VALUE;
@@ -290,7 +293,7 @@ final class LogCleaner {
   }
 
   /**
-   * Deletes logs that nothing refers to any more, so this retries until it succeeds. Otherwise they
+   * Deletes logs that are no longer referenced. Retries until it succeeds, because otherwise they
    * would stay in the store forever.
    *
    * @param purged runs in the partition's actor
@@ -309,7 +312,7 @@ final class LogCleaner {
 
   private void purgeAgain(List<String> persistenceIds, Runnable purged, Throwable failure) {
     Throwable reason = failure.getCause() == null ? failure : failure.getCause();
-    StoreTrouble.tell(persistenceIds.get(0), "could not be deleted: " + reason.getMessage());
+    StoreErrorLog.report(persistenceIds.get(0), "could not be deleted: " + reason.getMessage());
     Runnable again = () -> purge(persistenceIds, purged);
     context.scheduleOnce(PURGE_AGAIN_AFTER, context.getSelf(), new TopicPartition.Resumed(again));
   }

@@ -16,7 +16,7 @@ import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
-import io.herald.broker.keeper.StoreTrouble;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -25,10 +25,10 @@ import java.util.List;
 import org.slf4j.event.Level;
 
 /**
- * Recovers a segment of a partition's log, and stores its messages where the store has no {@link
+ * Recovers a segment of a partition's log, and stores its messages if the store has no {@link
  * io.herald.persistence.journal.EventWriter}, with one event per batch. The partition sends one
  * {@link Write} at a time, so this actor never stashes messages. Its state consists of a few
- * numbers and an index. Snapshots of it keep recovery short, regardless of the size of the segment.
+ * numbers and an index. Snapshots keep recovery short, regardless of the size of the segment.
  *
  * <p>After a failure it reports once and waits to be stopped; its parent starts a new one. {@link
  * io.herald.broker.keeper.EventKeeper} explains why a restart in place is not safe.
@@ -36,10 +36,13 @@ import org.slf4j.event.Level;
 final class LogSegment
     extends EventSourcedBehavior<LogSegment.Write, MessagesAppended, SegmentState> {
 
-  /** Stores batches, either all or none. */
+  /** Stores batches atomically. */
   record Write(List<MessagesAppended> events) {}
 
-  /** Without a backoff, Akka would log a stack trace for each actor; see {@link StoreTrouble}. */
+  /**
+   * Suspends a failed actor until its parent stops it. Without a backoff, Akka would log a stack
+   * trace for each actor; see {@link StoreErrorLog}.
+   */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(Duration.ofDays(1), Duration.ofDays(1), 0)
           .withLogLevel(Level.DEBUG);
@@ -67,7 +70,7 @@ final class LogSegment
       ActorRef<TopicPartition.Command> partition) {
     Behavior<Write> segment =
         Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
-    // Akka's own supervisor ignores other failures, such as a rejected event.
+    // The built-in Akka supervisor ignores other failures, such as a rejected event.
     return Behaviors.supervise(segment).onFailure(WAIT_FOR_STOP);
   }
 
@@ -129,14 +132,16 @@ final class LogSegment
     if (isRecovered) {
       partition.tell(new TopicPartition.SegmentWriteFailed(reason));
     } else {
-      StoreTrouble.tell(persistenceId().id(), "cannot be read: " + reason);
+      StoreErrorLog.report(persistenceId().id(), "cannot be read: " + reason);
       partition.tell(new TopicPartition.SegmentUnreadable(reason));
     }
   }
 
-  /** Not critical; only the next recovery takes longer. */
+  /**
+   * Handles a failed snapshot. This is not critical; the next recovery just takes longer.
+   */
   static void snapshotFailed(String persistenceId, Throwable cause) {
-    StoreTrouble.tell(persistenceId, "could not store a snapshot: " + cause.getMessage());
+    StoreErrorLog.report(persistenceId, "could not store a snapshot: " + cause.getMessage());
   }
 
   private void recovered(SegmentState state) {

@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
-import io.herald.broker.partition.CarryOverPlanner.Usage;
+import io.herald.broker.partition.CompactionPlanner.Usage;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.Headers;
@@ -20,13 +20,13 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One pass over the messages of a segment that channels still need. It holds only a chunk of them
+ * One pass over the messages of a segment that channels still need. It holds only one chunk of them
  * at a time. Calls must not overlap; they fail if a needed message cannot be read.
  */
 final class NeededReader {
   private static final int CHUNK_BYTES = 256 << 10;
 
-  /** Heap that a batch takes besides its messages. */
+  /** Heap size of a batch, excluding its messages. */
   private static final int BATCH_OVERHEAD_BYTES = 256;
 
   private final HistoryReader history;
@@ -50,7 +50,7 @@ final class NeededReader {
     OffsetRanges range = needed.unfinished();
     unseen = range.offsetCount();
     if (!needed.parked().isEmpty()) {
-      // Only the whole segment shows that none of its parked messages is missing.
+      // Only reading the whole segment proves that none of its parked messages is missing.
       range = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
       unseen += segment.messageCount();
     }
@@ -63,7 +63,7 @@ final class NeededReader {
     return count;
   }
 
-  /** Reads to the end and keeps nothing. */
+  /** Reads to the end without retaining any messages. */
   CompletionStage<Usage> measure() {
     return read(false).thenApply(done -> new Usage(needed.readCount(), bytes, largestBytes));
   }
@@ -85,7 +85,8 @@ final class NeededReader {
     return scan.thenAccept(
         isAtEnd -> {
           next = isAtEnd ? end : next;
-          // Other replicas may have what cannot be read here, and would lose it with the segment.
+          // Other replicas may have the messages that are unreadable here, and would lose them with
+          // the segment.
           if (isAtEnd && unseen != 0) {
             throw new CompletionException(new IOException("needed messages cannot be read"));
           }
@@ -94,7 +95,7 @@ final class NeededReader {
 
   private boolean add(MessageBatch batch, boolean keeps) {
     if (batch.endOffset() <= next) {
-      return true; // the index is sparse
+      return true; // the sparse index can point to an earlier batch
     }
     next = batch.endOffset();
     NeededMessages ofBatch = needed.within(batch.baseOffset(), batch.endOffset());
@@ -120,7 +121,9 @@ final class NeededReader {
     return true;
   }
 
-  /** Measures the frames in {@code [from, to)}; all of their headers may belong to one. */
+  /**
+   * Measures the frames in {@code [from, to)}; all the header bytes may belong to a single frame.
+   */
   private void account(byte[] frames, int from, int to, int headerBytes) {
     bytes += to - from + headerBytes;
     for (int at = from; at < to; ) {
@@ -140,7 +143,7 @@ final class NeededReader {
     return parked.build();
   }
 
-  /** Part of a batch, without its publish keys, which are in the manifest. */
+  /** Part of a batch, without its deduplication keys, which are in the manifest. */
   private static MessageBatch piece(
       MessageBatch batch, long from, long to, byte[] frames, Headers headers) {
     BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();
@@ -156,7 +159,7 @@ final class NeededReader {
         batch.deferrals().within(from, to),
         new BatchMetadata(
             publishers.build(),
-            BatchMetadata.PublishKeys.NONE,
+            BatchMetadata.DedupKeys.NONE,
             batch.metadata().audience(),
             headers));
   }

@@ -54,7 +54,7 @@ import java.util.stream.Collectors;
 
 /**
  * Manages the channels of a partition and how far they may read. While the topic is paused or has
- * no channel, messages are held back; a new channel starts with the first of these or with the next
+ * no channel, messages are held back; a new channel starts with the first held message or the next
  * published one. Part of the actor {@link TopicPartition}.
  */
 final class PartitionChannels {
@@ -72,10 +72,10 @@ final class PartitionChannels {
   private final Set<ChannelName> wanted;
   private final Map<ChannelName, PartitionChannel> channels = new TreeMap<>();
   private final boolean isOrdered;
-  private long revision; // of the topic, as far as this partition knows
+  private long revision; // the latest topic revision that this partition has seen
   private TopicConfig config;
   private boolean isPaused;
-  private long heldFrom = NOT_HELD; // messages from here on are held back
+  private long heldFrom = NOT_HELD; // messages at or after this offset are held back
   private boolean isEnding;
   private boolean awaitsDeletion; // an ephemeral topic has lost its last channel
   private long checkedRegistryVersion = -1;
@@ -146,7 +146,7 @@ final class PartitionChannels {
     }
   }
 
-  /** Channels may read messages below this offset. */
+  /** The offset below which channels may read messages. */
   long releasedTo() {
     return isHeld() ? heldFrom : log.tail();
   }
@@ -155,7 +155,9 @@ final class PartitionChannels {
     return heldFrom != NOT_HELD;
   }
 
-  /** All channels have finished all messages below this offset and will not need them again. */
+  /**
+   * The offset below which all channels have finished all messages and will not need them again.
+   */
   long finishedTo() {
     long lowest = releasedTo();
     for (PartitionChannel channel : channels.values()) {
@@ -164,7 +166,7 @@ final class PartitionChannels {
     return lowest;
   }
 
-  /** What the channels need of the log; fails if one of them cannot answer now. */
+  /** The messages that the channels still need; fails if a channel cannot reply now. */
   CompletionStage<NeededMessages> needed() {
     CompletionStage<NeededMessages> needed =
         CompletableFuture.completedFuture(NeededMessages.from(releasedTo()));
@@ -175,10 +177,7 @@ final class PartitionChannels {
       }
       CompletionStage<NeededMessages> more =
           AskPattern.ask(
-              channel.actor,
-              Channel.TellNeeded::new,
-              NEEDED_LIMIT,
-              context.getSystem().scheduler());
+              channel.actor, Channel.GetNeeded::new, NEEDED_LIMIT, context.getSystem().scheduler());
       needed = needed.thenCombine(more, NeededMessages::and);
     }
     return needed;
@@ -207,9 +206,9 @@ final class PartitionChannels {
   }
 
   /**
-   * Opens a channel, if need be after one of the same name has been deleted.
+   * Opens a channel, after waiting for the deletion of a channel with the same name if necessary.
    *
-   * @param next the next message for channels when this one was asked for
+   * @param next the next offset for channels at the time this channel was requested
    */
   private void open(
       ChannelName name, List<PartitionOffset> from, long next, Consumer<StatusReply<Done>> done) {
@@ -248,24 +247,27 @@ final class PartitionChannels {
                 opened,
                 () -> {
                   channels.remove(name);
-                  if (!isHeld()) { // the last other channel may have gone meanwhile
+                  if (!isHeld()) { // the last other channel may have been deleted in the meantime
                     hold();
                   }
-                  opening.settled(); // waiting callers try again
+                  opening.settled(); // waiting callers retry
                   done.accept(
                       StatusReply.error(
                           BrokerException.unknown("the store has not confirmed the channel")));
                 });
     if (isInHistory) {
-      // A deleted channel may have begun at the same offset. If the node stopped before it had
-      // deleted that channel's cursor, the new channel would continue with it and skip messages.
+      // A deleted channel may have started at the same offset. If the node stopped before deleting
+      // that channel's cursor, the new channel would resume from it and skip messages.
       log.cleaner().purge(persistenceIds(name, opening), store);
     } else {
       store.run();
     }
   }
 
-  /** The error for requests that need a channel, if the partition is ending; otherwise null. */
+  /**
+   * The error for requests that need a channel, if the partition is being moved or deleted;
+   * otherwise null.
+   */
   BrokerException ending() {
     String reason = "partition " + id.index() + " is being moved or deleted";
     return isEnding ? new BrokerException(Reason.NOT_AVAILABLE, reason) : null;
@@ -276,7 +278,7 @@ final class PartitionChannels {
       done.accept(StatusReply.ack());
       return;
     }
-    long next = releasedTo(); // the first channel releases the messages that have waited for it
+    long next = releasedTo(); // the first channel releases the messages held for it
     List<StatusReply<Done>> outcomes = new ArrayList<>();
     for (ChannelName name : names) {
       open(
@@ -297,7 +299,7 @@ final class PartitionChannels {
     if (isEnding) { // a channel that started now would never be closed
       opening.closing(() -> {});
     } else {
-      hold(); // a first channel may begin behind the messages that have waited for it
+      hold(); // a first channel may start after the messages held for it
       run(name, startOffset, replayedTo);
     }
     opening.settled();
@@ -320,7 +322,7 @@ final class PartitionChannels {
             DispatcherSelector.sameAsParent());
     context.watchWith(actor, new TopicPartition.ChannelStopped(name));
     channel.running(actor);
-    stats.open(name, id.index()); // listed before any caller is told that it exists
+    stats.open(name, id.index()); // listed before any caller is notified that it exists
     actor.tell(readable());
     if (log.manifest().droppedTo() > 0) {
       actor.tell(new Channel.Drop(log.manifest().droppedTo()));
@@ -346,11 +348,11 @@ final class PartitionChannels {
   /** Subscribes a connection, now or when the channel is open; it gets an error if that fails. */
   void subscribe(ChannelName name, Subscriber consumer) {
     if (isEnding) {
-      refuse(consumer, "the partition is leaving");
+      refuse(consumer, "the partition is being moved or deleted");
       return;
     }
-    if (awaitsDeletion) { // the consumer would get its OK, and then be disconnected
-      topic.tell(new Topic.ChannelsGone(id.index())); // the first one may have been lost
+    if (awaitsDeletion) { // the consumer would get its OK and then be disconnected
+      topic.tell(new Topic.ChannelsGone(id.index())); // the first notification may have been lost
       refuse(consumer, "to deleted topic/channel");
       return;
     }
@@ -388,15 +390,15 @@ final class PartitionChannels {
         .collect(Collectors.toUnmodifiableSet());
   }
 
-  /** The channel of this name; null if there is none. */
+  /** The channel with this name; null if there is none. */
   PartitionChannel find(ChannelName name) {
     return channels.get(name);
   }
 
   /**
-   * Creates and removes durable channels to match those of the topic. An outline can arrive late,
-   * when the partition has asked for a newer one at its start. It would remove the channels that
-   * have been created since, with the messages that wait for them.
+   * Creates and removes durable channels to match the topic's. An outline can arrive late, after
+   * the partition has fetched a newer one at startup. Applying it would remove the channels created
+   * since then, along with their messages.
    */
   void agree(TopicOutline outline) {
     if (isEnding || outline.revision() < revision) {
@@ -406,7 +408,7 @@ final class PartitionChannels {
     List.copyOf(channels.keySet()).stream()
         .filter(name -> !name.isEphemeral() && !outline.channels().contains(name))
         .forEach(name -> close(name, ignored -> {}));
-    Set<ChannelName> present = names(); // one that is being closed opens again afterwards
+    Set<ChannelName> present = names(); // a channel that is being closed reopens afterwards
     Set<ChannelName> missing = new TreeSet<>(outline.channels());
     missing.removeAll(present);
     openAll(missing, ignored -> {});
@@ -453,7 +455,7 @@ final class PartitionChannels {
         () -> channel.tell(Channel.Close.INSTANCE)); // the topic has stored the deletion
   }
 
-  /** The channel's actor has stopped, so its data can be deleted. */
+  /** Called when the channel's actor has stopped, so that its data can be deleted. */
   void stopped(ChannelName name) {
     PartitionChannel channel = channels.get(name);
     if (channel == null) {
@@ -463,7 +465,7 @@ final class PartitionChannels {
     if (channel.isOpening()) { // see restartAll
       long floor = Math.max(channel.startOffset, channel.progress.get());
       opened(name, isVolatile(name) ? floor : channel.startOffset, 0);
-      channels.get(name).unused.used(NodeClock.millis()); // unused-since may be wrong
+      channels.get(name).unused.used(NodeClock.millis()); // the stored unused-since time may be wrong
       return;
     }
     if (!channel.isClosing()) {
@@ -497,7 +499,7 @@ final class PartitionChannels {
     PartitionChannel channel = channels.get(name);
     if (channel != null && channel.isRunning()) {
       channel.closing(() -> {});
-      channel.tell(Channel.CloseIfDeserted.INSTANCE);
+      channel.tell(Channel.CloseIfUnused.INSTANCE);
     }
   }
 
@@ -509,7 +511,7 @@ final class PartitionChannels {
   }
 
   /**
-   * Removes a channel that is in the manifest, but not in the topic, because its deletion was
+   * Removes a channel that is in the manifest but not in the topic because its deletion was
    * interrupted.
    */
   private void forget(ChannelName name) {
@@ -519,13 +521,16 @@ final class PartitionChannels {
   }
 
   void pause(boolean paused) {
-    LeaseLostException.check(ownership); // the next owner may already have asked the topic
+    LeaseLostException.check(ownership); // the next owner may already have queried the topic
     isPaused = paused;
     stats.paused(paused);
     hold();
   }
 
-  /** Starts or stops holding messages back, depending on pause and channels. */
+  /**
+   * Starts or stops holding messages back, depending on whether the topic is paused and has
+   * channels.
+   */
   private void hold() {
     boolean hasChannels = !channels.values().stream().allMatch(PartitionChannel::isClosing);
     boolean shouldHold = isPaused || !hasChannels;
@@ -540,8 +545,8 @@ final class PartitionChannels {
   }
 
   /**
-   * Releases held messages that are older than the topic's ttl, which a topic without channels
-   * would otherwise keep forever. Existing channels receive them and let them expire.
+   * Releases held messages that are older than the topic's TTL, which a topic without channels
+   * would otherwise retain forever. Existing channels receive them and let them expire.
    */
   void expireHeld() {
     long ttlMillis = TopicSettings.of(config.topic().byName()).ttl().toMillis();
@@ -583,8 +588,8 @@ final class PartitionChannels {
         context
             .getLog()
             .warn(
-                "topic {}: deleting channel {}, which has had no consumer since {} (its setting"
-                    + " expire-unused)",
+                "topic {}: deleting channel {} because of its expire-unused setting; it has"
+                    + " had no consumer since {}",
                 id.topic(),
                 name,
                 settings.unusedSince());
@@ -606,8 +611,9 @@ final class PartitionChannels {
       context
           .getLog()
           .warn(
-              "topic {}: channel {} has had no consumer since {}. It will be deleted with its"
-                  + " messages at {}, unless one connects or its setting expire-unused changes",
+              "topic {}: channel {} has had no consumer since {}. It will be deleted with"
+                  + " its messages at {}, unless a consumer connects or its expire-unused"
+                  + " setting changes",
               id.topic(),
               name,
               settings.unusedSince(),
@@ -620,7 +626,9 @@ final class PartitionChannels {
     askTopic(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(time)));
   }
 
-  /** If the request is lost, the next housekeeping repeats it. */
+  /**
+   * Sends a request to the topic. If the request is lost, the next housekeeping run retries it.
+   */
   private void askTopic(TopicRequest request) {
     topic.tell(new Topic.Ask(request, context.getSystem().ignoreRef()));
   }
@@ -631,7 +639,7 @@ final class PartitionChannels {
     tellReadable();
   }
 
-  /** A repetition comes after later writes, so it stores what is true then. */
+  /** Stores whether messages are held. A retry may follow newer writes, so it rereads the state. */
   private void storeHeld(Runnable stored) {
     ManifestEvent held =
         isHeld()
@@ -640,7 +648,7 @@ final class PartitionChannels {
     log.persist(List.of(held), stored, () -> storeHeld(stored));
   }
 
-  /** Repeats the write until it succeeds. */
+  /** Retries the write until it succeeds. */
   private void store(List<ManifestEvent> events, Runnable stored) {
     log.persist(events, stored, () -> store(events, stored));
   }
@@ -677,8 +685,8 @@ final class PartitionChannels {
   }
 
   /**
-   * Restarts the channels from their cursors after a step of the clock, which has invalidated every
-   * deadline in their memory. Consumers subscribe again, as they do after a move.
+   * Restarts the channels from their cursors after a clock step, which invalidates all their
+   * in-memory deadlines. Consumers resubscribe, as they do after a move.
    */
   void restartAll() {
     for (PartitionChannel channel : channels.values()) {
@@ -694,7 +702,7 @@ final class PartitionChannels {
     channels.values().forEach(channel -> channel.tell(Channel.Close.INSTANCE));
   }
 
-  /** Answers all callers that wait for a channel, because the partition stops. */
+  /** Replies to all callers that are waiting for a channel, because the partition is stopping. */
   void abandon() {
     isEnding = true;
     List.copyOf(channels.values()).forEach(PartitionChannel::settled);
@@ -705,7 +713,7 @@ final class PartitionChannels {
   }
 
   /**
-   * Replies when all channels have stored their progress and informed their consumers of the move.
+   * Replies when all channels have stored their progress and notified their consumers of the move.
    */
   void move(ActorRef<Done> replyTo) {
     isEnding = true;
@@ -742,7 +750,7 @@ final class PartitionChannels {
     private final UnusedChannel unused = new UnusedChannel(NodeClock.millis());
     private final long startOffset;
 
-    /** Written by the channel: all messages below it are finished, and that is stored. */
+    /** The channel's persisted ack floor; written by the channel. */
     private final AtomicLong progress = new AtomicLong();
 
     private final List<Runnable> waiting = new ArrayList<>();
@@ -756,7 +764,7 @@ final class PartitionChannels {
       this.startOffset = startOffset;
     }
 
-    /** All messages below it are finished, and the channel will not return to them. */
+    /** The offset below which all messages are finished and will not be revisited. */
     long finishedTo() {
       return Math.min(progress.get(), seekingTo);
     }
@@ -766,8 +774,8 @@ final class PartitionChannels {
       seekingTo = Math.min(seekingTo, offset);
     }
 
-    /** The move has succeeded or failed. */
-    void hasSought() {
+    /** Called when a seek has succeeded or failed. */
+    void seekCompleted() {
       seeks--;
       seekingTo = seeks == 0 ? Long.MAX_VALUE : seekingTo;
     }
@@ -823,7 +831,7 @@ final class PartitionChannels {
       }
     }
 
-    /** Opening or closing has finished. */
+    /** Called when opening or closing has completed. */
     void settled() {
       closers.forEach(Runnable::run);
       closers.clear();

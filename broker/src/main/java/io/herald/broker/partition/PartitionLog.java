@@ -5,7 +5,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.channel.DeferredAhead;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
@@ -14,7 +14,7 @@ import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
-import io.herald.broker.keeper.StoreTrouble;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TopicPartition.SegmentRecovered;
 import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
@@ -60,32 +60,42 @@ import java.util.stream.Stream;
  * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
-  /** Deferred messages known one by one, for the metrics of channels that get them later. */
+  /**
+   * Number of deferred messages tracked individually, for the metrics of channels that receive them
+   * later.
+   */
   private static final int DEFERRALS_MAX = 32;
 
-  /** The error for publishers while the store does not respond. */
-  static final String UNREADABLE = "the message log cannot be read, the store does not answer";
+  /** The error for publishers while the store is not responding. */
+  static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
   private static final long BACKOFF_MIN_MILLIS = 200;
   private static final long BACKOFF_MAX_MILLIS = 5_000;
 
   /**
-   * With three copies, a snapshot follows after so many events, however small. Publishers wait
-   * while the next owner replays them, with code that Java has not compiled yet.
+   * With the replicated store, a snapshot is taken after this many events, however small they are.
+   * Publishers wait while the next owner replays them, using code that the JIT has not compiled
+   * yet.
    */
   private static final int EVENTS_PER_SNAPSHOT = 500;
 
-  /** Publish keys make a snapshot large, so it comes one event later for so many of them. */
+  /**
+   * Deduplication keys make a snapshot large, so it is postponed by one event for every this many
+   * keys.
+   */
   private static final int KEYS_PER_EVENT = 8;
 
-  /** Writes of the Raft group wait for a snapshot's fsyncs, so a node takes few such snapshots. */
+  /**
+   * Minimum time between these snapshots on a node, because writes to the Raft group wait for a
+   * snapshot's fsyncs.
+   */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
 
   private static final AtomicLong NEXT_SNAPSHOT_NANOS = new AtomicLong(System.nanoTime());
 
   private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
-  final ActorContext<TopicPartition.Command> context; // the parts of the partition share these
+  final ActorContext<TopicPartition.Command> context; // shared by the partition's components
   final TopicContext shared;
   final PartitionId id;
   private final boolean isEphemeral;
@@ -95,37 +105,38 @@ final class PartitionLog {
 
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
-  private final KeyWindow keyWindow;
-  private final KeyMemory keyMemory;
+  private final DedupWindow keyWindow;
+  private final DedupMemory keyMemory;
   private final LogCleaner cleaner;
   private final DiskReserve reserve;
-  private final EventWriter writer; // null: the store has none
+  private final EventWriter writer; // null if the store has none
 
-  // Derived from the settings and the manifest when these change, because every batch needs them.
+  // Recomputed when the settings or the manifest change, because every batch needs these values.
   private long nodeSegmentBytes;
   private long segmentBytesMax;
-  private long limitBytes; // at which the partition is full
+  private long limitBytes; // size at which the partition is full
   private long sealedBytes;
-  private long oldestOffset; // of the oldest segment
+  private long oldestOffset; // first offset of the oldest segment
   private long droppedTo;
 
-  private String segmentId; // the persistence id of the open segment; null after a purge
+  private String segmentId; // the persistence ID of the open segment; null after a purge
   private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
   private long lastSequenceNr;
-  private long snapshotSequenceNr; // 0 until this run has saved one of the open segment
-  private long segmentNumber; // 0 until the first one has been opened
+  private long snapshotSequenceNr; // 0 until this run has saved a snapshot of the open segment
+  private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
   private long tail;
-  private long keysFrom; // keys of earlier messages were forgotten to save memory
+  private long keysFrom; // keys of earlier messages were evicted to save memory
   private boolean isDown = true;
 
   /** Whether the last attempt to recover the manifest or the open segment has failed. */
   private boolean isUnreadable;
 
   /**
-   * Whether no earlier write can still arrive in the open segment. Three copies refuse those of a
-   * former owner ({@code FencedLeases}), so only with Cassandra does each owner begin a new one.
+   * Whether the open segment is safe from late writes. The replicated store rejects writes from
+   * a former owner ({@code FencedLeases}), so only with Cassandra does each owner start a new
+   * segment.
    */
   private boolean isOpenSegmentOurs;
 
@@ -133,8 +144,8 @@ final class PartitionLog {
   private boolean rollFailed;
   private boolean wroteSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
-  private long latestDueMillis; // of the messages written since
-  private final DeferredAhead deferrals = new DeferredAhead(DEFERRALS_MAX); // of them
+  private long latestDueMillis; // latest due time of the messages written since then
+  private final DeferredAhead deferrals = new DeferredAhead(DEFERRALS_MAX); // for the same messages
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
@@ -142,10 +153,10 @@ final class PartitionLog {
       TopicContext shared,
       PartitionId id,
       Ownership ownership,
-      KeyWindow keyWindow,
+      DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.keyWindow = keyWindow;
-    this.keyMemory = new KeyMemory(id, keyWindow, HeapBudget.KEYS);
+    this.keyMemory = new DedupMemory(id, keyWindow, HeapBudget.KEYS);
     this.context = context;
     this.shared = shared;
     this.id = id;
@@ -173,7 +184,7 @@ final class PartitionLog {
     configure(TopicSettings.DEFAULTS);
   }
 
-  /** Applies the topic's settings; the node's are used where the topic has none. */
+  /** Applies the topic's settings; unset values fall back to the node's. */
   void configure(TopicSettings topic) {
     Retention retention = Retention.of(shared.store(), topic);
     cleaner.configure(retention);
@@ -317,13 +328,19 @@ final class PartitionLog {
     }
   }
 
-  /** Late writes, and what a longer copy has, come after the end of a closed segment. */
+  /**
+   * Whether to start a new segment, which fences off late writes and the extra entries of a longer
+   * replica.
+   */
   private boolean needsOwnSegment() {
     return isRestoring()
         || (isShared && (!isOpenSegmentOurs || (writer != null && writer.isDamaged(segmentId))));
   }
 
-  /** Whether the log is from a backup, and has yet to skip the offsets issued after that. */
+  /**
+   * Whether the log was restored from a backup and has yet to skip the offsets issued since that
+   * backup.
+   */
   boolean isRestoring() {
     return !isEphemeral
         && shared.restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
@@ -375,7 +392,7 @@ final class PartitionLog {
     return isEphemeral ? cachedFrom() : Math.max(oldestOffset, droppedTo);
   }
 
-  /** The first stored offset from which on nothing is missing or being deleted. */
+  /** The start of the stored range in which nothing is missing or being deleted. */
   long firstKept() {
     return manifest.state().segments().stream()
         .filter(cleaner::isComplete)
@@ -421,7 +438,7 @@ final class PartitionLog {
     return restores().count(manifest.state().firstOffset(), tail);
   }
 
-  /** The size of their bodies; too large by about the size of their headers, if they have any. */
+  /** The total size of their bodies; overestimated by roughly the size of any headers. */
   long publishedBytes() {
     long frameBytes = manifest.state().everSealedBytes() + segmentState.bytes();
     return frameBytes - MessageFrame.HEADER_BYTES * publishedCount();
@@ -440,7 +457,9 @@ final class PartitionLog {
     return isShared;
   }
 
-  /** Whether nothing can be written now, because the log is being opened or closed. */
+  /**
+   * Whether writes are blocked because the log is being opened or closed.
+   */
   boolean isDown() {
     return isDown;
   }
@@ -468,7 +487,7 @@ final class PartitionLog {
     return writing == null;
   }
 
-  /** Whether changes of segments or channels are being stored. */
+  /** Whether changes to segments or channels are being stored. */
   boolean isManifestWriting() {
     return manifest.isWriting();
   }
@@ -478,7 +497,7 @@ final class PartitionLog {
     return isDown && isUnreadable;
   }
 
-  /** Why the store takes no appends now, or null. */
+  /** Why the store is currently rejecting appends, or null. */
   String refusal() {
     if (isUnavailable()) {
       return UNREADABLE;
@@ -486,7 +505,7 @@ final class PartitionLog {
     return isEphemeral ? null : reserve.refusal();
   }
 
-  /** Why the store can never take this append, or null. A large append is a separate event. */
+  /** Why the store can never accept this append, or null. A large append is a separate event. */
   String sizeRefusal(TopicPartition.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
@@ -502,31 +521,31 @@ final class PartitionLog {
       return null;
     }
     String refusal =
-        "this publish takes %d bytes, but the store accepts at most %d in one write"
+        "this publish is %d bytes, but the store accepts at most %d in one write"
             .formatted(bytes, limit);
-    String ending = TOO_LARGE_LOG.ending(System.nanoTime());
+    String ending = TOO_LARGE_LOG.suffix(System.nanoTime());
     if (ending != null) {
-      context.getLog().warn("partition {}: refusing messages: {}{}", id, refusal, ending);
+      context.getLog().warn("partition {}: rejecting messages: {}{}", id, refusal, ending);
     }
     return refusal;
   }
 
-  /** Starts to free space if the partition is full; returns why it takes no appends, or null. */
+  /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
   String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
     return storedBytes() < limitBytes ? null : cleaner.refusalWhenFull(finishedTo, dropped);
   }
 
   /**
-   * Stores a batch; none may be in progress.
+   * Stores a batch; no other write may be in progress.
    *
-   * @return the segment with the batch if it is stored already; otherwise null, and {@link
+   * @return the segment with the batch if it was stored synchronously; otherwise null, and {@link
    *     SegmentWritten} or {@link SegmentWriteFailed} follows
    */
   SegmentState write(MessageBatch batch) {
     writing = batch;
     MessagesAppended event = new MessagesAppended(batch);
     if (isEphemeral) {
-      return SegmentState.EMPTY.apply(event, 0); // stored nowhere
+      return SegmentState.EMPTY.apply(event, 0); // not persisted
     }
     if (writer == null) {
       segmentActor.tell(new LogSegment.Write(List.of(event)));
@@ -549,9 +568,11 @@ final class PartitionLog {
     return null;
   }
 
-  /** The batch could not be stored. {@link SegmentRecovered} follows when writing may work. */
+  /**
+   * Handles a failed write. {@link SegmentRecovered} follows when writing may be possible again.
+   */
   void writeFailed(String reason) {
-    StoreTrouble.tell(id.segmentPersistenceId(segmentNumber), "could not be written: " + reason);
+    StoreErrorLog.report(id.segmentPersistenceId(segmentNumber), "could not be written: " + reason);
     recoverLater();
     writing = null;
     isDown = true; // until the segment has recovered
@@ -581,8 +602,9 @@ final class PartitionLog {
   }
 
   /**
-   * Segments grow with a backlog that exceeds the retention size. Each takes heap and files, and a
-   * tiny {@code retention-bytes} would otherwise make one for every publish.
+   * Whether the open segment should keep growing because the backlog exceeds the retention size.
+   * Each segment uses heap and files, and a tiny {@code retention-bytes} would otherwise create
+   * a segment for every publish.
    */
   private boolean isSmallForBacklog(SegmentState open) {
     return open.bytes() < Math.min(nodeSegmentBytes, Math.min(sealedBytes, limitBytes) / 8);
@@ -659,7 +681,7 @@ final class PartitionLog {
     } else if (needsOwnSegment()) {
       roll();
     } else {
-      isDown = false; // continue with the old segment and try again with the next batch
+      isDown = false; // continue with the old segment and retry with the next batch
     }
   }
 
@@ -694,9 +716,9 @@ final class PartitionLog {
    * The offset below which all messages have expired. Considers whole segments only, so it may be
    * lower than necessary.
    *
-   * <p>For segments from before the last start, it does not know when deferred messages are due,
-   * and assumes the longest delay that --max-defer-timeout allows now. So after a restart with a
-   * lower value, messages with a longer delay can expire before they are due.
+   * <p>For segments from before the last start, the due times of deferred messages are unknown, so
+   * this assumes the longest delay that --max-defer-timeout currently allows. After a restart with
+   * a lower value, messages with a longer delay can therefore expire before they are due.
    */
   long outlivedTo(long ttlMillis) {
     SegmentAges ages = ages();
@@ -716,7 +738,7 @@ final class PartitionLog {
   /** Deletes old segments, and clears the cache of an idle partition. */
   void housekeep(long finishedTo, LongConsumer dropped) {
     forgetDeferrals();
-    keyWindow.forget(NodeClock.millis());
+    keyWindow.evict(NodeClock.millis());
     countKeys();
     if (isEphemeral || isDown) {
       return;
@@ -731,7 +753,7 @@ final class PartitionLog {
     wroteSinceHousekeeping = false;
   }
 
-  /** Forgets deferred messages that are due, or that an ephemeral topic has dropped. */
+  /** Stops tracking deferred messages that are due, or that an ephemeral topic has dropped. */
   private void forgetDeferrals() {
     deferrals.discard(isEphemeral ? cachedFrom() : 0, NodeClock.millis());
   }

@@ -7,18 +7,18 @@ import java.util.List;
 
 /**
  * The newest batches of a partition in memory, so that channels without a backlog never read from
- * disk. One partition takes at most a quarter of the node's budget. The last quarter is for the
- * newest batch of each.
+ * disk. One partition uses at most a quarter of the node's budget. The last quarter is reserved for
+ * the newest batch of each partition.
  */
 final class TailCache {
-  /** An ephemeral topic keeps its newest batch up to this size, whatever the budget says. */
+  /** An ephemeral topic keeps its newest batch up to this size, regardless of the budget. */
   private static final int ONLY_COPY_BYTES = 1 << 10;
 
   private final HeapBudget budget;
-  private final List<MessageBatch> batches = new ArrayList<>(); // by offset
+  private final List<MessageBatch> batches = new ArrayList<>(); // sorted by offset
   private int dropped; // number of null entries at the beginning
-  private final long messagesMax; // in addition to the limit of the budget
-  private final boolean isOnlyCopy; // so that the newest batch must stay
+  private final long messagesMax; // applies in addition to the budget
+  private final boolean isOnlyCopy; // if so, the newest batch must be retained
   private long bytes;
   private long messages;
 
@@ -38,7 +38,7 @@ final class TailCache {
     while (size() > 1 && (bytes > quarter || budget.bytes() > 3 * quarter)) {
       dropOldest();
     }
-    // Without its own batch, which may be larger than the whole budget.
+    // Excludes this cache's own batch, which may be larger than the whole budget.
     boolean isTooMuch = budget.bytes() - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();

@@ -16,7 +16,7 @@ import akka.stream.Materializer;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
@@ -24,7 +24,6 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.LeaseLostException;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelTask;
@@ -33,12 +32,13 @@ import io.herald.broker.request.PartitionAccess.MoveChannel;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.MessageTimes;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.config.NodeClock;
 import io.herald.persistence.lease.Ownership;
@@ -63,27 +63,27 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * One partition of a topic. It accepts messages, has them stored, and passes them to its channels.
+ * One partition of a topic. It accepts messages, stores them, and passes them to its channels.
  * While a batch is being written, it collects further messages, so batches grow under load. It
  * works with connections (which append), {@link PartitionLog} (which stores), {@link Channel}
  * (which delivers) and {@link Topic}, its parent.
  *
- * <p>The manifest and the segments survive a restart; everything else is restored from them.
+ * <p>The manifest and the segments survive a restart; everything else is rebuilt from them.
  */
 public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
 
   public interface Command {}
 
   /**
-   * Stores messages, either all or none.
+   * Stores messages atomically.
    *
    * @param token identifies this append in the reply
-   * @param frames complete frames without id and timestamp; must not be modified afterwards
+   * @param frames complete frames without ID and timestamp; must not be modified afterwards
    * @param count number of messages, at least 1
    * @param bodyBytes total size of the message bodies
-   * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times:
-   *     these are set by the clock of the partition's node
-   * @param metadata publisher, publish key and audience
+   * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times,
+   *     which are calculated from the clock of the partition's node
+   * @param metadata publisher, deduplication key and audience
    */
   public record Append(
       long token,
@@ -95,28 +95,31 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       ActorRef<AppendReply> replyTo)
       implements Command, NodeMessage {
 
-    /** Approximate memory that it takes. */
+    /** Approximate memory usage. */
     public int sizeBytes() {
       return frames.length + metadata.headers().sizeBytes();
     }
 
-    /** Answers that the publisher may try another partition, or the next topic of that name. */
-    public void turnAway() {
+    /**
+     * Replies that the publisher may retry on another partition, or on a new topic with the same
+     * name.
+     */
+    public void redirect() {
       replyTo.tell(new AppendReply.TopicGone(token));
     }
 
-    /** Answers that it is not stored. */
+    /** Replies that the append was not stored. */
     public void refuse(String reason) {
       replyTo.tell(new AppendReply.Rejected(token, reason));
     }
 
-    /** Answers that it is unknown whether it is stored. */
-    public void giveUp(String reason) {
+    /** Replies that the outcome of the append is unknown. */
+    public void failWithUnknownOutcome(String reason) {
       replyTo.tell(new AppendReply.Unconfirmed(token, reason));
     }
 
-    /** The same append with another recipient for the reply. */
-    public Append answeredTo(long otherToken, ActorRef<AppendReply> other) {
+    /** A copy of this append with a different reply recipient. */
+    public Append withReplyTo(long otherToken, ActorRef<AppendReply> other) {
       return new Append(otherToken, frames, count, bodyBytes, deferrals, metadata, other);
     }
   }
@@ -125,7 +128,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * Requests the batch that contains {@code offset}.
    *
    * @param aheadBytes maximum size of the following batches to include, if they are in memory
-   * @param wrap converts the answer to a command of the channel
+   * @param wrap converts the reply to a channel command
    */
   public record Read(
       long offset,
@@ -141,32 +144,32 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   public record Ask(PartitionRequest request, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
 
-  /** Sends the current state of the topic, to which the partition adjusts. */
+  /** Carries the current state of the topic, which the partition applies. */
   public record Agree(TopicOutline outline) implements Command, NodeMessage {}
 
   public record Delete(ActorRef<Done> replyTo) implements Command, NodeMessage {}
 
-  /** Completes the current write and stops, because another node takes over. */
-  public record HandOver(ActorRef<Done> replyTo) implements Command {}
+  /** Completes the current write and stops, because another node is becoming the owner. */
+  public record HandOff(ActorRef<Done> replyTo) implements Command {}
 
   /** Stops delivery and lets the channels store their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  /** Asks for the segments that all channels have finished, because the disk is filling up. */
+  /** Requests the segments that all channels have finished, because the disk is filling up. */
   record OfferFinished(int round, ActorRef<DiskKeeper.Command> replyTo) implements Command {}
 
   /** Deletes the finished segments below {@code offset} now. */
   record DeleteFinished(int round, long offset, ActorRef<DiskKeeper.Command> replyTo)
       implements Command {}
 
-  /**
-   * Deletes about so many bytes of segments of which channels need only little; that is stored
-   * again.
-   */
-  record CarryOverUnfinished(int round, long bytes, ActorRef<DiskKeeper.Command> replyTo)
+  /** Frees about this many bytes by compacting segments that contain few needed messages. */
+  record CompactUnfinished(int round, long bytes, ActorRef<DiskKeeper.Command> replyTo)
       implements Command {}
 
-  /** {@link DiskKeeper} has deleted all it can, because this partition had no space to write. */
+  /**
+   * Sent when {@link DiskKeeper} has deleted all it can for a partition that had no space to
+   * write.
+   */
   enum DiskChecked implements Command {
     INSTANCE
   }
@@ -183,7 +186,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /**
    * The stored state of the open segment; sent first, and again after a failure.
    *
-   * @param lastSequenceNr of the newest event, also if that could not be read any more
+   * @param lastSequenceNr sequence number of the newest event, even if that event is no longer
+   *     readable
    */
   record SegmentRecovered(SegmentState state, long lastSequenceNr) implements Command {}
 
@@ -196,7 +200,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    */
   record SegmentWriteFailed(String reason) implements Command {}
 
-  /** Repeated for each attempt to read the segment, until {@link SegmentRecovered} follows. */
+  /** Sent after each failed attempt to read the segment, until {@link SegmentRecovered} is sent. */
   record SegmentUnreadable(String reason) implements Command {}
 
   private enum ChannelsMoved implements Command {
@@ -205,7 +209,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private record ManifestReplied(EventKeeper.Reply<ManifestState> reply) implements Command {}
 
-  /** Continues a request that was waiting. */
+  /** Resumes a request that was waiting. */
   record Resumed(Runnable next) implements Command {}
 
   enum Housekeeping implements Command {
@@ -223,19 +227,22 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private enum Phase {
     /** Stores messages, as soon as the log has been read. */
     ACTIVE,
-    /** Another node takes over; the current write is being completed. */
+    /** The partition is being handed off to another node; the current write is completing. */
     LEAVING,
     MOVING,
     DELETING
   }
 
-  /** The longest that appends wait for a full partition to free space; below append-deadline. */
+  /**
+   * Maximum time that appends wait for a full partition to free space; shorter than
+   * append-deadline.
+   */
   private static final Duration FULL_WAIT = Duration.ofSeconds(8);
 
   private final TimerScheduler<Command> timers;
   private final PartitionLog log;
   private final PartitionChannels channels;
-  private final CarryOver carryOver;
+  private final Compaction compaction;
   private final Requests requests;
   private final AppendQueue appends;
   private final Counts stats;
@@ -273,10 +280,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     this.reserve = shared.reserve();
     this.stats = shared.stats().partition(id.topic(), id.index());
     this.times = shared.stats().times();
-    KeyWindow keys =
-        new KeyWindow(
-            shared.broker().publishKeyWindow().toMillis(),
-            shared.broker().publishKeysMax(),
+    DedupWindow keys =
+        new DedupWindow(
+            shared.broker().dedupWindow().toMillis(),
+            shared.broker().dedupKeysMax(),
             NodeClock::mayExpire);
     this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
@@ -286,7 +293,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     HistoryReader history =
         new HistoryReader(shared.history(), Materializer.matFromSystem(context.getSystem()));
     this.requests = new Requests(history);
-    this.carryOver = new CarryOver(log, channels, history);
+    this.compaction = new Compaction(log, channels, history);
     Duration check = shared.store().retentionCheckInterval();
     timers.startTimerWithFixedDelay(Housekeeping.INSTANCE, check);
   }
@@ -295,8 +302,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * Creates the actor.
    *
    * @param outline the properties of the topic
-   * @param ownership must be valid for a stored message to count
-   * @param topic is informed when the partition accepts publishes
+   * @param ownership stored messages are acknowledged only while this is valid
+   * @param topic is notified when the partition accepts publishes
    */
   public static Behavior<Command> create(
       TopicContext shared,
@@ -311,7 +318,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
                     new TopicPartition(context, timers, shared, id, outline, ownership, topic)));
   }
 
-  /** Answers all waiting requests, whatever the reason for the stop. */
+  /** Replies to all waiting requests, whatever the reason for the stop. */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
@@ -331,11 +338,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       publishStats();
       return this;
     } catch (RuntimeException failure) {
-      if (!LostLetters.failed(command)) {
-        reject("the partition failed"); // answer all waiting publishers
+      if (!UndeliveredResponder.failed(command)) {
+        reject("the partition failed"); // reply to all waiting publishers
         throw failure;
       }
-      getContext().getLog().error("partition {}: a question failed", id, failure);
+      getContext().getLog().error("partition {}: failed to handle a request", id, failure);
       return this;
     }
   }
@@ -382,14 +389,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       onHousekeeping();
     } else if (command instanceof OfferFinished offer) {
       onOfferFinished(offer);
-    } else if (command instanceof CarryOverUnfinished request) {
-      onCarryOverUnfinished(request);
+    } else if (command instanceof CompactUnfinished request) {
+      onCompactUnfinished(request);
     } else if (command instanceof DeleteFinished delete) {
       onDeleteFinished(delete);
     } else if (command == DiskChecked.INSTANCE) {
       onDiskChecked();
-    } else if (command instanceof HandOver handOver) {
-      onHandOver(handOver);
+    } else if (command instanceof HandOff handOver) {
+      onHandOff(handOver);
     } else if (command == ChannelsMoved.INSTANCE) {
       onChannelsMoved();
     } else if (command instanceof Delete delete) {
@@ -401,7 +408,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onAppend(Append append) {
     if (phase == Phase.DELETING) {
-      append.turnAway();
+      append.redirect();
       return;
     }
     String refusal =
@@ -417,7 +424,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         refusal = null;
       }
     }
-    if (refusal != null && !appends.isRepeat(append, NodeClock.millis())) {
+    if (refusal != null && !appends.isDuplicate(append, NodeClock.millis())) {
       append.refuse(refusal);
       stats.add(REFUSED, append.count());
       return;
@@ -428,21 +435,21 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
   }
 
-  /** Starts to free space if the partition is full; returns why it takes no appends, or null. */
+  /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
   private String refusalWhenFull() {
     String refusal = log.refusalWhenFull(channels::finishedTo, channels::drop);
     if (refusal != null && isReady && phase == Phase.ACTIVE) {
-      carryOver.whenFull(NodeClock.monotonicMillis());
+      compaction.whenFull(NodeClock.monotonicMillis());
     }
     return refusal;
   }
 
-  /** Whether a full partition may have space in a moment; sealing a segment is the first step. */
+  /** Whether a full partition may have space shortly; sealing a segment is the first step. */
   private boolean isFreeingSpace() {
-    return log.isDown() || log.cleaner().isDeleting() || carryOver.isBusy();
+    return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
   }
 
-  /** Writes or refuses the appends that have waited while a full partition freed space. */
+  /** Writes or rejects the appends that waited while a full partition freed space. */
   private void resumeIfFreed(boolean isTimeout) {
     if (!waitsForSpace || phase != Phase.ACTIVE || (isFreeingSpace() && !isTimeout)) {
       return;
@@ -460,8 +467,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   /**
-   * Starts a write after everything that is already in the mailbox. Appends arrive together,
-   * because sockets are read together; otherwise, the first one would be written alone.
+   * Starts a write after the messages already in the mailbox have been processed. Appends arrive
+   * together because sockets are read together; otherwise, the first one would be written alone.
    */
   private void writeCollected() {
     if (!isCollecting && !appends.isEmpty() && log.isWritable()) {
@@ -473,7 +480,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Writes one batch at a time; later appends are part of the next one. */
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
-      handOverIfIdle();
+      handOffIfIdle();
     } else if (!appends.isEmpty() && log.isWritable() && !waitsForSpace && hasRoom()) {
       MessageBatch batch = appends.nextBatch(log.tail(), NodeClock.nanos());
       SegmentState stored = batch == null ? null : log.write(batch);
@@ -483,7 +490,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
   }
 
-  /** Whether the disk has space for the next batch; otherwise, it is written or refused later. */
+  /**
+   * Whether the disk has space for the next batch; if not, the batch is written or rejected later.
+   */
   private boolean hasRoom() {
     if (isEphemeral || isWaitingForRoom) {
       return !isWaitingForRoom;
@@ -499,10 +508,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onWritten(SegmentState segment) {
-    LeaseLostException.check(ownership); // another node may have written meanwhile, so no OK
+    LeaseLostException.check(
+        ownership); // another node may have written in the meantime, so do not acknowledge
     MessageBatch batch = log.written(segment);
     if (phase == Phase.DELETING) {
-      appends.turnAway();
+      appends.redirect();
       purgeIfIdle();
       return;
     }
@@ -516,7 +526,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (phase == Phase.ACTIVE) {
       writeCollected();
     } else {
-      handOverIfIdle();
+      handOffIfIdle();
     }
   }
 
@@ -552,7 +562,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
-      reject("the message log cannot be written"); // they could wait for very long
+      reject("the message log cannot be written"); // otherwise they could wait a very long time
     }
     writeNext();
     purgeIfIdle();
@@ -569,7 +579,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     channels.expireUnused(now);
     log.housekeep(channels.finishedTo(), channels::drop);
     if (isReady && phase == Phase.ACTIVE) {
-      carryOver.housekeep();
+      compaction.housekeep();
     }
   }
 
@@ -584,8 +594,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         .tell(new DiskKeeper.Offered(offer.round(), self, finished, isClosing, unfinished));
   }
 
-  private void onCarryOverUnfinished(CarryOverUnfinished request) {
-    carryOver.whenDiskIsFull(
+  private void onCompactUnfinished(CompactUnfinished request) {
+    compaction.whenDiskIsFull(
         request.bytes(),
         bytes -> request.replyTo().tell(new DiskKeeper.Deleted(request.round(), bytes)));
   }
@@ -612,7 +622,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     stats.add(REFUSED, appends.reject(reason));
   }
 
-  /** Refuses waiting publishes while the store cannot be read; they could wait for very long. */
+  /**
+   * Rejects waiting publishes while the store cannot be read, because they could wait a very long
+   * time.
+   */
   private void rejectIfUnreadable(String reason) {
     if (!isReady) {
       topic.tell(new Topic.PartitionUnreadable(reason));
@@ -633,16 +646,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     stats.set(STORED, log.storedCount());
   }
 
-  /** Hands the partition over. Waiting appends go to the next owner. */
-  private void onHandOver(HandOver handOver) {
+  /** Hands off the partition. Waiting appends go to the next owner. */
+  private void onHandOff(HandOff handOver) {
     if (phase != Phase.DELETING) {
       replyWhenEnded = handOver.replyTo();
       phase = phase == Phase.ACTIVE ? Phase.LEAVING : phase;
-      handOverIfIdle();
+      handOffIfIdle();
     }
   }
 
-  private void handOverIfIdle() {
+  private void handOffIfIdle() {
     if (phase == Phase.LEAVING && log.isIdle()) {
       phase = Phase.MOVING;
       ActorRef<Done> moved =
@@ -657,7 +670,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    */
   private void onChannelsMoved() {
     if (phase == Phase.MOVING) {
-      appends.turnAway();
+      appends.redirect();
       replyWhenEnded.tell(Done.getInstance());
     }
   }
@@ -666,12 +679,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     phase = Phase.DELETING;
     directory.runs(getContext().getSelf(), false);
     replyWhenEnded = delete.replyTo();
-    appends.turnAway();
+    appends.redirect();
     channels.stopAll();
     purgeIfIdle();
   }
 
-  /** Deletes the data once no write is in progress, so that all waiting callers are answered. */
+  /** Deletes the data once no write is in progress, so that all waiting callers get a reply. */
   private void purgeIfIdle() {
     if (phase == Phase.DELETING
         && log.isIdle()
@@ -690,18 +703,17 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     /**
-     * Answers only if this node owns the partition, because another node may receive the same
+     * Replies only if this node owns the partition, because another node may receive the same
      * request.
      */
     void handle(TopicPartition.Ask ask) {
-      Asker asker = new Asker(id.index(), ask.replyTo());
+      ReplyTarget replyTo = new ReplyTarget(id.index(), ask.replyTo());
       if (phase == Phase.DELETING) {
-        asker.refuse(BrokerException.noTopic());
+        replyTo.refuse(BrokerException.noTopic());
       } else if (ownership.isValid()) {
-        ask.request().handle(this, asker);
+        ask.request().handle(this, replyTo);
       } else {
-        asker.refuse(
-            Reason.NOT_AVAILABLE, "this node may not own partition " + id.index() + " any more");
+        replyTo.refuse(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
       }
     }
 
@@ -787,14 +799,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
-    public void ask(ChannelTask task, Asker asker) {
+    public void ask(ChannelTask task, ReplyTarget replyTo) {
       PartitionChannels.PartitionChannel channel = channels.find(task.channel());
       BrokerException ending = channels.ending();
       if (channel == null || ending != null) {
-        asker.refuse(ending != null ? ending : BrokerException.noChannel());
+        replyTo.refuse(ending != null ? ending : BrokerException.noChannel());
       } else {
         channel.afterwards(
-            () -> ask(task, asker), () -> channel.tell(new Channel.Ask(task, asker)));
+            () -> ask(task, replyTo), () -> channel.tell(new Channel.Ask(task, replyTo)));
       }
     }
 
@@ -817,15 +829,15 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
-    public void seek(MoveChannel move, Asker asker) {
+    public void seek(MoveChannel move, ReplyTarget replyTo) {
       PartitionChannels.PartitionChannel channel = channels.find(move.channel());
       if (move.offset() < log.firstKept()) {
-        asker.refuse(log.positionDeleted());
+        replyTo.refuse(log.positionDeleted());
       } else if (channel == null) {
-        asker.refuse(BrokerException.noChannel());
+        replyTo.refuse(BrokerException.noChannel());
       } else {
         channel.seeksTo(move.offset());
-        ask(move, new Asker(id.index(), andThen(asker.replyTo(), channel::hasSought)));
+        ask(move, new ReplyTarget(id.index(), andThen(replyTo.replyTo(), channel::seekCompleted)));
       }
     }
 

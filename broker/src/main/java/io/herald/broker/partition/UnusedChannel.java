@@ -6,22 +6,26 @@ import java.time.Duration;
 import java.util.function.LongPredicate;
 
 /**
- * Decides when a channel is deleted that has had no consumer for longer than its setting {@code
- * expire-unused}. Since when it is unused is stored with its settings, and so survives restarts.
- * Has no clock; times are milliseconds since 1970.
+ * Decides when to delete a channel that has had no consumer for longer than its {@code
+ * expire-unused} setting. The time at which it became unused is stored with its settings, so it
+ * survives restarts. Has no clock; times are epoch milliseconds.
  */
 final class UnusedChannel {
-  /** How long consumers have to return after the partition has started, at most. */
+  /** Maximum grace period for consumers to reconnect after the partition has started. */
   private static final long RETURN_MILLIS = Duration.ofHours(1).toMillis();
 
-  /** How long before its deletion a channel is named, at most. */
+  /** Maximum advance warning before a channel is deleted. */
   private static final long NOTICE_MILLIS = Duration.ofDays(1).toMillis();
 
   enum Step {
     NONE,
-    /** Store that the channel is unused from now on. */
+    /**
+     * Record that the channel is unused from now on.
+     */
     MARK,
-    /** Store that the channel is in use. */
+    /**
+     * Record that the channel is in use.
+     */
     UNMARK,
     DELETE
   }
@@ -33,7 +37,7 @@ final class UnusedChannel {
     startedAt = now;
   }
 
-  /** A consumer subscribes, even if it does not stay until the next check. */
+  /** Records a subscription, even if the consumer leaves before the next check. */
   void used(long now) {
     usedAt = now;
   }
@@ -55,7 +59,7 @@ final class UnusedChannel {
         : Step.NONE;
   }
 
-  /** When a channel will be deleted, if that is soon; else 0. */
+  /** When a channel will be deleted, if that is soon; otherwise 0. */
   static long expiresSoonAt(ChannelSettings settings, long now) {
     long unusedSince = settings.unusedSince().toEpochMilli();
     long limit = settings.expireUnused().toMillis();

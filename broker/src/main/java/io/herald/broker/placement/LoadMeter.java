@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * Measures the load of this node's partitions, by comparing the counters for /stats with their
- * previous values. Thread-safe.
+ * Measures the load of this node's partitions by comparing the /stats counters with their previous
+ * values. Thread-safe.
  */
 public final class LoadMeter {
   private static final double BYTES_PER_MESSAGE = 1024;
@@ -23,10 +23,10 @@ public final class LoadMeter {
 
   private final BrokerStats stats;
   private final PartitionShards shards;
-  private final double idleLoad; // of a partition without messages
-  private final long intervalNanos; // shortest time between two measurements
+  private final double idleLoad; // load of an idle partition
+  private final long intervalNanos; // minimum time between measurements
   private final LongSupplier nanoTime;
-  private Map<Partition, Double> work = Map.of(); // total since its start, in messages
+  private Map<Partition, Double> work = Map.of(); // cumulative, in messages
   private Map<Integer, Double> shardLoads = Map.of();
   private double load;
   private long measuredAt;
@@ -45,7 +45,7 @@ public final class LoadMeter {
     this.measuredAt = nanoTime.getAsLong();
   }
 
-  /** The node's load in messages per second, without the fixed load of partitions. */
+  /** The node's load in messages per second, excluding the fixed per-partition load. */
   public synchronized double load() {
     measure();
     return load;
@@ -101,7 +101,8 @@ public final class LoadMeter {
   }
 
   /**
-   * Finished or emptied messages; can be negative by the number of messages at the channel's start.
+   * The number of finished or emptied messages. It can be negative, by up to the channel's initial
+   * message count.
    */
   private static long finished(ChannelStats channel, int index) {
     return channel.value(index, MESSAGES)

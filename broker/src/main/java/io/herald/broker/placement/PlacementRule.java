@@ -11,22 +11,22 @@ import java.util.TreeSet;
 import java.util.function.IntToDoubleFunction;
 
 /**
- * Decides on which node a shard runs, and which shards move to balance the load.
+ * Decides which node a shard runs on, and which shards move to balance the load.
  *
- * <p>A move interrupts partitions for a moment, so it must be worthwhile. A shard with load w may
- * move from a node with load H to the node with the lowest load, C, if
+ * <p>A move briefly interrupts partitions, so it must be worthwhile. A shard with load w may move
+ * from a node with load H to the node with the lowest load, C, if
  *
  * <ul>
  *   <li>the difference D = H - C is more than the threshold, and more than one idle partition,
  *   <li>w is at most four fifths of D, so that C remains clearly below H (a shard that is larger
- *       than all others together stays, and the others move),
+ *       than all others combined stays, and the others move),
  *   <li>the gain, which is the smaller of w and D - w, is significant; or it is at least that of an
  *       idle partition, and the other node has fewer shards, so that a new node gets its share.
  * </ul>
  *
  * <p>The move with the greatest gain comes first. Every move reduces the sum of the squared loads,
- * so with constant loads the moves come to an end. If loads change because of a move, shards still
- * do not move back and forth, because each stays for some rounds after a move.
+ * so the placement converges under constant load. Even if a move changes the loads, shards do not
+ * oscillate, because each has a cooldown of several rounds after a move.
  */
 public final class PlacementRule {
   private static final double PART_OF_DIFFERENCE_MAX = 0.8;
@@ -39,8 +39,8 @@ public final class PlacementRule {
   }
 
   /**
-   * Places a new shard on the node with the lowest load or, if several are equal, on the one whose
-   * shards are farthest away.
+   * Places a new shard on the node with the lowest load or, in case of a tie, on the one whose
+   * shards are farthest away on the shard ring.
    *
    * @param nodes the available nodes, at least one, with their shards
    */
@@ -59,7 +59,7 @@ public final class PlacementRule {
   }
 
   /**
-   * Calculates the moves of a round.
+   * Calculates the moves for one round.
    *
    * @param nodes the available nodes with their shards
    */
@@ -112,7 +112,7 @@ public final class PlacementRule {
         .orElse(null);
   }
 
-  /** The reduction of the higher load of the two nodes. */
+  /** How much the move lowers the higher of the two nodes' loads. */
   private static double gain(double load, double difference) {
     return Math.min(load, difference - load);
   }
@@ -139,8 +139,8 @@ public final class PlacementRule {
   }
 
   /**
-   * The distance to the nearest other shard of a node, on the ring of all shards. Neighbouring
-   * shards contain partitions of the same topic and should be on different nodes.
+   * The distance to the node's nearest other shard on the shard ring. Adjacent shards contain
+   * partitions of the same topic and should be on different nodes.
    */
   private int distance(NodeShare share, int shard) {
     int shardCount = limits.shardCount();
@@ -168,12 +168,12 @@ public final class PlacementRule {
   /**
    * When a move is worthwhile, and how many are allowed.
    *
-   * @param threshold difference between the loads of two nodes that is tolerated, as a fraction of
-   *     the mean load; above 0
-   * @param movesMax largest number of moves in a round, at least 1
+   * @param threshold tolerated load difference between two nodes, as a fraction of the mean load;
+   *     above 0
+   * @param movesMax maximum number of moves per round, at least 1
    * @param idleLoad load of an idle partition in messages per second; smaller differences between
    *     nodes are ignored; above 0
-   * @param restRounds rounds for which a shard stays after a move, at least 0
+   * @param restRounds a shard's cooldown after a move, in rounds, at least 0
    */
   public record Limits(
       double threshold, int movesMax, double idleLoad, int restRounds, int shardCount) {}
@@ -181,7 +181,7 @@ public final class PlacementRule {
   /** The move of a shard to another node. */
   public record Move(int shard, double load, String from, String to) {}
 
-  /** The shards of a node during the calculation of a round. */
+  /** A node's shards while a round is being calculated. */
   private static final class NodeShare {
     private final String node;
     private final SortedSet<Integer> shards;

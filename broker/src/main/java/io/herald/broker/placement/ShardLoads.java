@@ -17,14 +17,14 @@ public final class ShardLoads {
 
   private record Known(double load, int silentRounds) {}
 
-  private final double idleLoad; // lowest load of an unknown shard, in messages per second
+  private final double idleLoad; // minimum load of an unknown shard, in messages per second
   private final Map<Integer, Known> known = new HashMap<>();
 
   public ShardLoads(double idleLoad) {
     this.idleLoad = idleLoad;
   }
 
-  /** Adds reports of shards that were unknown until now. */
+  /** Adds reports for previously unknown shards. */
   public void adopt(Map<Integer, Double> reports) {
     reports.forEach((shard, load) -> known.putIfAbsent(shard, new Known(load, 0)));
   }
@@ -32,7 +32,7 @@ public final class ShardLoads {
   /**
    * Updates the loads after a round.
    *
-   * @param reports their loads as reported by the nodes
+   * @param reports the shard loads as reported by the nodes
    */
   public void observe(Set<Integer> placed, Map<Integer, Double> reports) {
     for (int shard : placed) {

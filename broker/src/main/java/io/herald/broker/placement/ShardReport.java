@@ -4,11 +4,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The text with which a node reports the loads of its shards: {@code 17=1200 44=3}. */
+/** The string format in which a node reports its shard loads: {@code 17=1200 44=3}. */
 public final class ShardReport {
   private ShardReport() {}
 
-  /** Writes the text, with loads in whole messages per second. */
+  /** Formats a report, with loads in whole messages per second. */
   public static String write(Map<Integer, Double> loads) {
     return new TreeMap<>(loads)
         .entrySet().stream()
@@ -16,7 +16,9 @@ public final class ShardReport {
             .collect(Collectors.joining(" "));
   }
 
-  /** Reads the loads by shard; empty if the text is from an incompatible version. */
+  /**
+   * Parses the loads by shard. Returns an empty map if the report is from an incompatible version.
+   */
   public static Map<Integer, Double> read(String text) {
     Map<Integer, Double> loads = new TreeMap<>();
     try {

@@ -16,17 +16,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Follows dead letters from topic to topic, by the settings of all channels on the way, to find out
- * whether they would come back to where they began.
+ * Follows the dead-letter settings of all channels from topic to topic, to detect whether dead
+ * letters would return to their original topic.
  *
- * <p>Settings on other nodes, and channels that are created later, can still close a circle. So
- * channels also limit how often a message becomes a dead letter.
+ * <p>Settings on other nodes, and channels that are created later, can still form a cycle, so
+ * channels also limit how often a message is dead-lettered.
  */
 public final class DeadLetterPath {
-  /** After so many topics it counts as no circle. */
+  /** After visiting this many topics, the search assumes that there is no cycle. */
   private static final int TOPICS_MAX = 100;
 
-  private record Step(TopicName topic, String way) {}
+  private record Step(TopicName topic, String route) {}
 
   private final Broker broker;
   private final TopicName start;
@@ -39,28 +39,28 @@ public final class DeadLetterPath {
   }
 
   /**
-   * The way of a channel's dead letters back to its topic, such as {@code orders/billing to
-   * failed/mail to orders}; empty if they do not come back.
+   * The path that takes a channel's dead letters back to its topic, such as {@code orders/billing
+   * to failed/mail to orders}; empty if they do not return.
    *
-   * @param deadLetterTopic the setting that the channel is to get
+   * @param deadLetterTopic the proposed setting for the channel
    */
-  public static CompletionStage<Optional<String>> circle(
+  public static CompletionStage<Optional<String>> findCycle(
       Broker broker, TopicName topic, ChannelName channel, String deadLetterTopic) {
     DeadLetterPath path = new DeadLetterPath(broker, topic);
     path.add(topic, channel, deadLetterTopic, "");
     return path.follow();
   }
 
-  private void add(TopicName topic, ChannelName channel, String deadLetterTopic, String way) {
+  private void add(TopicName topic, ChannelName channel, String deadLetterTopic, String route) {
     TopicName next = DeadLetterTopic.of(topic, channel, deadLetterTopic);
-    ahead.add(new Step(next, way + topic + "/" + channel + " to "));
+    ahead.add(new Step(next, route + topic + "/" + channel + " to "));
   }
 
   private CompletionStage<Optional<String>> follow() {
     while (!ahead.isEmpty() && seen.size() < TOPICS_MAX) {
       Step step = ahead.remove();
       if (step.topic().equals(start)) {
-        return CompletableFuture.completedFuture(Optional.of(step.way() + start));
+        return CompletableFuture.completedFuture(Optional.of(step.route() + start));
       } else if (seen.add(step.topic())) {
         return broker
             .ask(step.topic(), new ShowConfig())
@@ -75,7 +75,7 @@ public final class DeadLetterPath {
   private void addAll(Step step, ConfigShown shown) {
     for (ChannelName channel : shown.channels()) {
       ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
-      add(step.topic(), channel, settings.deadLetterTopic(), step.way());
+      add(step.topic(), channel, settings.deadLetterTopic(), step.route());
     }
   }
 }

@@ -11,8 +11,8 @@ import io.herald.broker.redrive.Redrive.RedriveFilter;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.ChannelSettings;
@@ -35,7 +35,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Finds dead letters, and sends them back to the channel in which they died. */
+/** Finds dead letters and redrives them to their source channel. */
 public final class Redrive {
   public static final int LIMIT_MAX = 10_000;
 
@@ -45,18 +45,20 @@ public final class Redrive {
     this.broker = broker;
   }
 
-  /** Whether a letter is of this channel; several may have the same dead-letter topic. */
+  /**
+   * Whether a dead letter came from this channel; several channels may share a dead-letter topic.
+   */
   public static boolean isOf(DeadLetter letter, TopicName topic, ChannelName channel) {
     return letter.topic().equals(topic.value()) && letter.channel().equals(channel.value());
   }
 
   /**
-   * Publishes the matching messages again, for that channel only and to the partition they came
-   * from, and finishes the dead letters when they are stored. If it fails, those that were sent
-   * back by then stay so.
+   * Republishes the matching messages, for that channel only and to the partition they came from,
+   * and finishes the dead letters once the messages are stored. A failure does not roll back the
+   * messages already redriven.
    *
    * @param limit maximum number of messages, 1 to {@value #LIMIT_MAX}
-   * @param isDryRun whether to count only
+   * @param isDryRun whether to only count the messages
    */
   public CompletionStage<RedriveOutcome> run(
       TopicName topic, ChannelName channel, RedriveFilter filter, int limit, boolean isDryRun) {
@@ -78,10 +80,10 @@ public final class Redrive {
   }
 
   /**
-   * Asks the topic that has a channel's dead letters, and maybe those of others; answered by
-   * partition. There is no answer if the topic does not exist yet.
+   * Queries a channel's dead-letter topic, which other channels may share, and returns the results
+   * by partition. There are no results if the topic does not exist yet.
    */
-  public <A extends PartitionAnswer> CompletionStage<SortedMap<Integer, A>> ask(
+  public <A extends PartitionResult> CompletionStage<SortedMap<Integer, A>> ask(
       TopicName topic, ChannelName channel, PartitionRequest request, Class<A> kind) {
     return deadLetterTopic(topic, channel).thenCompose(dead -> askDead(dead, request, kind));
   }
@@ -100,7 +102,7 @@ public final class Redrive {
             });
   }
 
-  private <A extends PartitionAnswer> CompletionStage<SortedMap<Integer, A>> askDead(
+  private <A extends PartitionResult> CompletionStage<SortedMap<Integer, A>> askDead(
       TopicName dead, PartitionRequest request, Class<A> kind) {
     return broker
         .ask(dead, request)
@@ -120,7 +122,7 @@ public final class Redrive {
    *
    * @param deadLetterTopic the topic that was read
    * @param isDryRun whether the messages were only counted
-   * @param redriven number of messages sent back, or that would be
+   * @param redriven number of messages that were redriven, or would be in a dry run
    * @param left number of messages read but not selected
    * @param more whether the limit was reached, so that there may be more
    */
@@ -130,8 +132,8 @@ public final class Redrive {
   /**
    * Selects dead letters.
    *
-   * @param id of the original message or the dead letter; empty = any
-   * @param contains text in the body; empty = any
+   * @param id the ID of the original message or the dead letter; empty = any
+   * @param contains a string that the body must contain; empty = any
    */
   public record RedriveFilter(Optional<Long> id, Optional<String> contains) {
 
@@ -154,15 +156,16 @@ public final class Redrive {
     private static final int ROUND_MAX = 256;
 
     /**
-     * Messages of one round that go back to the same partition, and their dead letters' offsets.
+     * Messages of one round that are redriven to the same partition, and their dead letters'
+     * offsets.
      */
-    private static final class Lot {
+    private static final class PartitionBatch {
       private final int partition;
       private final List<byte[]> bodies = new ArrayList<>();
       private final Headers.Builder headers = new Headers.Builder();
       private final List<Long> offsets = new ArrayList<>();
 
-      Lot(int partition) {
+      PartitionBatch(int partition) {
         this.partition = partition;
       }
 
@@ -213,7 +216,7 @@ public final class Redrive {
     }
 
     private CompletionStage<RedriveOutcome> onRead(DeadLettersRead read) {
-      SortedMap<Integer, Lot> lots = new TreeMap<>();
+      SortedMap<Integer, PartitionBatch> batches = new TreeMap<>();
       for (StoredMessage message : read.messages()) {
         if (redriven == limit) {
           break;
@@ -222,40 +225,41 @@ public final class Redrive {
             message.deadLetter().filter(each -> Redrive.isOf(each, topic, channel));
         if (letter.isPresent() && filter.matches(letter.get(), message.id())) {
           int cameFrom = MessageId.partition(letter.get().id());
-          lots.computeIfAbsent(cameFrom, Lot::new)
+          batches
+              .computeIfAbsent(cameFrom, PartitionBatch::new)
               .add(letter.get().failed(), message.headers(), MessageId.offset(message.id()));
           redriven++;
         } else {
           left++;
         }
       }
-      return redrive(lots.values()).thenCompose(done -> onRedriven(read));
+      return redrive(batches.values()).thenCompose(done -> onRedriven(read));
     }
 
-    private CompletionStage<?> redrive(Collection<Lot> lots) {
+    private CompletionStage<?> redrive(Collection<PartitionBatch> batches) {
       CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
       if (!isDryRun) {
-        for (Lot lot : lots) {
-          sofar = sofar.thenCompose(done -> redrive(lot));
+        for (PartitionBatch batch : batches) {
+          sofar = sofar.thenCompose(done -> redrive(batch));
         }
       }
       return sofar;
     }
 
-    private CompletionStage<?> redrive(Lot lot) {
+    private CompletionStage<?> redrive(PartitionBatch batch) {
       int partition = partitions.peek();
       return broker
           .publishTo(
               topic,
-              lot.partition,
-              lot.bodies,
-              PublishMetadata.UNKNOWN.to(channel).with(lot.headers.build()))
+              batch.partition,
+              batch.bodies,
+              PublishMetadata.UNKNOWN.to(channel).with(batch.headers.build()))
           .thenCompose(
               stored ->
                   BrokerException.afterStoring( // a second redrive would store them again
                       broker.ask(
                           deadLetterTopic,
-                          new FinishDeadLetters(partition, REDRIVE, lot.offsets))));
+                          new FinishDeadLetters(partition, REDRIVE, batch.offsets))));
     }
 
     private CompletionStage<RedriveOutcome> onRedriven(DeadLettersRead read) {

@@ -1,6 +1,6 @@
 /**
- * Sends dead letters back to the channel in which they died. Each round reads those that wait,
- * publishes them again for that channel only, and finishes them once that is stored, so a redrive
- * that is interrupted loses nothing.
+ * Redrives dead letters to their source channel. Each round reads the waiting dead letters,
+ * republishes them for that channel only, and finishes them once the new messages are stored, so an
+ * interrupted redrive loses nothing.
  */
 package io.herald.broker.redrive;

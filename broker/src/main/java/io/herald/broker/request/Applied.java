@@ -1,6 +1,6 @@
 package io.herald.broker.request;
 
-/** The request has been carried out, and its effect is stored if it has to survive. */
-public enum Applied implements PartitionAnswer {
+/** The request has been applied, and its effect has been persisted if it must be durable. */
+public enum Applied implements PartitionResult {
   INSTANCE
 }

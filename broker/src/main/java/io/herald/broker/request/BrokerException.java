@@ -6,30 +6,36 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
-/** The broker refuses a request. It has no stack trace, because it is an answer and not a crash. */
+/**
+ * The broker rejected a request. This is an expected result rather than a crash, so it has no stack
+ * trace.
+ */
 public final class BrokerException extends RuntimeException implements NodeMessage {
   private static final long serialVersionUID = 1L;
 
   public enum Reason {
     TOPIC_NOT_FOUND,
     CHANNEL_NOT_FOUND,
-    /** The topic exists but is not ordered, as the request demands. */
+    /** The request requires an ordered topic, but the existing topic is unordered. */
     NOT_ORDERED,
     TOO_MANY_CONSUMERS,
-    /** Nothing is stored, nor will be, so it is safe to repeat the request. */
+    /** Nothing was or will be stored, so it is safe to retry. */
     NOT_STORED,
-    /** The messages or the change may be stored or not. Publishers need a key to repeat them. */
+    /**
+     * The messages or the change may or may not be stored. Publishers need a deduplication key to
+     * retry safely.
+     */
     OUTCOME_UNKNOWN,
     EXITING,
-    /** The request is invalid; the message says what would be valid. */
+    /** The request is invalid. The message describes the valid input. */
     INVALID,
     CHANNEL_EXISTS,
     PARTITION_NOT_FOUND,
-    /** There is no such message. It never existed, or is no longer stored. */
+    /** The message never existed or is no longer stored. */
     MESSAGE_NOT_FOUND,
-    /** The message is not deferred; the exception says what state it is in. */
+    /** The message is not deferred. The exception reports its actual state. */
     MESSAGE_NOT_DEFERRED,
-    /** A partition does not answer, or cannot at the moment; the message says which. */
+    /** A partition is unresponsive or temporarily unavailable. The message identifies it. */
     NOT_AVAILABLE
   }
 
@@ -44,7 +50,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.NOT_STORED, why);
   }
 
-  /** Something may be stored or not; {@code why} ends the sentence. */
+  /** Creates an error for an unknown outcome. {@code why} completes the sentence. */
   public static BrokerException unknown(String why) {
     return new BrokerException(Reason.OUTCOME_UNKNOWN, ErrorCode.OUTCOME_UNKNOWN + ": " + why);
   }
@@ -58,12 +64,12 @@ public final class BrokerException extends RuntimeException implements NodeMessa
   }
 
   public static BrokerException channelExists() {
-    return new BrokerException(Reason.CHANNEL_EXISTS, "the channel exists");
+    return new BrokerException(Reason.CHANNEL_EXISTS, "the channel already exists");
   }
 
   /**
-   * Converts this refusal if a part of the request has already been stored, because then it no
-   * longer means that nothing is stored.
+   * Adjusts this error for a request that is already partly stored, so that it no longer claims
+   * that nothing was stored.
    */
   public BrokerException afterStoring() {
     return switch (reason) {
@@ -72,7 +78,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     };
   }
 
-  /** Applies {@link #afterStoring()} to the failure of a step that follows a stored one. */
+  /** Applies {@link #afterStoring()} to the failure of a step that follows a successful write. */
   public static <T> CompletionStage<T> afterStoring(CompletionStage<T> step) {
     return step.exceptionallyCompose(
         failure -> {
@@ -82,7 +88,9 @@ public final class BrokerException extends RuntimeException implements NodeMessa
         });
   }
 
-  /** The failure of a stage, without the wrapper that dependent stages get. */
+  /**
+   * Extracts the original failure from the wrapper exception added by dependent stages.
+   */
   public static Throwable unwrap(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? unwrap(failure.getCause())

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
-/** A request that changes something. Answered with {@link Applied} unless it says otherwise. */
+/** A request that modifies state. The reply is {@link Applied} unless documented otherwise. */
 public interface Change extends TopicRequest {
   @Override
   default boolean isChange() {
@@ -27,41 +27,41 @@ public interface Change extends TopicRequest {
   }
 
   /** Pauses or unpauses a topic. */
-  record PauseTopic(boolean paused) implements PartitionRequest, Change, Repeatable {
+  record PauseTopic(boolean paused) implements PartitionRequest, Change, Retryable {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       return List.of(new TopicEvent.TopicPaused(paused));
     }
 
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.pause(paused);
-      asker.answer(Applied.INSTANCE);
+      replyTo.answer(Applied.INSTANCE);
     }
   }
 
   /** Drops the messages of a topic and of its channels. */
   record EmptyTopic() implements PartitionRequest, Change {
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
       parts.add(partition.dropHeld());
       for (ChannelName name : partition.channels()) {
         parts.add(
             partition.visit(
                 name,
-                asker,
+                replyTo,
                 (channel, emptied) -> channel.empty(Long.MAX_VALUE, emptied::complete)));
       }
       partition.when(
           CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
-          asker,
-          all -> asker.settle(worst(parts.stream().map(CompletableFuture::join).toList())));
+          replyTo,
+          all -> replyTo.settle(worst(parts.stream().map(CompletableFuture::join).toList())));
     }
 
     /**
-     * The first failure, as a text: for {@link Asker#settle}, the outcome is unknown then, because
-     * other channels may be empty.
+     * The first failure, as a string. This makes {@link ReplyTarget#settle} report an unknown
+     * outcome, because other channels may already have been emptied.
      */
     private static StatusReply<Done> worst(List<StatusReply<Done>> outcomes) {
       return outcomes.stream()
@@ -76,10 +76,10 @@ public interface Change extends TopicRequest {
    * Changes settings of a topic or of one of its channels. Ephemeral channels cannot have any.
    *
    * @param channel empty = the topic itself
-   * @param values valid values by name; an empty text removes the setting
+   * @param values valid values by name; an empty string removes the setting
    */
   record ConfigChange(Optional<ChannelName> channel, Map<String, String> values)
-      implements Change, Repeatable {
+      implements Change, Retryable {
     /** Copies the values, so that the record is immutable. */
     public ConfigChange {
       values = Collections.unmodifiableMap(new TreeMap<>(values));
@@ -108,29 +108,29 @@ public interface Change extends TopicRequest {
   }
 
   /**
-   * Opens channels in a partition that do not exist there, and applies all settings of the topic
-   * and its channels, because the partition may have missed an earlier change.
+   * Opens any channels that are missing from a partition, and applies all topic and channel
+   * settings, because the partition may have missed an earlier change.
    */
   record ApplyConfig(Set<ChannelName> channels, TopicConfig config) implements PartitionRequest {
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.configure(config);
-      partition.openAll(channels, asker::settle);
+      partition.openAll(channels, replyTo::settle);
     }
   }
 
   /**
-   * Gives an existing topic the channels and settings that it lacks, all in one step, so that all
-   * new channels begin at the same message. Other channels and settings stay.
+   * Adds missing channels and settings to an existing topic in one step, so that all new channels
+   * start at the same message. Other channels and settings are unchanged.
    *
-   * @param partitions how many the topic is to have at least; the caller adds them
-   * @param settings of the topic; an empty text removes a setting
-   * @param channels with their settings, which ephemeral ones cannot have
+   * @param partitions the minimum number of partitions; the caller adds any that are missing
+   * @param settings the topic's settings; an empty string removes a setting
+   * @param channels the channels and their settings; ephemeral channels cannot have settings
    */
   record DeclareTopic(
       int partitions, SettingValues settings, Map<ChannelName, SettingValues> channels)
-      implements Change, Repeatable {
-    /** The same from names and texts. */
+      implements Change, Retryable {
+    /** Creates the request from key-value pairs. */
     public static DeclareTopic of(
         int partitions,
         Map<String, String> settings,
@@ -143,11 +143,11 @@ public interface Change extends TopicRequest {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       if (topic.spec().isOrdered() && partitions > topic.partitions()) {
-        // safe only after the publishers have been stopped
+        // Adding partitions is safe only after the publishers have been stopped.
         throw new BrokerException(
             Reason.INVALID,
-            ("partitions: the topic has %d, and more would change the order of messages that wait;"
-                    + " herald topic expand adds them all the same")
+            ("partitions: the topic has %d, and adding more would reorder waiting"
+                    + " messages; use herald topic expand to add them anyway")
                 .formatted(topic.partitions()));
       }
       List<TopicEvent> events = new ArrayList<>();
@@ -177,8 +177,8 @@ public interface Change extends TopicRequest {
   }
 
   /**
-   * Creates a channel unless it exists. The topic does not store ephemeral channels, so only the
-   * partitions know them.
+   * Creates a channel unless it exists. The topic does not store ephemeral channels, so they exist
+   * only in the partitions.
    *
    * @param from first offset in each partition, in which case the channel must not exist yet; empty
    *     = the next message
@@ -197,13 +197,13 @@ public interface Change extends TopicRequest {
     }
 
     @Override
-    public boolean isRepeatable() {
+    public boolean isRetryable() {
       return from.isEmpty();
     }
 
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
-      partition.open(channel, from, asker::settle);
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      partition.open(channel, from, replyTo::settle);
     }
   }
 
@@ -217,43 +217,43 @@ public interface Change extends TopicRequest {
     }
 
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
-      partition.close(channel, asker::settle);
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      partition.close(channel, replyTo::settle);
     }
   }
 
   /** Pauses or unpauses a channel. */
   record PauseChannel(ChannelName channel, boolean paused)
-      implements ChannelRequest, Change, Repeatable {
+      implements ChannelRequest, Change, Retryable {
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
-      access.pause(paused, asker::settle);
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      access.pause(paused, replyTo::settle);
     }
   }
 
-  /** Drops a channel's messages, whatever their state. */
+  /** Drops all of a channel's messages, regardless of state. */
   record EmptyChannel(ChannelName channel) implements ChannelRequest, Change {
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
-      access.empty(Long.MAX_VALUE, asker::settle);
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      access.empty(Long.MAX_VALUE, replyTo::settle);
     }
   }
 
   /**
-   * FIN, REQ or TOUCH for a client without a connection; answered with {@link Settled}. The request
-   * may come from another node than the one that delivered the messages.
+   * FIN, REQ or TOUCH from a connectionless client. The reply is {@link Settled}. The request may
+   * come from a different node than the one that delivered the messages.
    *
-   * @param kind of {@link Settlement}: FINISH, REQUEUE or TOUCH
-   * @param ids of messages in one partition, at least one
-   * @param delayMillis after which requeued messages are delivered again
-   * @param holder which the client received with the messages
+   * @param kind the {@link Settlement} kind: FINISH, REQUEUE or TOUCH
+   * @param ids at least one message ID, all from one partition
+   * @param delayMillis the redelivery delay for requeued messages
+   * @param holder the token that the client received with the messages
    */
   record SettleMessages(
       ChannelName channel, byte kind, List<Long> ids, long delayMillis, long holder)
       implements ChannelRequest, Change {
 
-    /** The ids of messages that no such client holds, or no longer. */
-    public record Settled(List<Long> notInFlight) implements PartitionAnswer {}
+    /** The IDs of messages that are not, or are no longer, in flight to that client. */
+    public record Settled(List<Long> notInFlight) implements PartitionResult {}
 
     @Override
     public int partition() {
@@ -261,8 +261,8 @@ public interface Change extends TopicRequest {
     }
 
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
-      asker.answer(
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      replyTo.answer(
           new Settled(
               ids.stream()
                   .filter(id -> !access.settle(holder, kind, MessageId.offset(id), delayMillis))

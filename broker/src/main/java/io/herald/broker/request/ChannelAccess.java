@@ -20,7 +20,7 @@ public interface ChannelAccess {
   /** The state of every message; read-only here. */
   ChannelLedger ledger();
 
-  /** The number of messages that wait for a consumer. */
+  /** The number of messages waiting for a consumer. */
   long depth();
 
   /** The number of messages that are deferred and not due yet. */
@@ -37,30 +37,35 @@ public interface ChannelAccess {
   /** Unread messages that are known to be deferred. The log may contain more of them. */
   List<DeferredSpan> unreadDeferred();
 
-  /** Unread messages, without those known to be deferred or for other channels. */
+  /** Unread messages, excluding any known to be deferred or intended for other channels. */
   OffsetRanges unreadReady();
 
-  /** The clients that consume from the channel, by the id of their connection. */
+  /** The channel's consumers, by connection ID. */
   Map<Long, ClientStats> clients();
 
-  /** Passes on the recorded events of a message, oldest first. Empty if it was not traced. */
+  /**
+   * Calls back with a message's recorded events, oldest first. The list is empty if it was not
+   * traced.
+   */
   void timeline(long offset, Consumer<List<TimelineEntry>> then);
 
-  /** Passes on the stored cursor, after all writes that are in progress. */
+  /** Calls back with the stored cursor once all pending writes have completed. */
   void stored(Consumer<StoredCursor> then);
 
-  /** Stops or resumes delivery; {@code done} runs when that is stored. */
+  /** Pauses or resumes delivery. {@code done} runs once the change is persisted. */
   void pause(boolean paused, Consumer<StatusReply<Done>> done);
 
-  /** Drops all readable messages below {@code upTo}; {@code done} runs when that is stored. */
+  /**
+   * Drops all readable messages below {@code upTo}. {@code done} runs once the change is persisted.
+   */
   void empty(long upTo, Consumer<StatusReply<Done>> done);
 
   /**
    * Removes a deferred message from the channel.
    *
-   * @param dueMillis original due time, in milliseconds since 1970; 0 = not deferred, or for
-   *     another channel
-   * @param done receives whether the message was cancelled, after that is stored
+   * @param dueMillis original due time, in milliseconds since the epoch; 0 if the message was not
+   *     deferred or is addressed to another channel
+   * @param done receives whether the message was canceled, once the change is persisted
    */
   void cancel(
       long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> refused);
@@ -68,23 +73,23 @@ public interface ChannelAccess {
   /**
    * Finishes messages that are not in flight.
    *
-   * @param done runs when that is stored; messages in flight are not dropped
+   * @param done runs once the change is persisted; in-flight messages are not dropped
    */
   void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> refused);
 
   /**
    * Settles a message.
    *
-   * @param holder the client, which has no connection
-   * @param kind and argument as in {@link Settlement}
-   * @return false if that client does not hold it
+   * @param holder the connectionless client
+   * @param kind see {@link Settlement}
+   * @return false if the message is not in flight to that client
    */
   boolean settle(long holder, byte kind, long offset, long argument);
 
   /**
    * Moves the channel to another offset.
    *
-   * @param sought receives the effect, after it is stored
+   * @param sought receives the result once it is persisted
    */
-  void seek(long offset, Consumer<Sought> sought, Consumer<BrokerException> refused);
+  void seek(long offset, Consumer<SeekResult> sought, Consumer<BrokerException> refused);
 }

@@ -3,15 +3,15 @@ package io.herald.broker.request;
 import io.herald.protocol.name.ChannelName;
 
 /**
- * Something to do in a channel of one partition. Only a {@link ChannelRequest} can come from
- * another node.
+ * A task that runs in one partition's channel. Only a {@link ChannelRequest} can come from another
+ * node.
  */
 public interface ChannelTask {
   ChannelName channel();
 
   /**
-   * Does the work and answers {@code asker} once, now or later. Runs in the channel's actor, so it
-   * must not block.
+   * Runs the task and replies exactly once, possibly asynchronously. Called in the channel's actor,
+   * so it must not block.
    */
-  void handle(ChannelAccess channel, Asker asker);
+  void handle(ChannelAccess channel, ReplyTarget replyTo);
 }

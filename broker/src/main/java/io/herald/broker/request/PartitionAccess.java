@@ -25,7 +25,7 @@ public interface PartitionAccess {
   /** The first offset that can still be read; {@link #tail} if there is none. */
   long firstOffset();
 
-  /** The offset that the next message gets. */
+  /** The offset of the next message. */
   long tail();
 
   /** Counts the messages between offsets. */
@@ -53,10 +53,7 @@ public interface PartitionAccess {
    */
   void open(ChannelName channel, List<PartitionOffset> from, Consumer<StatusReply<Done>> done);
 
-  /**
-   * Opens the channels that do not exist, all at the same message; {@code done} receives the
-   * result.
-   */
+  /** Opens the missing channels, all at the same message; {@code done} receives the result. */
   void openAll(Set<ChannelName> channels, Consumer<StatusReply<Done>> done);
 
   /** Deletes a channel with all its data; {@code done} receives the result. */
@@ -64,14 +61,14 @@ public interface PartitionAccess {
 
   void pause(boolean paused);
 
-  /** Drops the messages that a paused topic holds; completes when that is stored. */
+  /** Drops the messages that a paused topic holds; completes once the change is persisted. */
   CompletableFuture<StatusReply<Done>> dropHeld();
 
   /** Applies new settings to the topic and its channels. */
   void configure(TopicConfig config);
 
-  /** Runs a task in a channel; refuses if the channel does not exist. */
-  void ask(ChannelTask task, Asker asker);
+  /** Runs a task in a channel, or replies with an error if the channel does not exist. */
+  void ask(ChannelTask task, ReplyTarget replyTo);
 
   /**
    * The batch that holds this offset, from memory or with one read of the store; empty if it is not
@@ -79,62 +76,65 @@ public interface PartitionAccess {
    */
   CompletionStage<Optional<MessageBatch>> read(long offset);
 
-  /** The stored history, readable from any thread. Ephemeral topics have none. */
+  /** The partition's retained messages, readable from any thread. Ephemeral topics have none. */
   PartitionHistory history();
 
   /**
-   * Moves a channel if the target is still in history, and keeps that history until the channel has
-   * answered.
+   * Moves a channel if the target is still retained, and pins those messages until the channel has
+   * replied.
    */
-  void seek(MoveChannel move, Asker asker);
+  void seek(MoveChannel move, ReplyTarget replyTo);
 
   /**
-   * Visits a channel. The future completes with the visitor's result; {@code asker} is refused if
-   * the channel does not exist.
+   * Visits a channel. The future completes with the visitor's result. If the channel does not
+   * exist, the request is rejected.
    *
-   * @param visitor runs in the channel's actor and completes the future, now or later
+   * @param visitor runs in the channel's actor and completes the future, possibly asynchronously
    */
   default <T> CompletableFuture<T> visit(
-      ChannelName channel, Asker asker, BiConsumer<ChannelAccess, CompletableFuture<T>> visitor) {
+      ChannelName channel,
+      ReplyTarget replyTo,
+      BiConsumer<ChannelAccess, CompletableFuture<T>> visitor) {
     ChannelVisit<T> visit = new ChannelVisit<>(channel, visitor, new CompletableFuture<>());
-    ask(visit, asker);
+    ask(visit, replyTo);
     return visit.seen();
   }
 
   /**
-   * Visits all channels, in the order of their names, and continues in the partition's actor with
-   * the results. If a visit fails, {@code asker} is refused.
+   * Visits all channels in name order, then continues in the partition's actor with the results. If
+   * a visit fails, the request is rejected.
    */
-  default <T> void visitAll(Asker asker, ChannelVisitor<T> visitor, Consumer<List<T>> next) {
+  default <T> void visitAll(
+      ReplyTarget replyTo, ChannelVisitor<T> visitor, Consumer<List<T>> next) {
     List<CompletableFuture<T>> visits =
         channels().stream()
             .sorted()
             .map(
                 name ->
                     this.<T>visit(
-                        name, asker, (channel, seen) -> visitor.into(name, channel, seen)))
+                        name, replyTo, (channel, seen) -> visitor.into(name, channel, seen)))
             .toList();
     when(
         CompletableFuture.allOf(visits.toArray(CompletableFuture[]::new)),
-        asker,
+        replyTo,
         all -> next.accept(visits.stream().map(CompletableFuture::join).toList()));
   }
 
-  /** Runs in the channel's actor and completes the future, now or later. */
+  /** Runs in the channel's actor and completes the future, possibly asynchronously. */
   interface ChannelVisitor<T> {
     void into(ChannelName name, ChannelAccess channel, CompletableFuture<T> seen);
   }
 
   /**
-   * Continues in the partition's actor with the result of {@code stage}; if that failed, {@code
-   * asker} is refused.
+   * Continues in the partition's actor with the result of {@code stage}. If the stage fails, the
+   * request is rejected.
    */
-  default <T> void when(CompletionStage<T> stage, Asker asker, Consumer<T> next) {
+  default <T> void when(CompletionStage<T> stage, ReplyTarget replyTo, Consumer<T> next) {
     when(
         stage,
         (value, failure) -> {
           if (failure != null) {
-            asker.refuse(failure);
+            replyTo.refuse(failure);
           } else {
             next.accept(value);
           }
@@ -151,7 +151,7 @@ public interface PartitionAccess {
       CompletableFuture<T> seen)
       implements ChannelTask {
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
       try {
         visitor.accept(access, seen);
       } catch (RuntimeException failure) { // harmless, because the visit changes nothing
@@ -163,11 +163,11 @@ public interface PartitionAccess {
   /** The part of a seek that happens in the channel. */
   record MoveChannel(ChannelName channel, long offset, boolean dryRun) implements ChannelTask {
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
       if (dryRun) {
-        asker.answer(Sought.from(access, offset));
+        replyTo.answer(SeekResult.from(access, offset));
       } else {
-        access.seek(offset, asker::answer, asker::refuse);
+        access.seek(offset, replyTo::answer, replyTo::refuse);
       }
     }
   }

@@ -3,7 +3,7 @@ package io.herald.broker.request;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** An offset of one partition. */
+/** An offset in one partition. */
 public record PartitionOffset(int partition, long offset) {
 
   public static OptionalLong of(int partition, List<PartitionOffset> all) {

@@ -2,21 +2,23 @@ package io.herald.broker.request;
 
 import io.herald.broker.wire.NodeMessage;
 
-/** A message to an {@link AnswerCollector}. */
+/**
+ * A message to a {@link ReplyCollector}.
+ */
 public sealed interface PartitionReply extends NodeMessage {
-  /** As the partition of a {@link Refused}: the topic itself. */
+  /** The partition index in a {@link Refused} that stands for the topic itself. */
   int TOPIC = -1;
 
   /**
-   * The topic has passed the request on to these partitions.
+   * The topic has forwarded the request to these partitions.
    *
-   * @param to index after the last
-   * @param isStored whether the topic has stored a change before
+   * @param to the end index, exclusive
+   * @param isStored whether the topic has already stored a change
    */
   record Expected(int from, int to, boolean isStored) implements PartitionReply {}
 
-  record Answered(int partition, PartitionAnswer answer) implements PartitionReply {}
+  record Answered(int partition, PartitionResult answer) implements PartitionReply {}
 
-  /** A partition refuses, or {@link #TOPIC}. */
+  /** A rejection from a partition or from the {@link #TOPIC}. */
   record Refused(int partition, BrokerException reason) implements PartitionReply {}
 }

@@ -4,43 +4,47 @@ import io.herald.persistence.topic.TopicState;
 
 /** A request to the partitions of a topic. */
 public interface PartitionRequest extends TopicRequest {
-  /** As {@link #partition}: every one. */
+  /** The {@link #partition} value that selects all partitions. */
   int ALL = -1;
 
-  /** Which partition is asked, counted from 0; {@link #ALL} = every one. */
+  /** The zero-based index of the target partition, or {@link #ALL}. */
   default int partition() {
     return ALL;
   }
 
   /**
-   * Does the work and answers {@code asker} once, now or later. Runs in the partition's actor, so
-   * it must not block.
+   * Handles the request and replies exactly once, possibly asynchronously. Called in the
+   * partition's actor, so it must not block.
    */
-  void handle(PartitionAccess partition, Asker asker);
+  void handle(PartitionAccess partition, ReplyTarget replyTo);
 
   @Override
   default PartitionRequest inPartitions(TopicState topic) {
     return this;
   }
 
-  /** Waits until all partitions run; answered with {@link Applied}. */
+  /** Waits until all partitions are running. The reply is {@link Applied}. */
   record AwaitPartitions() implements PartitionRequest {
-    /** A partition takes requests only after it has recovered. */
+    /**
+     * Replies immediately, because a partition accepts requests only after it has recovered.
+     */
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
-      asker.answer(Applied.INSTANCE);
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      replyTo.answer(Applied.INSTANCE);
     }
   }
 
-  /** Waits until all channels know their state; answered with {@link Applied}. */
+  /** Waits until all channels have recovered their state. The reply is {@link Applied}. */
   record AwaitChannels() implements PartitionRequest {
-    /** A channel takes visitors only after it has recovered. */
+    /**
+     * Visits all channels, which accept visitors only after they have recovered.
+     */
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.<Boolean>visitAll(
-          asker,
+          replyTo,
           (name, channel, seen) -> seen.complete(true),
-          all -> asker.answer(Applied.INSTANCE));
+          all -> replyTo.answer(Applied.INSTANCE));
     }
   }
 }

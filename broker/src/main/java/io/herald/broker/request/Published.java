@@ -1,9 +1,9 @@
 package io.herald.broker.request;
 
 /**
- * A publish has been stored.
+ * The result of a successful publish.
  *
- * @param firstId of its first message; see {@link io.herald.protocol.message.MessageId}
- * @param isRepeat whether it had been stored before, under the same publish key
+ * @param firstId the ID of its first message; see {@link io.herald.protocol.message.MessageId}
+ * @param isDuplicate whether it was already stored under the same deduplication key
  */
-public record Published(long firstId, boolean isRepeat) {}
+public record Published(long firstId, boolean isDuplicate) {}

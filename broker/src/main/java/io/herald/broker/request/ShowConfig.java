@@ -6,22 +6,24 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Asks for the settings of a topic and its channels; answered with {@link ConfigShown}. */
-public record ShowConfig() implements PartitionRequest, Repeatable {
-  /** Every partition has the same settings. */
+/** Requests the settings of a topic and its channels. The reply is {@link ConfigShown}. */
+public record ShowConfig() implements PartitionRequest, Retryable {
+  /**
+   * Queries only one partition, because all have the same settings.
+   */
   @Override
   public int partition() {
     return 0;
   }
 
   @Override
-  public void handle(PartitionAccess partition, Asker asker) {
-    asker.answer(new ConfigShown(partition.channels(), partition.config()));
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    replyTo.answer(new ConfigShown(partition.channels(), partition.config()));
   }
 
-  /** The settings of a topic and its channels, all of which are named. */
+  /** The settings of a topic and its channels, with the names of all channels. */
   public record ConfigShown(Set<ChannelName> channels, TopicConfig config)
-      implements PartitionAnswer {
+      implements PartitionResult {
 
     /** The settings of a channel, or of the topic itself, by name. */
     public Map<String, String> values(Optional<ChannelName> channel) {

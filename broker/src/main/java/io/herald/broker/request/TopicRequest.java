@@ -13,33 +13,32 @@ public interface TopicRequest extends NodeMessage {
   /**
    * The events that the topic stores before its partitions see the request.
    *
-   * @throws io.herald.broker.request.BrokerException if it cannot be done
+   * @throws io.herald.broker.request.BrokerException if the request cannot be applied
    */
   default List<TopicEvent> events(TopicState topic) {
     return List.of();
   }
 
   /**
-   * Whether the request changes something. Then it is unknown whether it has, if an answer is
-   * missing.
+   * Whether the request modifies state. If so, a missing reply means that the outcome is unknown.
    */
   default boolean isChange() {
     return false;
   }
 
   /**
-   * Whether the request can be repeated when no answer comes, because it is cheap and has the same
-   * result when it arrives twice: a partition that is just moving may lose it. Requests that remove
-   * messages are not repeated. If one came late, it would remove newer ones, too.
+   * Whether the request is cheap and idempotent, and can therefore be retried if no reply arrives.
+   * A moving partition may lose requests. Requests that remove messages are never retried, because
+   * a late duplicate would also remove newer messages.
    */
-  default boolean isRepeatable() {
+  default boolean isRetryable() {
     return false;
   }
 
   /**
-   * The request that the partitions get.
+   * The request to send to the partitions.
    *
-   * @param topic as it is when the events are stored
+   * @param topic the state after the events have been stored
    */
   PartitionRequest inPartitions(TopicState topic);
 }

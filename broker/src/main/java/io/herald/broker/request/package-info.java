@@ -1,16 +1,15 @@
 /**
- * Requests to the partitions and channels of a topic, on any node, and the way back of their
- * answers.
+ * Requests to the partitions and channels of a topic, on any node, and their replies.
  *
  * <pre>
  *   Broker.ask ─► Topics.Ask ─► Topic.Ask ─► TopicPartition.Ask ─► (Channel.Ask)
  *        ▲           │              │                │                  │
  *        │           ▼              │ Expected       │ Answered, Refused│
- *        └──── AnswerCollector ◄────┴────────────────┴──────────────────┘
+ *        └──── ReplyCollector ◄────┴────────────────┴──────────────────┘
  * </pre>
  *
- * <p>A {@link io.herald.broker.request.TopicRequest} says what the topic has to store first, if
- * anything. Its {@link io.herald.broker.request.PartitionRequest} handles itself in each partition,
- * so a new request needs only one new record.
+ * <p>A {@link io.herald.broker.request.TopicRequest} specifies what the topic has to store first,
+ * if anything. Its {@link io.herald.broker.request.PartitionRequest} carries the logic that runs in
+ * each partition, so a new request needs only one new record.
  */
 package io.herald.broker.request;

@@ -5,10 +5,10 @@ import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -19,9 +19,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Moves channels through their topic's history, and creates channels that begin in it. A failed
- * call can be repeated: some partitions may have moved already, and moving them again changes
- * nothing.
+ * Seeks channels to a position among their topic's retained messages, and creates channels that
+ * start at such a position. A failed call can be retried: some partitions may already have moved,
+ * but moving them again changes nothing.
  */
 public final class ChannelSeek {
   private final Broker broker;
@@ -31,12 +31,12 @@ public final class ChannelSeek {
   }
 
   /**
-   * Moves a channel; answers with what each partition has {@link Sought}.
+   * Seeks a channel; returns a {@link SeekResult} for each partition.
    *
-   * @param partition the only one in which it moves, or {@link PartitionRequest#ALL}
-   * @param dryRun changes nothing and only says what would happen
+   * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}
+   * @param dryRun whether to only report what would happen
    */
-  public CompletionStage<PartitionAnswers> seek(
+  public CompletionStage<PartitionResults> seek(
       TopicName topic, ChannelName channel, SeekTarget target, int partition, boolean dryRun) {
     return find(topic, target, partition)
         .thenApply(Found::offsets)
@@ -44,8 +44,10 @@ public final class ChannelSeek {
             offsets -> broker.ask(topic, new SeekChannel(channel, partition, offsets, dryRun)));
   }
 
-  /** Creates a channel that begins there; answers with the {@link Position} of each partition. */
-  public CompletionStage<PartitionAnswers> create(
+  /**
+   * Creates a channel that starts at the target; returns the {@link Position} of each partition.
+   */
+  public CompletionStage<PartitionResults> create(
       TopicName topic, ChannelName channel, SeekTarget target) {
     return find(topic, target, PartitionRequest.ALL)
         .thenCompose(
@@ -55,7 +57,7 @@ public final class ChannelSeek {
                     .thenApply((Done done) -> found.answers()));
   }
 
-  private record Found(List<PartitionOffset> offsets, PartitionAnswers answers) {}
+  private record Found(List<PartitionOffset> offsets, PartitionResults answers) {}
 
   private CompletionStage<Found> find(TopicName topic, SeekTarget target, int partition) {
     return dated(topic, target)
@@ -68,7 +70,7 @@ public final class ChannelSeek {
                             new Found(SeekRule.check(dated, answers.as(Position.class)), answers)));
   }
 
-  /** Looks up the time of a message, which only its own partition knows. */
+  /** Looks up the publish time of a message, which is available only in its own partition. */
   private CompletionStage<SeekTarget> dated(TopicName topic, SeekTarget target) {
     if (target.kind() != SeekTarget.Kind.MESSAGE) {
       return CompletableFuture.completedFuture(target);

@@ -1,12 +1,12 @@
 package io.herald.broker.seek;
 
 import io.herald.broker.history.PartitionHistory;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Repeatable;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -14,23 +14,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Finds the offset of a target; answered with {@link Position}.
+ * Finds the offset of a target; returns {@link Position}.
  *
  * @param partition index of the partition; {@link PartitionRequest#ALL} = in each partition
  */
 public record FindPosition(SeekTarget target, int partition)
-    implements PartitionRequest, Repeatable {
+    implements PartitionRequest, Retryable {
   @Override
-  public void handle(PartitionAccess access, Asker asker) {
+  public void handle(PartitionAccess access, ReplyTarget replyTo) {
     if (access.id().topic().isEphemeral()) {
-      asker.refuse(Reason.INVALID, "topic: ephemeral topics have no history");
+      replyTo.refuse(Reason.INVALID, "topic: ephemeral topics have no retained messages");
       return;
     }
-    // The first channel may begin at any message, also at those that are held back for it.
+    // The first channel may start at any message, including those held back for it.
     boolean awaitsChannel = access.channels().isEmpty() && !access.isPaused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
-    access.when(find(access.history(), index, end), asker, asker::answer);
+    access.when(find(access.history(), index, end), replyTo, replyTo::answer);
   }
 
   private CompletionStage<Position> find(PartitionHistory history, int index, long end) {
@@ -46,9 +46,9 @@ public record FindPosition(SeekTarget target, int partition)
 
   /**
    * Finds the offset of a target in a partition. If the target itself is an offset, it may be
-   * outside of the stored history.
+   * outside the retained range.
    *
-   * @param index of the partition
+   * @param index the partition index
    * @param first first stored offset
    * @param end offset after the last message to consider
    */
@@ -86,10 +86,10 @@ public record FindPosition(SeekTarget target, int partition)
   }
 
   /**
-   * The offset of a target in one partition, and the bounds of the partition's history. Times are
-   * empty if there is no message.
+   * The offset of a target in one partition, and the bounds of its retained range. Times are empty
+   * if there is no message.
    *
-   * @param offset of the target; outside of the bounds if the caller has named such an offset
+   * @param offset the target's offset; out of bounds if the caller specified such an offset
    * @param time when the message at {@code offset} was published
    * @param first first stored offset
    * @param firstTime when the message at {@code first} was published
@@ -97,5 +97,5 @@ public record FindPosition(SeekTarget target, int partition)
    */
   public record Position(
       long offset, Optional<Instant> time, long first, Optional<Instant> firstTime, long end)
-      implements PartitionAnswer {}
+      implements PartitionResult {}
 }

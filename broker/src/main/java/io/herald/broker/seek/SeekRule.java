@@ -13,8 +13,9 @@ import java.util.SortedMap;
 import java.util.stream.Collectors;
 
 /**
- * Checks that a target is in history. A partition whose history begins after the wanted time starts
- * at its beginning; if that holds for all partitions, the time is before history.
+ * Checks that a target is within the retained range. A partition whose oldest message is newer than
+ * the requested time starts at its beginning; if that is true of all partitions, the time is out of
+ * range.
  */
 final class SeekRule {
   private SeekRule() {}
@@ -22,12 +23,13 @@ final class SeekRule {
   /**
    * The offset at which each partition continues.
    *
-   * @throws BrokerException INVALID if the target is not in history; the message says where that is
+   * @throws BrokerException INVALID if the target is outside the retained range; the error message
+   *     states the range
    */
   static List<PartitionOffset> check(SeekTarget target, SortedMap<Integer, Position> positions) {
     if (target.kind() == Kind.TIME && isBeforeHistory(target.nanos(), positions)) {
       throw invalid(
-          "timestamp %s is before history, which starts at %s"
+          "timestamp %s is before the retained range, which starts at %s"
               .formatted(Instant.ofEpochSecond(0, target.nanos()), starts(positions)));
     }
     List<PartitionOffset> offsets = new ArrayList<>();
@@ -53,7 +55,7 @@ final class SeekRule {
       int partition, Position position, SortedMap<Integer, Position> positions) {
     if (position.offset() < position.first()) {
       throw invalid(
-          "offset %d is before history, which starts at %s"
+          "offset %d is before the retained range, which starts at %s"
               .formatted(position.offset(), starts(positions)));
     } else if (position.offset() > position.end()) {
       throw invalid(

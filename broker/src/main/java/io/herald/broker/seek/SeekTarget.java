@@ -3,13 +3,13 @@ package io.herald.broker.seek;
 import java.time.Instant;
 
 /**
- * The place in history to which a channel moves.
+ * The position in the log that a channel seeks to.
  *
  * @param kind meaning of the other values
- * @param value offset or number of messages, for the kinds that need one; else 0
- * @param nanos time in nanoseconds since 1970, for {@link Kind#TIME} and {@link Kind#MESSAGE}; else
+ * @param value offset or number of messages, for the kinds that need one; otherwise 0
+ * @param nanos time in epoch nanoseconds, for {@link Kind#TIME} and {@link Kind#MESSAGE}; otherwise
  *     0
- * @param partition index of the message's partition, for {@link Kind#MESSAGE}; else 0
+ * @param partition index of the message's partition, for {@link Kind#MESSAGE}; otherwise 0
  */
 public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   public enum Kind {
@@ -23,7 +23,9 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     COUNT,
     /** The first message at {@code nanos} or later. */
     TIME,
-    /** In {@code partition} the offset {@code value}; in the others as {@link #TIME}. */
+    /**
+     * The offset {@code value} in {@code partition}; like {@link #TIME} in the other partitions.
+     */
     MESSAGE
   }
 
@@ -39,18 +41,21 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     return new SeekTarget(Kind.COUNT, messages, 0, 0);
   }
 
-  /** The first message at this time or later, in each partition; from 1970 to 2262. */
+  /**
+   * The first message at this time or later, in each partition. The time must be between 1970 and
+   * 2262.
+   */
   public static SeekTarget time(Instant time) {
     long nanos = Math.addExact(time.getEpochSecond() * 1_000_000_000, time.getNano());
     return new SeekTarget(Kind.TIME, 0, nanos, 0);
   }
 
-  /** A message; the other partitions start at its time. */
+  /** A specific message; the other partitions start at its publish time. */
   public static SeekTarget message(int partition, long offset, long nanos) {
     return new SeekTarget(Kind.MESSAGE, offset, nanos, partition);
   }
 
-  /** Whether the target is an offset in this partition, which may not exist. */
+  /** Whether the target is an offset in this partition; the offset may not exist. */
   boolean isOffsetIn(int index) {
     return kind == Kind.OFFSET
         || kind == Kind.COUNT

@@ -1,6 +1,6 @@
 package io.herald.broker.stats;
 
-import io.herald.persistence.lease.LeaseFigures;
+import io.herald.persistence.lease.LeaseMetrics;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Collection;
@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
 
 /**
- * The statistics of a node for /stats. They are always current, and can be read without asking an
+ * A node's statistics for /stats. They are always current and can be read without querying an
  * actor.
  */
 public final class BrokerStats {
@@ -25,12 +25,12 @@ public final class BrokerStats {
   private final ConnectionCounters connectionCounters = new ConnectionCounters();
 
   private final DiskStats disk = new DiskStats();
-  private final HistorySampler sampler = new HistorySampler(topics);
+  private final MetricsSampler sampler = new MetricsSampler(topics);
   private final MessageTimes times = new MessageTimes();
 
   private final int memQueueSize;
   private volatile Supplier<Optional<Leases>> leases = Optional::empty;
-  private volatile Optional<StoredHistory> storedHistory = Optional.empty();
+  private volatile Optional<MetricsHistory> metricsHistory = Optional.empty();
 
   /** Creates counters with nsqd's default for {@code memQueueSize}. */
   public BrokerStats(Instant startedAt) {
@@ -41,8 +41,8 @@ public final class BrokerStats {
    * Creates counters.
    *
    * @param memQueueSize number of waiting messages that nsqd would keep in memory for each topic
-   *     and channel. Herald shows the others as {@code backend_depth}, like nsqd, because alerts
-   *     use it
+   *     and channel. Like nsqd, Herald reports the rest as {@code backend_depth}, because alerts
+   *     rely on it
    */
   public BrokerStats(Instant startedAt, int memQueueSize) {
     this.startedAt = startedAt;
@@ -57,7 +57,7 @@ public final class BrokerStats {
     return topics;
   }
 
-  /** The topics with messages that a consumer has not finished, or that wait for a channel. */
+  /** The topics that have unfinished messages or messages waiting for a channel. */
   public List<TopicName> unfinished() {
     return topics.values().stream()
         .filter(TopicStats::hasUnfinished)
@@ -90,12 +90,15 @@ public final class BrokerStats {
     topics.remove(topic);
   }
 
-  /** All TCP connections. Those that have {@link ClientStats#published} are producers in /stats. */
+  /**
+   * All TCP connections. The ones that have {@link ClientStats#published} appear as producers in
+   * /stats.
+   */
   public Collection<ClientStats> connections() {
     return connections.values();
   }
 
-  /** The numbers of open and refused connections on all ports. */
+  /** Counts of open and refused connections across all ports. */
   public ConnectionCounters connectionCounters() {
     return connectionCounters;
   }
@@ -104,44 +107,43 @@ public final class BrokerStats {
     return disk;
   }
 
-  /** The leases by which the node owns its topics and partitions; empty if it needs none. */
+  /** The leases for the node's topics and partitions; empty if it does not use leases. */
   public Optional<Leases> leases() {
     return leases.get();
   }
 
-  public void leases(Supplier<Optional<LeaseFigures>> source) {
+  public void leases(Supplier<Optional<LeaseMetrics>> source) {
     leases = () -> source.get().map(Leases::of);
   }
 
   /**
-   * The node's leases. Counts begin at zero when the node starts.
+   * The node's leases. Counts start at zero when the node starts.
    *
    * @param held topics and partitions that the node owns
-   * @param failedRenewals attempts to renew its session that the store has not answered
-   * @param lost topics and partitions that another node could take
-   * @param secondsLeft until the session expires; 0 if it has, so that nothing can be stored
+   * @param failedRenewals session renewals that got no response from the store
+   * @param lost topics and partitions that another node was able to claim
+   * @param secondsLeft time until the session expires; 0 if it has expired, in which case nothing
+   *     can be stored
    */
   public record Leases(long held, long failedRenewals, long lost, double secondsLeft) {
-    private static Leases of(LeaseFigures figures) {
+    private static Leases of(LeaseMetrics metrics) {
       return new Leases(
-          figures.held(), figures.failedRenewals(), figures.lost(), figures.secondsLeft());
+          metrics.held(), metrics.failedRenewals(), metrics.lost(), metrics.secondsLeft());
     }
   }
 
-  /** Reads the counters for {@link #storedHistory}. */
-  public HistorySampler sampler() {
+  /** Reads the counters for {@link #metricsHistory}. */
+  public MetricsSampler sampler() {
     return sampler;
   }
 
-  /**
-   * The statistics of the topics and channels of all nodes in the last weeks; empty without a disk.
-   */
-  public Optional<StoredHistory> storedHistory() {
-    return storedHistory;
+  /** Several weeks of topic and channel metrics for all nodes; empty if the node has no disk. */
+  public Optional<MetricsHistory> metricsHistory() {
+    return metricsHistory;
   }
 
-  public void storedHistory(StoredHistory stored) {
-    storedHistory = Optional.of(stored);
+  public void metricsHistory(MetricsHistory stored) {
+    metricsHistory = Optional.of(stored);
   }
 
   public MessageTimes times() {

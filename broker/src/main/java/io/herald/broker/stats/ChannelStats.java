@@ -13,8 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /**
- * One channel as /stats shows it. The channel has an actor for each partition, which writes its own
- * part.
+ * One channel's entry in /stats. The channel has one actor per partition, and each writes its own
+ * counters.
  */
 public final class ChannelStats extends PartitionedCounts {
   private static final List<Double> DELAY_QUANTILES = List.of(0.5, 0.95, 0.99);
@@ -25,10 +25,13 @@ public final class ChannelStats extends PartitionedCounts {
   private volatile boolean paused;
   private volatile Optional<LatencyWindow> latency = Optional.empty();
 
-  final HistorySampler.Last lastPublished = new HistorySampler.Last();
-  final HistorySampler.Last lastFinished = new HistorySampler.Last();
+  final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
+  final MetricsSampler.Last lastFinished = new MetricsSampler.Last();
 
-  /** From when a message is published, or due, until its FIN; as {@link MessageTimes#finished}. */
+  /**
+   * The time from when a message is published or due until its FIN; see {@link
+   * MessageTimes#finished}.
+   */
   public final LatencyWindow finishDelays =
       new LatencyWindow(DELAY_QUANTILES, Duration.ofMinutes(10), 2);
 
@@ -41,7 +44,9 @@ public final class ChannelStats extends PartitionedCounts {
       return new Client(stats, more);
     }
 
-    /** Null if it was the last partition. */
+    /**
+     * Returns a copy without the partition, or null if it was the client's last one.
+     */
     Client without(int partition) {
       Set<Integer> fewer = new TreeSet<>(partitions);
       fewer.remove(partition);
@@ -68,25 +73,26 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   /**
-   * Those of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link BrokerStats}.
+   * The portion of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link
+   * BrokerStats}.
    */
   public long backendDepth() {
     return name.isEphemeral() ? 0 : Math.max(0, value(Count.DEPTH) - memQueueSize);
   }
 
-  /** Messages not finished: waiting, in flight or deferred. */
+  /** Unfinished messages: waiting, in flight or deferred. */
   public long unfinished() {
     return value(Count.DEPTH) + value(Count.IN_FLIGHT) + value(Count.DEFERRED);
   }
 
-  /** The same on one partition. */
+  /** Unfinished messages in one partition. */
   long unfinished(int partition) {
     return value(partition, Count.DEPTH)
         + value(partition, Count.IN_FLIGHT)
         + value(partition, Count.DEFERRED);
   }
 
-  /** Where to record latencies; empty if the settings name no percentile. */
+  /** Where to record latencies; empty if no percentiles are configured. */
   public synchronized Optional<LatencyWindow> measureLatency(BrokerSettings settings) {
     List<Double> quantiles = settings.e2eProcessingLatencyPercentile();
     if (latency.isEmpty() && !quantiles.isEmpty()) {
@@ -115,7 +121,7 @@ public final class ChannelStats extends PartitionedCounts {
     return clients.size();
   }
 
-  /** The consumers, in no order. */
+  /** The consumers, in no particular order. */
   public Collection<ClientStats> clients() {
     return clients.values().stream().map(Client::stats).toList();
   }
@@ -123,8 +129,8 @@ public final class ChannelStats extends PartitionedCounts {
   /**
    * Adds a consumer that has subscribed to a partition.
    *
-   * @return the stats to count in. A connection from another node brings new ones for each
-   *     partition, of which only the first are kept
+   * @return the stats object to update. A remote connection supplies a new one for each partition,
+   *     and only the first is retained
    */
   public ClientStats add(long connectionId, int partition, ClientStats client) {
     return clients

@@ -1,10 +1,10 @@
 package io.herald.broker.stats;
 
 /**
- * A client's identity, as an auth server has stated it.
+ * A client's identity, as reported by an auth server.
  *
- * @param authed whether AUTH has given the client any authorization
- * @param identity the client's name, for people; may be empty
+ * @param authed whether AUTH granted the client any authorization
+ * @param identity a human-readable name for the client; may be empty
  * @param identityUrl a page about the client; may be empty
  */
 public record ClientAuth(boolean authed, String identity, String identityUrl) {

@@ -3,10 +3,10 @@ package io.herald.broker.stats;
 /**
  * A client's description of itself (NSQ protocol, IDENTIFY).
  *
- * @param clientId the remote IP until the client names itself
- * @param hostname the remote IP until the client names it
+ * @param clientId the remote IP until the client sends an ID
+ * @param hostname the remote IP until the client sends a hostname
  * @param userAgent such as {@code go-nsq/1.1.0}, or empty
- * @param sampleRate percent of messages it wants; 0 = all
+ * @param sampleRate the percentage of messages to deliver; 0 = all
  * @param topologyZone where it runs, or empty
  * @param topologyRegion where it runs, or empty
  */
@@ -23,7 +23,7 @@ public record ClientIdentity(
     return new ClientIdentity(remoteIp, remoteIp, "", 0, "", "");
   }
 
-  /** The number of characters in all texts. */
+  /** The total number of characters in all fields. */
   public int length() {
     return clientId.length()
         + hostname.length()

@@ -9,8 +9,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * One connection as /stats shows it. The connection itself writes identity, auth, phase and publish
- * counts; the channel that it consumes from writes the rest, with a part for each partition.
+ * One connection's entry in /stats. The connection writes identity, auth, phase and publish counts.
+ * Its channel writes the rest, separately for each partition.
  */
 public final class ClientStats extends PartitionedCounts {
   private final String remoteAddress;
@@ -68,7 +68,10 @@ public final class ClientStats extends PartitionedCounts {
     transport = newTransport;
   }
 
-  /** The client no longer consumes from a partition. Its totals from there are kept. */
+  /**
+   * Called when the client stops consuming from a partition. Its totals for that partition are
+   * retained.
+   */
   void left(int partition) {
     partition(partition).set(Count.READY, 0);
     partition(partition).set(Count.IN_FLIGHT, 0);
@@ -83,7 +86,7 @@ public final class ClientStats extends PartitionedCounts {
     return published.size();
   }
 
-  /** Restarts the counts of published messages, to free their memory. */
+  /** Resets the publish counts to free their memory. */
   public void forgetPublished() {
     published.clear();
   }

@@ -4,7 +4,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 
-/** The numbers of open and refused connections on all ports of a node. */
+/** Counts of open and refused connections across all of a node's ports. */
 public final class ConnectionCounters {
   private final LongAdder open = new LongAdder();
   private final Map<Reason, LongAdder> refused = new EnumMap<>(Reason.class);
@@ -17,9 +17,9 @@ public final class ConnectionCounters {
     PER_ADDRESS,
     /** Its TLS handshake failed or took too long. */
     HANDSHAKE,
-    /** It had sent no complete command or request within {@code --first-command-timeout}. */
+    /** It sent no complete command or request within {@code --first-command-timeout}. */
     FIRST_COMMAND,
-    /** There was no memory for it, or it held some that others needed. */
+    /** There was no memory for it, or it held memory that other clients needed. */
     MEMORY
   }
 

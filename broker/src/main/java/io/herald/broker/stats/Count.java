@@ -5,20 +5,23 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * All counters of topics, channels and clients. They start at zero when the node starts, unless
- * described otherwise. For those that continue when a partition moves, see {@link Counts#total}.
+ * All counters for topics, channels and clients. Unless noted otherwise, they start at zero when
+ * the node starts. For counters that survive a partition move, see {@link Counts#total}.
  *
- * <p>A line with a label and a description is all that a channel's counter needs to be shown: see
- * {@link #CHANNEL_COUNTERS}.
+ * <p>To expose a new channel counter, add a constant with a label and a description; see {@link
+ * #CHANNEL_COUNTERS}.
  */
 public enum Count {
-  /** Messages that wait for delivery, or in a topic that is paused or has no channel. */
+  /** Messages waiting for delivery, or waiting in a topic that is paused or has no channel. */
   DEPTH("depth"),
   /** Delivered and not finished. */
   IN_FLIGHT("in_flight_count"),
-  /** Waiting for their time (DPUB, REQ with a delay). */
+  /** Not yet due (DPUB, or REQ with a delay). */
   DEFERRED("deferred_count"),
-  /** Published to the topic, received by the channel, or sent to the client, repeatedly or not. */
+  /**
+   * Published to the topic, received by the channel, or sent to the client (including
+   * redeliveries).
+   */
   MESSAGES("message_count"),
   /** Size of the bodies of published messages. */
   MESSAGE_BYTES("message_bytes"),
@@ -29,34 +32,34 @@ public enum Count {
   ZONE_LOCAL("zone_local_msg_count"),
   REGION_LOCAL("region_local_msg_count"),
   GLOBAL("global_msg_count"),
-  REQUEUED("requeue_count", "requeued", "Messages put back by consumers (REQ)."),
-  TIMED_OUT("timeout_count", "timed_out", "Messages put back because no answer came in time."),
+  REQUEUED("requeue_count", "requeued", "Messages requeued by consumers (REQ)."),
+  TIMED_OUT("timeout_count", "timed_out", "Messages requeued because they timed out."),
   /** Finished by consumers (FIN). */
   FINISHED("finish_count"),
   /** Dropped unfinished because the topic was full, since the channel was created. */
   DROPPED("dropped_count"),
   /** Moved to the dead-letter topic since the channel was created. */
   DEAD_LETTERED("dead_lettered_count"),
-  /** Too old to be delivered, since the channel was created. */
+  /** Expired before delivery, since the channel was created. */
   EXPIRED("expired_count"),
   /**
-   * When the oldest message was published that is waiting or in flight, in nanoseconds since 1970;
-   * 0 if there is none. Deferred messages count from when they are due. At most a second late.
+   * The publish time of the oldest waiting or in-flight message, in nanoseconds since the epoch; 0
+   * if there is none. Deferred messages use their due time. The value lags by at most one second.
    */
   OLDEST("oldest_timestamp"),
   /**
-   * When the channel will be deleted because it has no consumer, in nanoseconds since 1970; 0
-   * unless that is soon.
+   * When the channel will be deleted because it has no consumer, in nanoseconds since the epoch; 0
+   * unless deletion is imminent.
    */
   EXPIRES("expires_timestamp"),
   /** Messages in the topic's log; 0 for an ephemeral topic. */
   STORED("stored_count"),
   /** Size of the topic's log in the store. */
   STORED_BYTES("stored_bytes"),
-  /** Messages of publishes that were refused, because there is no room or the store has failed. */
-  REFUSED("refused_count"),
+  /** Messages rejected because there was no space or the store failed. */
+  REFUSED("rejected_count"),
   /**
-   * The part of a topic's total of {@link #MESSAGES} that was published before its partitions came
+   * The part of a topic's total of {@link #MESSAGES} that was published before its partitions moved
    * to this node. When it changes, the totals of the topic and its channels jump.
    */
   INHERITED("inherited_count"),
@@ -64,10 +67,10 @@ public enum Count {
   READY("ready_count");
 
   /**
-   * The counts with a label. Every output lists them for each channel: {@code /stats?format=json},
-   * {@code /metrics}, statsd, {@code herald channel describe}, nsqadmin's API and the console. The
-   * others appear only where an output names them, mostly because nsqd's formats dictate their
-   * place.
+   * The counts that have a label. Every output lists them per channel: {@code /stats?format=json},
+   * {@code /metrics}, statsd, {@code herald channel describe}, the nsqadmin API and the console.
+   * Other counts must be added to each output explicitly, mostly because nsqd's formats dictate
+   * their position.
    */
   public static final List<Count> CHANNEL_COUNTERS =
       Stream.of(values()).filter(count -> !count.label.isEmpty()).toList();
@@ -86,7 +89,10 @@ public enum Count {
     this.description = description;
   }
 
-  /** The name in {@code /stats?format=json} and for statsd: nsqd's, where it counts the same. */
+  /**
+   * The name in {@code /stats?format=json} and statsd. It matches nsqd's name if the meaning is the
+   * same.
+   */
   public String field() {
     return field;
   }
@@ -101,7 +107,7 @@ public enum Count {
     return description;
   }
 
-  /** The counter of deliveries to consumers at this distance. */
+  /** The counter of deliveries to consumers at this proximity. */
   public static Count deliveries(Proximity proximity) {
     return switch (proximity) {
       case ZONE -> ZONE_LOCAL;
@@ -111,7 +117,7 @@ public enum Count {
   }
 
   /** Combines the values of two partitions or nodes. */
-  public long together(long one, long other) {
+  public long combine(long one, long other) {
     if (this != OLDEST && this != EXPIRES) {
       return one + other;
     }

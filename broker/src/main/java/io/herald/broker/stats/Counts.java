@@ -5,8 +5,9 @@ import java.lang.invoke.VarHandle;
 import java.util.function.ToLongFunction;
 
 /**
- * One number for each {@link Count}, with one writer at a time and any number of readers. Writing
- * takes no lock. All are in one array: with thousands of topics, readers mostly wait for memory.
+ * One value for each {@link Count}, with one writer at a time and any number of readers. Writes are
+ * lock-free. The values share one array because, with thousands of topics, readers are bound by
+ * memory latency.
  */
 @SuppressWarnings("EnumOrdinal") // only an index in an array that is never stored
 public final class Counts {
@@ -14,7 +15,7 @@ public final class Counts {
   private static final Count[] ALL = Count.values();
 
   private final long[] numbers = new long[ALL.length];
-  private volatile Counts inherited; // null unless another node has counted before
+  private volatile Counts inherited; // null unless a previous owner had counts
 
   /** Takes a snapshot of the numbers that {@code source} returns. */
   public static Counts of(ToLongFunction<Count> source) {
@@ -40,15 +41,15 @@ public final class Counts {
   }
 
   /**
-   * The value, plus what earlier owners of the partition have counted. It continues when the
-   * partition moves, and so does not give this node's rate.
+   * The value plus the counts from the partition's previous owners. It survives a move, so it
+   * cannot be used to derive this node's rate.
    */
   public long total(Count count) {
     Counts before = inherited;
     return value(count) + (before == null ? 0 : before.value(count));
   }
 
-  /** Lets {@link #total} continue from a stored number. Only the writer may call this. */
+  /** Resumes {@link #total} from a stored value. Only the writer may call this. */
   public void continueFrom(Count count, long total) {
     if (total > total(count)) {
       Counts before = inherited == null ? new Counts() : inherited;
@@ -63,6 +64,6 @@ public final class Counts {
 
   /** Combines the numbers of two channels or nodes into new counts. */
   public Counts plus(Counts other) {
-    return of(count -> count.together(value(count), other.value(count)));
+    return of(count -> count.combine(value(count), other.value(count)));
   }
 }

@@ -4,30 +4,30 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
-/** The disk of the node's data directory. All zero if the store has none. */
+/** Statistics for the disk that holds the data directory. All zero if the store has no disk. */
 public final class DiskStats {
   private final AtomicLong freeBytes = new AtomicLong();
   private final AtomicLong minFreeBytes = new AtomicLong();
   private final AtomicLong earlyDeletedBytes = new AtomicLong();
   private volatile Optional<BooleanSupplier> slowness = Optional.empty();
 
-  /** Sets who knows {@link #isSlow}. */
+  /** Sets the source of {@link #isSlow}. */
   public void slowness(BooleanSupplier source) {
     slowness = Optional.of(source);
   }
 
-  /** Whether other nodes run the topics because this disk is slow; empty without copies. */
+  /** Whether the topics run on other nodes because this disk is slow; empty without replication. */
   public Optional<Boolean> isSlow() {
     return slowness.map(BooleanSupplier::getAsBoolean);
   }
 
-  /** Sets the free space, and the part of it that must stay free. */
+  /** Sets the current and the minimum free space. */
   public void measured(long free, long minFree) {
     freeBytes.set(free);
     minFreeBytes.set(minFree);
   }
 
-  /** Counts finished messages that were deleted before their retention ended. */
+  /** Counts finished messages that were deleted before their retention expired. */
   public void deletedEarly(long bytes) {
     earlyDeletedBytes.addAndGet(bytes);
   }
@@ -42,7 +42,7 @@ public final class DiskStats {
     return minFreeBytes.get();
   }
 
-  /** The size of finished messages deleted early since the node started, because of the disk. */
+  /** The size of finished messages deleted early to free disk space since the node started. */
   public long earlyDeletedBytes() {
     return earlyDeletedBytes.get();
   }

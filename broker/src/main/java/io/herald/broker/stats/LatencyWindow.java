@@ -7,20 +7,20 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 
 /**
- * The time from publishing messages to their FIN, for the FINs of a sliding window. As in nsqd, the
- * window moves in halves, so it covers between half of its length and all of it. Thread-safe.
+ * A histogram of publish-to-FIN latencies over a sliding window. As in nsqd, the window advances
+ * half its length at a time, so it covers between half and all of that length. Thread-safe.
  *
- * <p>Each power of two, in microseconds, has 2^{@code precision} buckets. This is how they begin
- * with a precision of 2:
+ * <p>Each power of two, in microseconds, has 2^{@code precision} buckets. With a precision of 2,
+ * the first buckets are:
  *
  * <pre>
  * 0  1  2  3 │ 4  5  6  7 │ 8-9  10-11  12-13  14-15 │ 16-19  20-23  …  a year
  * </pre>
  *
- * <p>Only powers that occur take memory, so that every channel can have a window.
+ * <p>Buckets are allocated only for powers that occur, so that every channel can have a window.
  */
 public final class LatencyWindow {
-  /** For values that are exact to 1 percent. */
+  /** The precision for values accurate to 1 percent. */
   static final int EXACT = 7;
 
   private static final int POWERS = 46;
@@ -47,7 +47,8 @@ public final class LatencyWindow {
    * One percentile.
    *
    * @param quantile above 0, and up to 1
-   * @param nanos the latency that this share of the messages did not exceed; 0 if there was none
+   * @param nanos the latency that this fraction of the messages did not exceed; 0 if there were
+   *     none
    */
   public record Percentile(double quantile, long nanos) {}
 
@@ -58,10 +59,10 @@ public final class LatencyWindow {
   }
 
   /**
-   * Adds messages that took equally long.
+   * Records messages with the same latency.
    *
-   * @param latencyNanos below 0, from a clock that was set back, counts as 0
-   * @param nowNanos the monotonic clock, as for all methods
+   * @param latencyNanos negative values, caused by a clock adjustment, count as 0
+   * @param nowNanos the monotonic clock, as in all methods
    */
   public synchronized void add(long latencyNanos, long messages, long nowNanos) {
     if (messages <= 0) {
@@ -99,7 +100,7 @@ public final class LatencyWindow {
     return summary.count() == 0 ? Summary.NOTHING_MEASURED : summary;
   }
 
-  /** The latencies of several windows together, which have the same settings. */
+  /** Merges the latencies of several windows, which must have the same settings. */
   static Summary sum(Collection<LatencyWindow> windows, long nowNanos) {
     if (windows.isEmpty()) {
       return Summary.NOTHING_MEASURED;

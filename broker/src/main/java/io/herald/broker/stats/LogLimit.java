@@ -12,7 +12,7 @@ public final class LogLimit {
   private int lines;
   private long suppressed;
 
-  /** Allows one line, and the next one after {@code quiet}. */
+  /** Allows one line per {@code quiet} period. */
   public LogLimit(Duration quiet) {
     this(1, quiet);
   }
@@ -24,13 +24,13 @@ public final class LogLimit {
   }
 
   /**
-   * Returns the text to add to a line that may be logged now: the number of suppressed lines, or an
-   * empty text.
+   * Returns the suffix for a line that may be logged now: the number of suppressed lines, or an
+   * empty string.
    *
    * @param now {@code System.nanoTime()}
-   * @return null if this line must not be logged, because there were too many in this interval
+   * @return null if this line must be suppressed because the interval's limit has been reached
    */
-  public synchronized String ending(long now) {
+  public synchronized String suffix(long now) {
     if (lines == 0 || now - begin >= intervalNanos) {
       begin = now;
       lines = 0;

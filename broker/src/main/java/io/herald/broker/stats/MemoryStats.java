@@ -13,9 +13,14 @@ import javax.management.Notification;
 import javax.management.NotificationEmitter;
 import javax.management.openmbean.CompositeData;
 
-/** The JVM's heap, in the terms in which nsqd shows Go's (nsqd, stats.go, memStats). */
+/**
+ * JVM heap statistics, mapped to the Go memory statistics that nsqd reports (nsqd, stats.go,
+ * memStats).
+ */
 public final class MemoryStats {
-  /** The last garbage collection pauses in microseconds, as many as Go's runtime keeps. */
+  /**
+   * The most recent garbage collection pauses in microseconds, as many as the Go runtime retains.
+   */
   private static final long[] PAUSES = new long[256];
 
   private static long pauseCount;
@@ -31,21 +36,21 @@ public final class MemoryStats {
   private MemoryStats() {}
 
   /**
-   * The current values, under the names that /stats gives them, in nsqd's order. Sizes are in
-   * bytes, and pauses in microseconds; they are recorded from the first call on.
+   * The current values, with their /stats names and in nsqd's order. Sizes are in bytes and pauses
+   * in microseconds. Pauses are recorded starting with the first call.
    */
   public static Map<String, Long> read() {
     MemoryUsage heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
     long[] pauses = sortedPauses();
     Map<String, Long> values = new LinkedHashMap<>();
-    values.put("heap_objects", 0L); // a JVM does not count them
+    values.put("heap_objects", 0L); // not available on the JVM
     values.put("heap_idle_bytes", heap.getCommitted() - heap.getUsed());
     values.put("heap_in_use_bytes", heap.getUsed()); // garbage included
-    values.put("heap_released_bytes", 0L); // a JVM does not count them
+    values.put("heap_released_bytes", 0L); // not available on the JVM
     values.put("gc_pause_usec_100", percentile(100, pauses));
     values.put("gc_pause_usec_99", percentile(99, pauses));
     values.put("gc_pause_usec_95", percentile(95, pauses));
-    values.put("next_gc_bytes", heap.getCommitted()); // a JVM does not say when it will collect
+    values.put("next_gc_bytes", heap.getCommitted()); // a JVM does not report when it will collect
     values.put("gc_total_runs", collections());
     return values;
   }

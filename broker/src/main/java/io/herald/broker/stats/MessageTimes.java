@@ -5,14 +5,14 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.DoubleStream;
 
 /**
- * The latencies of messages on this node, for all topics together.
+ * Message latencies on this node, across all topics.
  *
- * @param stored from the arrival of a publish until its OK; that of the first publish for all that
- *     are stored together
- * @param delivered from when a message is published until it is first sent to a consumer. Deferred
- *     messages do not count
- * @param finished from when a message is published, or due, until its FIN; that of the first
- *     message for all that a consumer finishes together
+ * @param stored from the arrival of a publish until its OK; publishes that are stored together use
+ *     the first one's latency
+ * @param delivered from publishing until the first delivery to a consumer, excluding deferred
+ *     messages
+ * @param finished from when a message is published or due until its FIN; messages that are finished
+ *     together use the first one's latency
  */
 public record MessageTimes(
     DurationBuckets stored, DurationBuckets delivered, DurationBuckets finished) {
@@ -40,10 +40,10 @@ public record MessageTimes(
     private final LongAdder sumMicros = new LongAdder();
 
     /**
-     * The content of the histogram.
+     * A snapshot of the histogram.
      *
      * @param bounds upper bounds of the buckets, in seconds; the last one is infinite
-     * @param counts messages in each bucket, without those in lower ones
+     * @param counts messages in each bucket, not cumulative
      * @param sumSeconds sum of all durations
      */
     @SuppressWarnings("ArrayRecordComponent") // short-lived, and never compared
@@ -54,9 +54,9 @@ public record MessageTimes(
     }
 
     /**
-     * Adds messages that took equally long.
+     * Records messages with the same duration.
      *
-     * @param nanos the duration; below 0, from a clock that was set back, counts as 0
+     * @param nanos the duration; negative values, caused by a clock adjustment, count as 0
      */
     public void add(long nanos, long messages) {
       if (messages <= 0) {

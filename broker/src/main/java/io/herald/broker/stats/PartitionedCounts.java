@@ -6,8 +6,8 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
- * The counters of a topic, a channel or a client, from all partitions on this node. Each partition
- * writes its own part; readers get the combined values.
+ * The counters of a topic, a channel or a client across all partitions on this node. Each partition
+ * writes its own counters; readers get the combined values.
  */
 public abstract class PartitionedCounts {
   private static final Counts[] NONE = {};
@@ -16,7 +16,7 @@ public abstract class PartitionedCounts {
 
   PartitionedCounts() {}
 
-  /** The part of a partition, created on first use. Its writer holds on to the reference. */
+  /** A partition's counters, created on first use. The writer retains the reference. */
   public final synchronized Counts partition(int index) {
     Counts[] known = parts;
     if (index < known.length && known[index] != null) {
@@ -43,7 +43,7 @@ public abstract class PartitionedCounts {
     long all = 0;
     for (Counts part : parts) {
       if (part != null) {
-        all = count.together(all, part.value(count));
+        all = count.combine(all, part.value(count));
       }
     }
     return all;
@@ -54,7 +54,7 @@ public abstract class PartitionedCounts {
     long all = 0;
     for (Counts part : parts) {
       if (part != null) {
-        all = count.together(all, part.total(count));
+        all = count.combine(all, part.total(count));
       }
     }
     return all;
@@ -84,7 +84,7 @@ public abstract class PartitionedCounts {
     return count;
   }
 
-  /** All parts, in the order of their partitions. */
+  /** The counters of all partitions, in partition order. */
   public final List<Counts> parts() {
     return Arrays.stream(parts).filter(Objects::nonNull).toList();
   }

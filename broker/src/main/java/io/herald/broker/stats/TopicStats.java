@@ -7,7 +7,7 @@ import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
-/** One topic as /stats shows it. */
+/** One topic's entry in /stats. */
 public final class TopicStats extends PartitionedCounts {
   private final TopicName name;
   private final int memQueueSize;
@@ -15,7 +15,7 @@ public final class TopicStats extends PartitionedCounts {
       new ConcurrentSkipListMap<>();
   private volatile boolean paused;
 
-  final HistorySampler.Last lastPublished = new HistorySampler.Last();
+  final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
 
   TopicStats(TopicName name, int memQueueSize) {
     this.name = name;
@@ -27,7 +27,8 @@ public final class TopicStats extends PartitionedCounts {
   }
 
   /**
-   * Those of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link BrokerStats}.
+   * The portion of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link
+   * BrokerStats}.
    */
   public long backendDepth() {
     return name.isEphemeral() ? 0 : Math.max(0, value(Count.DEPTH) - memQueueSize);
@@ -40,9 +41,8 @@ public final class TopicStats extends PartitionedCounts {
   }
 
   /**
-   * The size in the store of the messages that a channel has not finished, whatever their state. An
-   * estimate: it assumes that they are as large as the other messages of their partition. 0 for an
-   * ephemeral topic.
+   * The estimated stored size of a channel's unfinished messages, based on the average message size
+   * in each partition. 0 for an ephemeral topic.
    */
   public long backlogBytes(ChannelStats channel) {
     return Math.round(
@@ -70,7 +70,7 @@ public final class TopicStats extends PartitionedCounts {
     paused = nowPaused;
   }
 
-  /** The end-to-end latencies of all channels together. */
+  /** The end-to-end latencies across all channels. */
   public LatencyWindow.Summary latency() {
     return LatencyWindow.sum(
         channels.values().stream().flatMap(ChannelStats::latencyWindow).toList(),
@@ -86,7 +86,7 @@ public final class TopicStats extends PartitionedCounts {
     return channels.computeIfAbsent(channel, created -> new ChannelStats(created, memQueueSize));
   }
 
-  /** Lists a channel, which now exists in this partition. */
+  /** Records that a channel now exists in this partition. */
   public synchronized void open(ChannelName channel, int partition) {
     channel(channel).partition(partition);
   }

@@ -1,12 +1,12 @@
 package io.herald.broker.stats;
 
 /**
- * TLS and compression of a connection, as /stats shows them.
+ * A connection's TLS and compression settings, as shown in /stats.
  *
  * @param tlsVersion such as {@code TLS1.3}; empty without TLS
  * @param cipherSuite such as {@code TLS_AES_128_GCM_SHA256}; empty without TLS
- * @param negotiatedProtocol the protocol that ALPN has chosen; empty if none
- * @param mutual whether ALPN has chosen a protocol that both sides offered
+ * @param negotiatedProtocol the protocol negotiated by ALPN; empty if none
+ * @param mutual whether ALPN selected a protocol that both sides offered
  * @param snappy whether it is compressed with snappy
  * @param deflate whether it is compressed with deflate
  */
@@ -27,9 +27,9 @@ public record Transport(
   }
 
   /**
-   * The same with TLS.
+   * Returns a copy with TLS enabled.
    *
-   * @param javaVersion in Java's spelling, such as {@code TLSv1.3}
+   * @param javaVersion the Java protocol name, such as {@code TLSv1.3}
    */
   public Transport secured(String javaVersion, String cipher, String applicationProtocol) {
     String version = javaVersion.replace("TLSv", "TLS");

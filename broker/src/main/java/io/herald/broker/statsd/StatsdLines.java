@@ -16,12 +16,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The lines for statsd, with nsqd's names and in its order (nsqd, statsd.go). Each is {@code
+ * Builds statsd lines with nsqd's names and order (nsqd, statsd.go). Each is {@code
  * PREFIX.NAME:VALUE|TYPE}. Gauges ({@code g}) are current values. Counters ({@code c}) are
  * increases since the previous round, so an instance serves one receiver.
  *
- * <p>A topic that is deleted and created again has new {@link Counts}, which begin at zero and are
- * never compared with the old ones. A counter that has fallen was reset, so all of it is new.
+ * <p>A topic that is deleted and re-created has new {@link Counts}, which start at zero and are
+ * never compared with the old ones. A counter that has decreased was reset, so its entire value is
+ * the increase.
  */
 final class StatsdLines {
   private final String prefix;
@@ -34,7 +35,7 @@ final class StatsdLines {
   /**
    * Prepares the first round.
    *
-   * @param prefix put in front of each name; empty, or ends in a dot
+   * @param prefix prepended to each name; either empty or ending in a dot
    */
   StatsdLines(String prefix, boolean excludeEphemeral) {
     this.prefix = prefix;
@@ -54,7 +55,7 @@ final class StatsdLines {
     return lines;
   }
 
-  /** The next round, with the heap behind the topics. */
+  /** The next round, with heap statistics after the topics. */
   List<String> next(BrokerStats stats, Map<String, Long> memory) {
     next(stats);
     Map<String, Long> gauges = new LinkedHashMap<>(memory);
@@ -88,7 +89,7 @@ final class StatsdLines {
     latency(name, channel.latency());
   }
 
-  /** One gauge for each percentile, in ns; as with nsqd, 0.999 is rounded to 100. */
+  /** One gauge for each percentile, in ns; as in nsqd, 0.999 is rounded to 100. */
   private void latency(String name, LatencyWindow.Summary latency) {
     for (LatencyWindow.Percentile percentile : latency.percentiles()) {
       long percent = Math.round(100 * percentile.quantile());
@@ -108,7 +109,10 @@ final class StatsdLines {
     }
   }
 
-  /** Part by part: the sum falls when a partition leaves the node. */
+  /**
+   * The increase of a counter. Computed per partition, because the sum drops when a partition
+   * leaves the node.
+   */
   private long added(PartitionedCounts of, Count count) {
     long added = 0;
     for (Counts part : of.parts()) {

@@ -22,14 +22,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the node's counters to a statsd daemon once per interval, for the first time one interval
- * after the start (nsqd, statsd.go). The packets of a round are spread over the interval less a
- * second, so that a node with many topics does not flood the daemon's socket buffer.
+ * Sends the node's counters to a statsd daemon once per interval, starting one interval after
+ * startup (nsqd, statsd.go). The packets of a round are spread over the interval minus one second,
+ * so that a node with many topics does not flood the daemon's socket buffer.
  *
- * <p>Has a thread of its own, because resolving names and sending packets may block. The name is
- * resolved again for each round. A failure is one line in the log, and the next round tries again:
- * if the name cannot be resolved, the next round includes the counts of this one; packets that are
- * lost on the way are lost, as with nsqd.
+ * <p>Runs on a dedicated thread, because DNS lookups and sends may block. The hostname is resolved
+ * for each round. Failures are logged, and the next round retries. If the hostname cannot be
+ * resolved, the next round includes this round's counts. As in nsqd, lost packets are not resent.
  */
 public final class StatsdPush implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StatsdPush.class);
@@ -54,9 +53,9 @@ public final class StatsdPush implements AutoCloseable {
   /**
    * Starts pushing.
    *
-   * @param settings with an address
-   * @param address that the node announces, for the names
-   * @param httpPort that the node announces, for the names
+   * @param settings must have an address
+   * @param address the node's broadcast address, used in metric names
+   * @param httpPort the node's broadcast HTTP port, used in metric names
    * @throws IllegalStateException if the settings' address is not {@code host:port}
    */
   public static StatsdPush start(
@@ -66,14 +65,14 @@ public final class StatsdPush implements AutoCloseable {
     MemoryStats.read(); // starts recording garbage collection pauses
     push.thread.start();
     LOG.info(
-        "statsd: pushing to {} every {} s, with names that begin with \"{}\"",
+        "statsd: pushing to {} every {} s with the prefix \"{}\"",
         push.daemon,
         settings.statsdInterval().toSeconds(),
         prefix);
     return push;
   }
 
-  /** Sends the rest of the current round at once, and ends. */
+  /** Sends the rest of the current round immediately and stops. */
   @Override
   public void close() {
     closing.countDown();
@@ -112,7 +111,7 @@ public final class StatsdPush implements AutoCloseable {
       if (address.isUnresolved()) {
         throw new UnknownHostException("unknown host");
       }
-      socket.connect(address); // so that the system reports a port that nobody listens on
+      socket.connect(address); // so that the OS reports a closed port
       send(socket, packets(newLines(), settings.statsdUdpPacketSize()));
     } catch (IOException failure) {
       warn(failure);
@@ -154,17 +153,17 @@ public final class StatsdPush implements AutoCloseable {
     LOG.warn(
         "statsd: cannot send to {}: {}; retrying in {} s",
         daemon,
-        failure instanceof PortUnreachableException // which has no message
+        failure instanceof PortUnreachableException // this exception has no message
             ? "connection refused"
             : failure.getMessage(),
         settings.statsdInterval().toSeconds());
   }
 
   /**
-   * Replaces each {@code %s} of the configured prefix by the node, as nsqd does: {@code nsq.%s}
-   * becomes {@code nsq.10_0_0_1_4151.}, with a dot at its end. An empty prefix stays empty.
+   * Replaces each {@code %s} in the configured prefix with the node's address, as nsqd does: {@code
+   * nsq.%s} becomes {@code nsq.10_0_0_1_4151.}, with a trailing dot. An empty prefix stays empty.
    *
-   * @param address that the node announces; an IPv6 address gets brackets
+   * @param address the node's broadcast address; an IPv6 address gets brackets
    */
   static String prefix(String configured, String address, int httpPort) {
     if (configured.isEmpty()) {
@@ -177,10 +176,10 @@ public final class StatsdPush implements AutoCloseable {
   }
 
   /**
-   * Puts as many lines into a packet as fit, in order, each with a line feed at its end. Lines are
-   * never split: one that is longer than a packet gets its own packet.
+   * Packs as many newline-terminated lines as fit into each packet, in order. Lines are never
+   * split; an oversized line is sent in a separate packet.
    *
-   * @param packetBytesMax size of a packet, line feeds included
+   * @param packetBytesMax the maximum packet size, including newlines
    */
   static List<byte[]> packets(List<String> lines, int packetBytesMax) {
     List<byte[]> packets = new ArrayList<>();

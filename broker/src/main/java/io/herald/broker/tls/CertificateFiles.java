@@ -12,11 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * PEM files that are read at start and whenever their content changes. If changed files cannot be
- * used, the previous ones stay in use, and the log says so.
+ * PEM files that are loaded at startup and reloaded whenever their content changes. If the changed
+ * files are invalid, the previous ones stay in use and a warning is logged.
  *
- * <p>Also logs a daily warning from two weeks before the certificate in use expires. Peers refuse
- * an expired certificate, and without this warning, the node's log would not show the reason.
+ * <p>Also logs a daily warning starting two weeks before the current certificate expires. Peers
+ * reject an expired certificate, and without this warning the node's log would not show why.
  */
 public final class CertificateFiles<T> {
   /** Time between two checks for changes. */
@@ -44,8 +44,8 @@ public final class CertificateFiles<T> {
   /**
    * Reads the files.
    *
-   * @param use begins the lines in the log
-   * @param files own certificate first
+   * @param use the prefix for log lines
+   * @param files the files, starting with the node's own certificate
    * @throws TlsFileException if they cannot be used
    */
   public CertificateFiles(String use, List<Path> files, Loader<T> loader) throws TlsFileException {
@@ -56,12 +56,15 @@ public final class CertificateFiles<T> {
     load();
   }
 
-  /** The result of the newest usable files. */
+  /** The value built from the most recent valid files. */
   public T newest() {
     return newest;
   }
 
-  /** The same, after a check unless the last one was less than {@code interval} ago. */
+  /**
+   * Like {@link #newest()}, but first checks for changes unless the last check was within {@code
+   * interval}.
+   */
   public synchronized T newest(Duration interval) {
     if (System.nanoTime() - checkedNanos >= interval.toNanos()) {
       check();
@@ -69,7 +72,7 @@ public final class CertificateFiles<T> {
     return newest;
   }
 
-  /** Loads changed files, and warns if it is time to; call this at least once a day. */
+  /** Reloads changed files and warns about expiry when due. Call this at least once a day. */
   public synchronized void check() {
     checkedNanos = System.nanoTime();
     List<byte[]> now = contents();
@@ -113,7 +116,10 @@ public final class CertificateFiles<T> {
         expiry);
   }
 
-  /** Compared by content, because modification times are unreliable where links are swapped. */
+  /**
+   * Reads the files for comparison. Modification times are not used, because they are unreliable
+   * when symlinks are swapped.
+   */
   private List<byte[]> contents() {
     return files.stream().map(CertificateFiles::content).toList();
   }

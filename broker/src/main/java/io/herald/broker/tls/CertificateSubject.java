@@ -14,7 +14,7 @@ import javax.security.auth.x500.X500Principal;
 public final class CertificateSubject {
   private CertificateSubject() {}
 
-  /** The subject of the peer's certificate; empty if it has shown none. */
+  /** The subject of the peer's certificate; empty if it presented none. */
   public static Optional<X500Principal> of(SSLSession session) {
     try {
       return session.getPeerCertificates()[0] instanceof X509Certificate own
@@ -39,7 +39,7 @@ public final class CertificateSubject {
     return distinguishedName(new X500Principal(text));
   }
 
-  /** The common name. If there are several, the last one in the certificate, like Go. */
+  /** The common name. If there are several, the last one in the certificate, as in Go. */
   public static Optional<String> commonName(X500Principal subject) {
     try {
       String name = null;

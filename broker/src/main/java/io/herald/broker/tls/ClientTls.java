@@ -7,14 +7,14 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 
 /**
- * TLS where the node is the client, as with auth servers. Like nsqd, it trusts the authorities in
- * {@code --tls-root-ca-file}, and {@code --tls-min-version} applies.
+ * TLS for outgoing connections, such as to auth servers. Like nsqd, it trusts the CAs in {@code
+ * --tls-root-ca-file} and applies {@code --tls-min-version}.
  */
 public record ClientTls(SSLContext context, SSLParameters parameters) {
 
   /**
-   * TLS by the settings, without a client certificate. Without a file of authorities, those that
-   * come with Java are trusted.
+   * Builds a configuration without a client certificate. If there is no CA file, the JVM's default
+   * trust store is used.
    *
    * @throws TlsFileException if the file has no certificate
    */
@@ -22,7 +22,7 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
     return of(KeyMaterial.context(trust(settings)), settings);
   }
 
-  /** TLS by the settings, with the node's certificate for servers that request one. */
+  /** Builds a configuration that presents the node's certificate to servers that request one. */
   static ClientTls withCertificate(TlsSettings settings) throws TlsFileException {
     Path certificate = Path.of(settings.tlsCert());
     Path key = Path.of(settings.tlsKey());
@@ -30,14 +30,14 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
   }
 
   /**
-   * TLS for a client program, which has a certificate only for servers that request one.
+   * Builds a configuration for a client program, which presents a certificate only on request.
    *
-   * @param isUnverified whether it accepts every server's certificate
+   * @param isUnverified whether to skip verification of the server's certificate
    */
   public static ClientTls ofClient(TlsSettings settings, boolean isUnverified)
       throws TlsFileException {
     if (isUnverified) {
-      return of(KeyMaterial.context(KeyMaterial.anybody()), settings);
+      return of(KeyMaterial.context(KeyMaterial.trustAll()), settings);
     }
     return settings.tlsCert().isEmpty() ? of(settings) : withCertificate(settings);
   }
@@ -50,6 +50,6 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
 
   private static TrustManager[] trust(TlsSettings settings) throws TlsFileException {
     KeyMaterial.allowFrom(settings.tlsMinVersion());
-    return KeyMaterial.authorities(settings.tlsRootCaFile());
+    return KeyMaterial.trustedCas(settings.tlsRootCaFile());
   }
 }

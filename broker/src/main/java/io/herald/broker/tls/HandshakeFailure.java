@@ -8,23 +8,23 @@ import java.security.cert.CertPathValidatorException.BasicReason;
 import java.security.cert.CertificateExpiredException;
 import java.util.Objects;
 
-/** Explains in the log why a client's TLS handshake has failed, for all ports. */
+/** Logs why a client's TLS handshake failed. Used for all ports. */
 public final class HandshakeFailure {
   private HandshakeFailure() {}
 
-  /** Describes the failure, if possible by what an operator can change. */
+  /** Describes the failure, if possible in terms of something that an operator can fix. */
   public static String describe(Throwable failure) {
     return "TLS handshake failed: " + reason(failure);
   }
 
   private static String reason(Throwable failure) {
-    Throwable first = failure; // the outer exceptions only quote it, with names of Java classes
+    Throwable first = failure; // the wrappers only add Java class names
     while (first.getCause() != null) {
       first = first.getCause();
     }
     String message =
         Objects.requireNonNullElse(first.getMessage(), first.getClass().getSimpleName());
-    // Netty quotes input that is not TLS, which may be a message in plain text.
+    // Netty echoes non-TLS input, which may be a plaintext message.
     if (first instanceof NotSslRecordException || message.contains("SSL message")) {
       return "the client does not speak TLS";
     }
@@ -39,7 +39,7 @@ public final class HandshakeFailure {
     }
     if (first instanceof CertPathValidatorException invalid
         && invalid.getReason() == BasicReason.ALGORITHM_CONSTRAINED) {
-      return "Java considers the client's certificate or its authority too weak (" + message + ")";
+      return "the JVM considers the client's certificate or its CA too weak (" + message + ")";
     }
     if (message.contains("Empty client certificate chain")) {
       return "the client sent no certificate, but --tls-client-auth-policy requires one";

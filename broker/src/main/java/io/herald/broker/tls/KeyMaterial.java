@@ -19,7 +19,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Loads a certificate with its key, and trusted authorities, from PEM files. */
+/** Loads a certificate, its key and trusted CAs from PEM files. */
 public final class KeyMaterial {
   private static final char[] NO_PASSWORD = {};
   private static final String DISABLED = "jdk.tls.disabledAlgorithms";
@@ -27,8 +27,8 @@ public final class KeyMaterial {
   private KeyMaterial() {}
 
   /**
-   * Switches on TLS 1.0 and 1.1, which Java disables, if the settings ask for them. Must run before
-   * TLS is first used in this JVM, because the property is read only once.
+   * Enables TLS 1.0 and 1.1, which the JVM disables by default, if the settings require them. Must
+   * run before TLS is first used in this JVM, because the property is read only once.
    */
   static void allowFrom(TlsSettings.Version oldest) {
     if (oldest.compareTo(TlsSettings.Version.TLS1_2) >= 0) {
@@ -44,9 +44,9 @@ public final class KeyMaterial {
   }
 
   /**
-   * A certificate with the private key that belongs to it.
+   * A certificate and its private key.
    *
-   * @param chain own certificate first
+   * @param chain the certificate chain, leaf first
    */
   public record Identity(List<X509Certificate> chain, PrivateKey key) {
     public Identity {
@@ -63,7 +63,7 @@ public final class KeyMaterial {
     List<X509Certificate> chain = PemFile.read(certificate).someCertificates();
     PrivateKey privateKey = PemFile.read(key).firstKey();
     try {
-      if (!KeyPairs.belongTogether(chain.get(0).getPublicKey(), privateKey)) {
+      if (!KeyPairs.keysMatch(chain.get(0).getPublicKey(), privateKey)) {
         throw new TlsFileException(key, "does not match the certificate in " + certificate);
       }
       return new Identity(chain, privateKey);
@@ -73,9 +73,9 @@ public final class KeyMaterial {
   }
 
   /**
-   * A context that shows the certificate in these files.
+   * A context that presents the certificate in these files.
    *
-   * @param trust the trusted authorities; null = those that come with Java
+   * @param trust the trusted CAs; null = the JVM's default trust store
    * @throws TlsFileException if the files are not a certificate and its key
    */
   public static SSLContext context(Path certificate, Path key, TrustManager[] trust)
@@ -91,9 +91,9 @@ public final class KeyMaterial {
   }
 
   /**
-   * A context that shows no certificate.
+   * A context that presents no certificate.
    *
-   * @param trust the trusted authorities; null = those that come with Java
+   * @param trust the trusted CAs; null = the JVM's default trust store
    */
   public static SSLContext context(TrustManager[] trust) {
     try {
@@ -101,30 +101,33 @@ public final class KeyMaterial {
       context.init(null, trust, null);
       return context;
     } catch (GeneralSecurityException impossible) {
-      throw new IllegalStateException(impossible); // every Java has TLS
+      throw new IllegalStateException(impossible); // every JVM supports TLS
     }
   }
 
   /** Trusts every certificate. */
-  public static TrustManager[] anybody() {
+  public static TrustManager[] trustAll() {
     return InsecureTrustManagerFactory.INSTANCE.getTrustManagers();
   }
 
-  /** The authorities in this file; null, for those that come with Java, if its name is empty. */
-  static TrustManager[] authorities(String file) throws TlsFileException {
-    return file.isEmpty() ? null : authorities(Path.of(file));
+  /**
+   * Trusts the CAs in this file. Returns null, meaning the JVM's default trust store, if the name
+   * is empty.
+   */
+  static TrustManager[] trustedCas(String file) throws TlsFileException {
+    return file.isEmpty() ? null : trustedCas(Path.of(file));
   }
 
   /**
-   * Trusts certificates that were issued by an authority in the file.
+   * Trusts certificates issued by a CA in the file.
    *
    * @throws TlsFileException if the file has no certificate
    */
-  public static TrustManager[] authorities(Path file) throws TlsFileException {
-    List<X509Certificate> authorities = PemFile.read(file).someCertificates();
+  public static TrustManager[] trustedCas(Path file) throws TlsFileException {
+    List<X509Certificate> trustedCas = PemFile.read(file).someCertificates();
     try {
       KeyStore store = emptyStore();
-      for (X509Certificate authority : authorities) {
+      for (X509Certificate authority : trustedCas) {
         store.setCertificateEntry("ca-" + store.size(), authority);
       }
       TrustManagerFactory factory =
@@ -152,7 +155,7 @@ public final class KeyMaterial {
       store.load(null, null);
       return store;
     } catch (IOException impossible) {
-      throw new IllegalStateException(impossible); // nothing is read
+      throw new IllegalStateException(impossible); // no I/O is involved
     }
   }
 }

@@ -22,10 +22,10 @@ import org.bouncycastle.pkcs.PKCS8EncryptedPrivateKeyInfo;
 
 /**
  * A PEM file, as nsqd reads it: any number of certificates, and private keys in PKCS#8, PKCS#1
- * (RSA) or SEC1 (EC) form. Other objects are ignored, because openssl also writes parameters and
- * texts there.
+ * (RSA) or SEC1 (EC) form. Other objects are ignored, because OpenSSL also writes parameters and
+ * plain text to these files.
  *
- * @param path for messages
+ * @param path used in error messages
  */
 public record PemFile(Path path, List<X509Certificate> certificates, List<PrivateKey> keys) {
   private static final long BYTES_MAX = 4L << 20;
@@ -38,7 +38,7 @@ public record PemFile(Path path, List<X509Certificate> certificates, List<Privat
   /**
    * Reads a file.
    *
-   * @throws TlsFileException if it cannot be read, is broken, or has an encrypted key
+   * @throws TlsFileException if it cannot be read, is malformed, or has an encrypted key
    */
   public static PemFile read(Path path) throws TlsFileException {
     List<X509Certificate> certificates = new ArrayList<>();
@@ -79,7 +79,7 @@ public record PemFile(Path path, List<X509Certificate> certificates, List<Privat
     return keys.get(0);
   }
 
-  /** Without the keys, so that they cannot end up in a log. */
+  /** Omits the keys, so that they cannot end up in a log. */
   @Override
   public String toString() {
     return "PemFile[" + path + "]";

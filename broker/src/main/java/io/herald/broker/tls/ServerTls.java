@@ -16,7 +16,9 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 
-/** TLS as the server of clients. New connections use the newest {@link CertificateFiles}. */
+/**
+ * Server-side TLS for client connections. New connections use the latest {@link CertificateFiles}.
+ */
 public final class ServerTls implements AutoCloseable {
 
   private final TlsSettings settings;
@@ -47,9 +49,9 @@ public final class ServerTls implements AutoCloseable {
   }
 
   /**
-   * Reads the files and begins to watch them.
+   * Reads the files and starts watching them.
    *
-   * @param settings with a certificate
+   * @param settings must include a certificate
    * @throws TlsFileException if the files cannot be used
    */
   public static ServerTls start(TlsSettings settings) throws TlsFileException {
@@ -65,7 +67,7 @@ public final class ServerTls implements AutoCloseable {
     return tls;
   }
 
-  /** The server's side of one new connection. */
+  /** Creates the server-side engine for a new connection. */
   public SSLEngine newEngine() {
     SSLEngine engine = files.newest().server.createSSLEngine();
     engine.setUseClientMode(false);
@@ -78,20 +80,22 @@ public final class ServerTls implements AutoCloseable {
     return engine;
   }
 
-  /** TLS as a client of other nodes, which may ask for a certificate: that of this node. */
+  /**
+   * Client-side TLS for connections to other nodes. Presents this node's certificate on request.
+   */
   public synchronized ClientTls client() {
     Loaded loaded = files.newest();
     if (loaded.client == null) {
       try {
         loaded.client = ClientTls.withCertificate(settings);
       } catch (TlsFileException changed) {
-        throw new IllegalStateException(changed); // the same files were good when they were loaded
+        throw new IllegalStateException(changed); // these files were valid when they were loaded
       }
     }
     return loaded.client;
   }
 
-  /** Threads for the arithmetic of handshakes, which would block an event loop. */
+  /** Threads for handshake cryptography, which would block an event loop. */
   public Executor handshakes() {
     return handshakes;
   }
@@ -105,8 +109,8 @@ public final class ServerTls implements AutoCloseable {
   private Loaded load() throws TlsFileException {
     TrustManager[] trust =
         settings.tlsClientAuthPolicy() == TlsSettings.ClientAuthPolicy.REQUIRE_VERIFY
-            ? KeyMaterial.authorities(settings.tlsRootCaFile())
-            : KeyMaterial.anybody(); // like nsqd, "require" verifies none
+            ? KeyMaterial.trustedCas(settings.tlsRootCaFile())
+            : KeyMaterial.trustAll(); // as in nsqd, "require" does not verify
     return new Loaded(
         KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), trust));
   }

@@ -25,23 +25,24 @@ import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
 /**
- * Derives a key pair from a shared secret word:
+ * Derives a key pair from a shared secret:
  *
  * <pre>
- *   word, cluster name ─ scrypt ─► 48 bytes ─ FIPS 186-5, A.2.1 ─► private key on P-256 ─► certificate
+ *   secret, cluster name ─ scrypt ─► 48 bytes ─ FIPS 186-5, A.2.1 ─► private key on P-256 ─► certificate
  * </pre>
  *
- * <p>A server shows its public key to anybody, who can then try out words. So each try costs 16 MiB
- * and a tenth of a second, and the word should be a random one.
+ * <p>Any client can obtain a server's public key and then guess secrets offline. Each guess
+ * therefore costs 16 MiB and a tenth of a second, and the secret should be random.
  *
- * <p>The certificate is valid for ever, because clocks may be wrong.
+ * <p>The certificate never expires, because clocks may be wrong.
  */
 public final class SharedSecret {
   private static final String SALT = "herald cluster secret";
   private static final int COST = 1 << 14;
   private static final int BLOCK = 8;
   private static final int ROUNDS = 2;
-  private static final int SEED_BYTES = 48; // 128 bits more than the key, so that all are as likely
+  private static final int SEED_BYTES =
+      48; // 128 extra bits, so that keys are uniformly distributed
 
   private static final Date BEGIN = Date.from(Instant.EPOCH);
   private static final Date NEVER = Date.from(Instant.parse("9999-12-31T23:59:59Z"));
@@ -49,17 +50,17 @@ public final class SharedSecret {
   private SharedSecret() {}
 
   /**
-   * The same key for the same word and cluster name, on all machines.
+   * Derives the same key from the same secret and cluster name on every machine.
    *
-   * @param word empty for a publicly known key; then this is quick
-   * @param cluster part of the salt, so that a table of guesses fits only clusters of one name;
-   *     ignored without a word
+   * @param secret the secret; empty for a publicly known key, which is fast to derive
+   * @param cluster part of the salt, so that a precomputed table works for only one cluster name;
+   *     ignored without a secret
    * @param name the certificate's common name
    */
-  public static KeyMaterial.Identity identity(String word, String cluster, String name) {
-    int cost = word.isEmpty() ? 2 : COST;
-    byte[] salt = (word.isEmpty() ? SALT : SALT + ":" + cluster).getBytes(UTF_8);
-    byte[] seed = SCrypt.generate(word.getBytes(UTF_8), salt, cost, BLOCK, ROUNDS, SEED_BYTES);
+  public static KeyMaterial.Identity identity(String secret, String cluster, String name) {
+    int cost = secret.isEmpty() ? 2 : COST;
+    byte[] salt = (secret.isEmpty() ? SALT : SALT + ":" + cluster).getBytes(UTF_8);
+    byte[] seed = SCrypt.generate(secret.getBytes(UTF_8), salt, cost, BLOCK, ROUNDS, SEED_BYTES);
     try {
       KeyPair pair = keyPair(new BigInteger(1, seed));
       X500Name owner = new X500Name("CN=" + name);
@@ -80,7 +81,7 @@ public final class SharedSecret {
     BigInteger secret = seed.mod(curve.getN().subtract(BigInteger.ONE)).add(BigInteger.ONE);
     var open = new FixedPointCombMultiplier().multiply(curve.getG(), secret).normalize();
     AlgorithmParameters parameters = AlgorithmParameters.getInstance("EC");
-    parameters.init(new ECGenParameterSpec("secp256r1")); // another name of P-256
+    parameters.init(new ECGenParameterSpec("secp256r1")); // another name for P-256
     ECParameterSpec spec = parameters.getParameterSpec(ECParameterSpec.class);
     KeyFactory keys = KeyFactory.getInstance("EC");
     ECPoint point =

@@ -1,5 +1,5 @@
 /**
- * Certificates and keys of a node, from PEM files that are read again when they change. NSQ
+ * A node's certificates and keys, from PEM files that are reloaded when they change. NSQ
  * connections, HTTPS and the cluster all use them.
  */
 package io.herald.broker.tls;

@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Knows the channels that a topic has on other nodes. A new topic on this node starts with them, so
- * that they receive messages published here before their consumers connect.
+ * Looks up the channels that a topic has on other nodes. A new topic on this node starts with them,
+ * so that they receive messages published here before their consumers connect.
  */
 @FunctionalInterface
 public interface KnownChannels {
@@ -16,8 +16,8 @@ public interface KnownChannels {
   KnownChannels NONE = topic -> CompletableFuture.completedFuture(Set.of());
 
   /**
-   * The topic's durable channels on other nodes. The topic accepts no message before it has them,
-   * so this takes seconds at most, and never fails.
+   * The topic's durable channels on other nodes. The topic accepts no messages until this
+   * completes, so it takes at most a few seconds and never fails.
    */
   CompletionStage<Set<ChannelName>> of(TopicName topic);
 }

@@ -38,15 +38,16 @@ final class LocalHost implements Host {
     return true;
   }
 
-  /** The topic has failed; its next actor starts at its next use. */
+  /**
+   * Rejects the command, because the topic has failed. A new actor starts when the topic is next
+   * used.
+   */
   @Override
-  public void sendOn(Topic.Command command) {
-    LostLetters.failed(command);
+  public void forward(Topic.Command command) {
+    UndeliveredResponder.failed(command);
   }
 
-  /**
-   * Starts the partitions. If one fails, the topic stops as well, and its next user opens it again.
-   */
+  /** Starts the partitions. If one fails, the topic stops as well, and its next user reopens it. */
   @Override
   public void startPartitions(TopicState state) {
     for (int index = partitions.size(); index < state.partitions(); index++) {

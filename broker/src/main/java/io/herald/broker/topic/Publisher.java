@@ -34,25 +34,31 @@ import java.util.function.Supplier;
 
 /**
  * Publishes for callers without an NSQ connection, such as HTTP requests, as directly as a
- * connection does. One actor receives the answers to all of them; an actor for each publish costs
- * more than the publish.
+ * connection does. One actor receives the replies for all of them, because an actor per publish
+ * would cost more than the publish itself.
  *
  * <pre>
  *   any thread ── Append ──► TopicPartition ── AppendReply ──► answers ──► future
  * </pre>
  *
- * <p>If no open partition can accept a publish at once, it goes through {@link Topics}, which opens
- * or creates the topic and retries; see {@link #retry}.
+ * <p>If no open partition can accept a publish immediately, it goes through {@link Topics}, which
+ * opens or creates the topic and retries; see {@link #retry}.
  */
 public final class Publisher {
-  /** A partition may remain listed for a moment after it has started to refuse appends. */
+  /**
+   * Delay before a retry, because a partition may remain listed for a moment after it has
+   * started to reject appends.
+   */
   private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
   private final TopicDirectory directory;
   private final ActorRef<AppendReply> answers;
   private final AtomicLong lastToken = new AtomicLong();
 
-  /** By token. Every append gets an answer, if necessary from {@link LostLetters}. */
+  /**
+   * Pending appends by token. Every append gets a reply, from {@link UndeliveredResponder} if
+   * necessary.
+   */
   private final Map<Long, Unanswered> unanswered = new ConcurrentHashMap<>();
 
   private record Unanswered(
@@ -62,9 +68,9 @@ public final class Publisher {
       ActorSystem<?> system, TopicDirectory directory, String name, String dispatcher) {
     this.directory = directory;
     this.answers =
-        NodeActors.needed(
+        NodeActors.monitored(
             system,
-            system.systemActorOf( // Akka's own supervision costs nothing more for each publish
+            system.systemActorOf( // the built-in Akka supervision adds no cost per publish
                 Behaviors.supervise(receiving()).onFailure(SupervisorStrategy.resume()),
                 name,
                 DispatcherSelector.fromConfig(dispatcher)));
@@ -73,7 +79,7 @@ public final class Publisher {
   /** Messages in the form of frames, ready to be appended. */
   public record Layout(
       byte[] frames, int count, int bodyBytes, Deferrals deferrals, PublishMetadata metadata) {
-    /** The append of these messages, whose answer has the token. */
+    /** Creates an append for these messages; its reply carries the token. */
     Append append(long token, ActorRef<AppendReply> replyTo) {
       return new Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);
     }
@@ -110,8 +116,8 @@ public final class Publisher {
   }
 
   /**
-   * Creates a publisher for callers whose next steps may take a while. They run on a thread of the
-   * streams.
+   * Creates a publisher for callers whose continuations may be slow. The continuations run on a
+   * streams thread.
    */
   public static Publisher start(ActorSystem<?> system, TopicDirectory directory) {
     String streams = system.settings().config().getString("akka.stream.materializer.dispatcher");
@@ -120,7 +126,7 @@ public final class Publisher {
 
   /**
    * Creates a publisher for callers that only pass the result on to their own thread. They receive
-   * it on an event loop, which saves a change of threads.
+   * it on an event loop, which saves a thread switch.
    */
   public static Publisher onLoop(ActorSystem<?> system, TopicDirectory directory) {
     return new Publisher(
@@ -128,11 +134,11 @@ public final class Publisher {
   }
 
   /**
-   * Publishes once.
+   * Makes one publish attempt.
    *
    * @param partition takes precedence over the key; see {@link Topics.Publish}
    * @param detour publishes through {@link Topics}
-   * @return completes where the answers are received, or as {@code detour} does
+   * @return completes on the thread that receives the replies, or as {@code detour} does
    */
   public CompletionStage<Published> publish(
       TopicName topic,
@@ -173,10 +179,10 @@ public final class Publisher {
   private static void settle(Unanswered answered, AppendReply reply) {
     CompletableFuture<Published> outcome = answered.outcome;
     if (reply instanceof AppendReply.Appended appended) {
-      outcome.complete(new Published(appended.firstId(), appended.isRepeat()));
+      outcome.complete(new Published(appended.firstId(), appended.isDuplicate()));
     } else if (reply instanceof AppendReply.Failed failed) {
       outcome.completeExceptionally(failed.refusal());
-    } else { // the partition is moving, or the topic was deleted: nothing is stored
+    } else { // the partition is moving or the topic was deleted, so nothing was stored
       answered
           .detour
           .get()
@@ -192,11 +198,11 @@ public final class Publisher {
   }
 
   /**
-   * Publishes once, for {@link Topics}, when the partition could not accept the messages at once
-   * because its topic was not open yet or moving. If that is still so, {@code topics} gets the
-   * publish again a little later.
+   * Makes one publish attempt on behalf of {@link Topics}, after the partition could not accept the
+   * messages immediately because its topic was moving or not yet open. If that is still the case,
+   * the publish is resent to {@code topics} after a short delay.
    *
-   * @param publisher a number that selects the partition if any will do
+   * @param publisher a number that selects the partition if any partition is acceptable
    */
   static Behavior<AppendReply> retry(
       TopicDirectory directory,
@@ -221,7 +227,7 @@ public final class Publisher {
                 if (reply instanceof AppendReply.TopicGone) {
                   context.scheduleOnce(RETRY_DELAY, topics, publish);
                 } else if (reply instanceof AppendReply.Appended appended) {
-                  Published stored = new Published(appended.firstId(), appended.isRepeat());
+                  Published stored = new Published(appended.firstId(), appended.isDuplicate());
                   publish.replyTo().tell(StatusReply.success(stored));
                 } else {
                   BrokerException refusal = ((AppendReply.Failed) reply).refusal();

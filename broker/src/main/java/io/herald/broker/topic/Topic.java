@@ -43,9 +43,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Manages a topic's partitions, channels, settings and pause. Messages do not pass through this
- * actor; its {@link TopicPartition}s handle them. Everything that it has confirmed survives a
- * crash.
+ * Manages a topic's partitions, channels, settings and paused state. Messages do not pass through
+ * this actor; its {@link TopicPartition}s handle them. Every acknowledged change survives a crash.
  *
  * <pre>
  * RECOVERING ──► (CREATING) ──► STARTING ──► OPEN ──► DELETING ──► GONE
@@ -53,7 +52,8 @@ import java.util.function.Function;
  *                                  └───────────┘ more partitions
  * </pre>
  *
- * <p>Commands wait unless the topic is open, so none reaches a partition that is still starting.
+ * <p>Commands are stashed until the topic is open, so none reaches a partition that is still
+ * starting.
  *
  * <p>Its {@link Host} determines where its partitions run and who uses it. With the embedded store,
  * partitions are its children and {@link Topics} is its only user. In a cluster with a shared
@@ -63,12 +63,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   public sealed interface Command {}
 
-  /** A command whose sender expects an answer. */
+  /** A command whose sender expects a reply. */
   public sealed interface Asked extends Command {
     void refuse(BrokerException reason);
   }
 
-  /** Sends a request to the topic and its partitions, which answer directly. */
+  /** Sends a request to the topic and its partitions, which reply directly. */
   public record Ask(TopicRequest request, ActorRef<PartitionReply> replyTo)
       implements Asked, NodeMessage {
     @Override
@@ -90,16 +90,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
       implements Command {}
 
-  /** Deletes the topic with all its data; its users are informed afterwards. */
+  /** Deletes the topic with all its data; its users are notified afterwards. */
   public record Delete() implements Command, NodeMessage {}
 
-  /** Lets all channels store their progress; answered when they have. */
+  /** Lets all channels store their progress; replies once they have done so. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   /** A partition is ready for publishes. */
   public record PartitionReady(int partition) implements Command {}
 
-  /** A partition that is starting cannot be read. Repeated until {@link PartitionReady} follows. */
+  /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
   public record PartitionUnreadable(String reason) implements Command {}
 
   /** A partition's last channel was removed. */
@@ -112,7 +112,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /** A node has stopped using the topic. */
   public record Detached(ActorRef<Notice> user) implements Command {}
 
-  /** A partition that is starting on some node asks for a description of the topic. */
+  /** A partition that is starting on some node requests a description of the topic. */
   public record Describe(int partition, ActorRef<Description> replyTo)
       implements Command, NodeMessage {}
 
@@ -150,7 +150,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     INSTANCE
   }
 
-  /** The answer to {@link Describe}. */
+  /** The reply to {@link Describe}. */
   public sealed interface Description extends NodeMessage {}
 
   /**
@@ -194,19 +194,19 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   static final String PERSISTENCE_ID_PREFIX = "topic|";
 
-  /** Limit of commands that wait until the topic is open; further ones are refused. */
+  /** Maximum number of commands stashed until the topic is open; the rest are rejected. */
   private static final int STASH_MAX = 10_000;
 
   private static final String NOT_CONFIRMED = "the store has not confirmed the change";
 
-  /** Interval for repeating a deletion, which a partition may miss while it moves. */
-  private static final Duration DELETE_AGAIN_AFTER = Duration.ofSeconds(5);
+  /** Interval for resending a deletion, which a partition may miss while it moves. */
+  private static final Duration DELETE_RETRY_INTERVAL = Duration.ofSeconds(5);
 
   /**
-   * Times for repeating the announcement of new partitions; a node that misses it would not consume
+   * Delays for re-announcing new partitions; a node that misses the announcement would not consume
    * from them.
    */
-  private static final List<Duration> ANNOUNCE_AGAIN_AFTER =
+  private static final List<Duration> REANNOUNCE_DELAYS =
       List.of(Duration.ofSeconds(1), Duration.ofSeconds(5), Duration.ofSeconds(30));
 
   /** Determines where a topic's partitions run and who uses the topic. */
@@ -228,11 +228,11 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     default void agree(TopicState state) {}
 
     /** Forwards a late command to the next actor of this topic. */
-    void sendOn(Command command);
+    void forward(Command command);
 
     void tell(int partition, TopicPartition.Command command);
 
-    /** A node starts to use the topic; it is informed when the topic is open. */
+    /** A node starts to use the topic; it is notified when the topic is open. */
     default void attached(ActorRef<Notice> user, TopicState state) {
       throw new AssertionError("a local topic runs on its own node, which is its only user");
     }
@@ -241,13 +241,17 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
     void opened(TopicState state);
 
-    /** The topic cannot be opened now. */
+    /**
+     * Called when the topic cannot be opened now.
+     */
     void refused(String reason);
 
-    /** The topic is not created, and its actor stops. */
+    /**
+     * Called when the topic could not be created. Its actor then stops.
+     */
     void notCreated(String reason);
 
-    /** The topic cannot be read from the store, and will be open when that has succeeded. */
+    /** The topic cannot be read from the store; it opens once a read succeeds. */
     void unreadable(String reason);
 
     /** The topic should be deleted, because it is ephemeral and no longer in use. */
@@ -299,8 +303,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /**
    * Creates the actor.
    *
-   * @param spec its properties, if it does not exist yet
-   * @param ownership must be valid for a stored event to count
+   * @param spec the topic's properties, if it does not exist yet
+   * @param ownership stored events are accepted only while this is valid
    * @param host determines where its partitions run and who uses it
    */
   public static Behavior<Command> create(
@@ -321,7 +325,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     return PERSISTENCE_ID_PREFIX + name;
   }
 
-  /** Forwards waiting commands to the topic's next actor, or refuses them. */
+  /** Forwards waiting commands to the topic's next actor, or rejects them. */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
@@ -329,15 +333,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       early.forEach(waiting::add);
       for (Command command : waiting) {
         if (phase != Phase.GONE) {
-          host.sendOn(command);
+          host.forward(command);
         } else if (command instanceof Asked asked) {
           asked.refuse(BrokerException.noTopic());
         } else {
-          getContext().getSystem().deadLetters().tell(command); // LostLetters refuses it
+          getContext().getSystem().deadLetters().tell(command); // UndeliveredResponder rejects it
         }
       }
     }
-    return Behaviors.unhandled(); // so Akka ends the topic when a watched partition has ended
+    return Behaviors
+        .unhandled(); // so that Akka stops the topic when a watched partition terminates
   }
 
   @Override
@@ -346,10 +351,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     try {
       execute(command);
     } catch (RuntimeException failure) {
-      if (!LostLetters.failed(command)) {
+      if (!UndeliveredResponder.failed(command)) {
         throw failure;
       }
-      getContext().getLog().error("topic {}: a question failed", name, failure);
+      getContext().getLog().error("topic {}: failed to handle a request", name, failure);
     }
     if (phase == Phase.GONE || (isLeaving && !kept.isWriting())) {
       return Behaviors.stopped();
@@ -384,9 +389,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (command instanceof Detached detached) {
       host.detached(detached.user());
     } else if (isLeaving) {
-      host.sendOn(command);
+      host.forward(command);
     } else if (command == Announce.INSTANCE || command == Wake.INSTANCE) {
-      // A partition that is just starting does both anyway.
+      // Ignored unless the topic is open, because a starting topic does both anyway.
       if (phase == Phase.OPEN && command == Announce.INSTANCE) {
         host.opened(kept.state());
       } else if (phase == Phase.OPEN) {
@@ -399,7 +404,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (phase == Phase.OPEN) {
       onOpenCommand(command);
     } else {
-      keepForLater(command);
+      stash(command);
     }
   }
 
@@ -424,9 +429,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  private void keepForLater(Command command) {
+  private void stash(Command command) {
     if (early.contains(command)) {
-      return; // a deletion is asked for again until it is done
+      return; // a deletion is retried until it completes
     }
     if (!early.isFull()) {
       early.stash(command);
@@ -444,13 +449,13 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  // ---- from the store to open
+  // ---- recovery and opening
 
   private void onRecovered() {
     TopicState state = kept.state();
     if (state.phase() == TopicState.Phase.DELETED) { // an interrupted deletion
       phase = Phase.DELETING;
-      host.startPartitions(state); // they ask what to remove
+      host.startPartitions(state); // the partitions ask the topic what to remove
       if (!host.isLocal()) {
         deletePartitions();
       }
@@ -463,9 +468,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  /** In a cluster, creates the topic only if one of the waiting nodes asks for that. */
+  /** In a cluster, creates the topic only if one of the waiting nodes requested its creation. */
   private void createIfWanted() {
-    phase = Phase.STARTING; // from now on, requests of nodes are answered
+    phase = Phase.STARTING; // from now on, requests from nodes get a reply
     List<Command> waiting = new ArrayList<>();
     early.forEach(waiting::add);
     early.clear();
@@ -531,12 +536,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  // ---- questions and changes
+  // ---- queries and changes
 
   /**
-   * Stores the changes that the request makes to the topic, and then asks the partitions. If a
-   * partition missed an earlier change, it learns of that first. Otherwise, a channel that is
-   * created again could receive the backlog of a deleted one of the same name.
+   * Stores the changes that the request makes to the topic, and then forwards it to the partitions.
+   * If a partition missed an earlier change, it receives that change first. Otherwise, a re-created
+   * channel could receive the backlog of a deleted one with the same name.
    */
   private void onAsk(Ask ask) {
     if (ask.request() instanceof CreateChannel || ask.request() instanceof DeclareTopic) {
@@ -561,7 +566,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         () -> ask.refuse(BrokerException.unknown(NOT_CONFIRMED)));
   }
 
-  /** The channels that a request would add. Only partitions know ephemeral ones. */
+  /** The channels that a request would add. Ephemeral channels are tracked only by partitions. */
   private long newChannels(TopicRequest request, List<TopicEvent> events) {
     Set<ChannelName> named =
         request instanceof CreateChannel create
@@ -592,7 +597,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       ask.refuse(
           new BrokerException(
               Reason.PARTITION_NOT_FOUND,
-              "partition %d: the topic has 0 to %d".formatted(only, count - 1)));
+              "partition %d: the topic has partitions 0 to %d".formatted(only, count - 1)));
       return;
     }
     int from = only == PartitionRequest.ALL ? 0 : only;
@@ -615,7 +620,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (expand.partitions() == partitions) {
       expand.replyTo().tell(StatusReply.ack());
     } else if (hasHeapFor(expand)) {
-      phase = Phase.STARTING; // from now on, or a deletion would meet partitions that are starting
+      phase =
+          Phase.STARTING; // set now, or a deletion could reach partitions that are still starting
       kept.persist(
           List.of(new TopicEvent.PartitionsAdded(expand.partitions())),
           () -> {
@@ -629,7 +635,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  /** A failed write may have added the partitions; an empty write after it yields the state. */
+  /**
+   * Starts the stored partitions. A failed write may still have added partitions, so an empty
+   * write is used to determine the stored state.
+   */
   private void startWhatIsStored() {
     kept.persist(List.of(), this::startAdded, this::startWhatIsStored);
   }
@@ -637,11 +646,14 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private void startAdded() {
     start();
     if (!host.isLocal()) {
-      ANNOUNCE_AGAIN_AFTER.forEach(after -> tellSelf(after, Announce.INSTANCE));
+      REANNOUNCE_DELAYS.forEach(after -> tellSelf(after, Announce.INSTANCE));
     }
   }
 
-  /** Refuses an expansion unless there is heap for its partitions, each with all channels. */
+  /**
+   * Rejects an expansion unless there is enough heap for the new partitions, each with all
+   * channels.
+   */
   private boolean hasHeapFor(Expand expand) {
     long more = (long) expand.partitions() - kept.state().partitions();
     int channels = Math.max(kept.state().channels().size(), running().size());
@@ -677,7 +689,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     TopicState state = kept.state();
     if (phase == Phase.CREATING) {
       host.attached(
-          attach.user(), TopicState.NONE); // answered when the topic is known to be stored
+          attach.user(), TopicState.NONE); // gets a reply once the topic is known to be stored
     } else if (state.isLive()) {
       host.attached(attach.user(), state);
     } else if (state.phase() == TopicState.Phase.NONE && attach.create()) {
@@ -685,16 +697,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       createTopic(attach.spec());
     } else if (attach.create()) {
       host.attached(
-          attach.user(), state); // it is told when the topic is gone, and creates it again
+          attach.user(), state); // it is notified when the topic is gone, and re-creates it
     } else {
       attach.user().tell(Gone.INSTANCE);
     }
   }
 
   /**
-   * Answers a starting partition. A topic that is being deleted answers as well, so that the
-   * partition is removed. A topic that is just being created does not, because its creation may
-   * still be repeated with another incarnation. Partitions ask again.
+   * Replies to a starting partition. A topic that is being deleted also replies, so that the
+   * partition is removed. A topic that is still being created does not, because its creation may be
+   * retried with another incarnation. Partitions retry the request.
    */
   private void onDescribe(Describe describe) {
     if (phase == Phase.CREATING) {
@@ -718,7 +730,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     kept.persist(List.of(TopicEvent.TopicDeleted.INSTANCE), this::deletePartitions, this::onDelete);
   }
 
-  /** Tells the partitions to delete their data, and repeats that until all have confirmed. */
+  /** Tells the partitions to delete their data, and retries until all have confirmed. */
   private void deletePartitions() {
     TopicState state = kept.state();
     if (deleted.cardinality() == state.partitions()) {
@@ -730,7 +742,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       }
     }
     if (!host.isLocal()) {
-      tellSelf(DELETE_AGAIN_AFTER, DeletePartitions.INSTANCE);
+      tellSelf(DELETE_RETRY_INTERVAL, DeletePartitions.INSTANCE);
     }
   }
 

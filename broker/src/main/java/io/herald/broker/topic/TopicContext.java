@@ -16,14 +16,15 @@ import java.util.Optional;
  *
  * @param plugins plugins for everything that is stored
  * @param eventWriter writes messages without an actor; empty if the store does not support that
- * @param purge deletes all data of a persistence id
+ * @param purge deletes all data of a persistence ID
  * @param heap limits the number of topics and channels
  * @param cacheBudget memory for the newest messages of all topics
  * @param reserve the space that is kept free on the store's disk
  * @param history reads stored messages
- * @param listener is informed of new and deleted topics and channels
+ * @param listener is notified of new and deleted topics and channels
  * @param knownChannels the channels with which a new topic starts
- * @param restoredMillis when the store was last restored from a backup, since 1970; 0 = never
+ * @param restoredMillis when the store was last restored from a backup, in epoch milliseconds; 0 =
+ *     never
  */
 public record TopicContext(
     BrokerSettings broker,

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The open topics of this node. Connections use it to find partitions without sending a message to
- * an actor. A topic is removed from here before it is deleted.
+ * an actor. A topic is removed from the directory before it is deleted.
  */
 public final class TopicDirectory {
   private final Map<TopicName, OpenTopic> topics = new ConcurrentHashMap<>();
@@ -26,7 +26,8 @@ public final class TopicDirectory {
    *
    * @param spec the properties with which it was created
    * @param partitions the available partitions by index; at least one
-   * @param nearest the available partitions on this node or, if there are none, all
+   * @param nearest the available partitions on this node or, if there are none, all available
+   *     partitions
    */
   public record OpenTopic(
       TopicName name, TopicSpec spec, List<PartitionRef> partitions, List<PartitionRef> nearest) {
@@ -43,8 +44,9 @@ public final class TopicDirectory {
      * Selects a partition for a publish.
      *
      * @param index the result of {@link PartitionChoice}
-     * @param publisher any number. If any partition will do, publishers are distributed over those
-     *     on this node, or over all if it has none. Each keeps its partition until partitions move
+     * @param publisher any number. If any partition is acceptable, publishers are distributed over
+     *     the partitions on this node, or over all partitions if it has none. Each publisher keeps
+     *     its partition until partitions move
      * @return null if the partition is not available now
      */
     public PartitionRef partition(int index, long publisher) {
@@ -61,10 +63,10 @@ public final class TopicDirectory {
   }
 
   /**
-   * A partition of a topic, as a node uses it.
+   * A partition of a topic, as seen from one node.
    *
-   * @param index of the partition, from 0
-   * @param actor the partition, or its representative on this node
+   * @param index the zero-based partition index
+   * @param actor the partition, or its proxy on this node
    * @param isLocal whether it is on this node
    */
   public record PartitionRef(int index, ActorRef<TopicPartition.Command> actor, boolean isLocal) {}
@@ -82,12 +84,12 @@ public final class TopicDirectory {
     opener = topicsOfTheNode;
   }
 
-  /** Why partitions on this node refuse publishes from clients; null if they accept them. */
+  /** Why partitions on this node reject publishes from clients; null if they accept them. */
   public String refusal() {
     return refusal;
   }
 
-  /** Makes partitions on this node refuse publishes from clients, for this reason. */
+  /** Makes partitions on this node reject publishes from clients with this reason. */
   public void refusePublishes(String reason) {
     refusal = reason;
   }
@@ -97,17 +99,20 @@ public final class TopicDirectory {
     return topics.values().stream().mapToInt(topic -> topic.partitions().size()).sum();
   }
 
-  /** The partitions that run on this node, also those that clients use only through others. */
+  /**
+   * The partitions that run on this node, including those that clients reach only through other
+   * nodes.
+   */
   public List<ActorRef<TopicPartition.Command>> localPartitions() {
     return List.copyOf(running);
   }
 
-  /** Notes whether a partition has recovered and goes on running. */
+  /** Records whether a partition has recovered and is still running. */
   public void runs(ActorRef<TopicPartition.Command> partition, boolean isRunning) {
     var unused = isRunning ? running.add(partition) : running.remove(partition);
   }
 
-  /** Whether the node is stopping and takes no more requests. */
+  /** Whether the node is stopping and accepts no more requests. */
   boolean isDraining() {
     return isDraining;
   }
@@ -128,17 +133,17 @@ public final class TopicDirectory {
    * Selects the partition for a publish, over TCP and HTTP.
    *
    * <pre>
-   *   the publish has        ordered topic               any other topic
-   *   a partition key        the key's partition         the key's partition
-   *   only a publish key     the publisher's partition   the publish key's partition
-   *   neither                the publisher's partition   any, see {@link OpenTopic}
+   *   the publish has            ordered topic               any other topic
+   *   a partition key            the key's partition         the key's partition
+   *   only a deduplication key   the publisher's partition   the deduplication key's partition
+   *   neither                    the publisher's partition   any, see {@link OpenTopic}
    * </pre>
    *
-   * <p>A repeated publish must reach the partition that knows its publish key, over any connection.
-   * So only publishes without a publish key depend on the connection.
+   * <p>A retried publish must reach the partition that holds its deduplication key, over any
+   * connection. Only publishes without a deduplication key therefore depend on the connection.
    */
   public static final class PartitionChoice {
-    /** Instead of an index: any partition. */
+    /** Used in place of an index to mean any partition. */
     public static final int ANY = -1;
 
     /** The partition for HTTP requests to ordered topics, which together count as one publisher. */
@@ -167,9 +172,10 @@ public final class TopicDirectory {
     }
 
     /**
-     * The partition for a publish that comes over HTTP, or from the broker itself.
+     * The partition for a publish that arrives over HTTP or from the broker itself.
      *
-     * @param wanted the index that the request names; ignored if the topic has no such partition
+     * @param wanted the index that the request specifies; ignored if the topic has no such
+     *     partition
      * @return an index, or {@link #ANY}
      */
     public static int forRequest(TopicSpec topic, PublishOptions options, int wanted) {
@@ -182,10 +188,10 @@ public final class TopicDirectory {
     }
 
     /**
-     * Whether only the publish key determines the partition, so that the publisher could reach
-     * another one with another key.
+     * Whether only the deduplication key determines the partition, so that a different key could
+     * reach a different partition.
      */
-    public static boolean isByPublishKey(TopicSpec topic, PublishOptions options) {
+    public static boolean isByDedupKey(TopicSpec topic, PublishOptions options) {
       return options.once().isPresent() && options.partitionKey().isEmpty() && !topic.isOrdered();
     }
 

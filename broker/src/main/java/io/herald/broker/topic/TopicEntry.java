@@ -9,7 +9,7 @@ import java.util.function.Consumer;
  * The state of a topic in {@link Topics}, with the callers that wait for it.
  *
  * <pre>
- * OPENING ◄──► OPEN ──delete──► CLOSING ──► (removed; waiting callers start again)
+ * OPENING ◄──► OPEN ──delete──► CLOSING ──► (removed; waiting callers retry)
  * </pre>
  */
 final class TopicEntry {
@@ -26,7 +26,7 @@ final class TopicEntry {
   private Phase phase = Phase.OPENING;
   private int partitions;
 
-  /** Why the topic cannot be opened until further notice, or null. */
+  /** Why the topic currently cannot be opened, or null. */
   private String unreadable;
 
   TopicEntry(ActorRef<Topic.Command> actor) {
@@ -60,7 +60,10 @@ final class TopicEntry {
     }
   }
 
-  /** Serves the waiting callers. Those behind one that deletes the topic wait for its end. */
+  /**
+   * Serves the waiting callers. Callers queued after one that deletes the topic wait for the
+   * deletion to complete.
+   */
   void opened() {
     if (phase == Phase.OPENING) {
       phase = Phase.OPEN;
@@ -76,32 +79,32 @@ final class TopicEntry {
     return hasGrown;
   }
 
-  /** The number of partitions; 0 until the topic has been open. */
+  /** The number of partitions; 0 until the topic has been opened. */
   int partitions() {
     return partitions;
   }
 
-  /** The topic is temporarily unavailable; new callers wait. */
+  /** Marks the topic as temporarily unavailable; new callers wait. */
   void reopening() {
     if (phase == Phase.OPEN) {
       phase = Phase.OPENING;
     }
   }
 
-  /** Refuses waiting callers, except those that wait for the end of a deletion. */
+  /** Rejects waiting callers, except those waiting for a deletion to complete. */
   void refuse(String reason) {
     if (phase == Phase.OPENING) {
       failed(reason);
     }
   }
 
-  /** Refuses all waiting callers, because the topic's actor has ended. */
+  /** Rejects all waiting callers, because the topic's actor has terminated. */
   void failed(String reason) {
     takeWaiting().forEach(each -> each.onRefused().accept(reason));
   }
 
   /**
-   * Refuses callers until the topic is open, because an operator may have to repair the store
+   * Rejects callers until the topic is open, because an operator may have to repair the store
    * first.
    */
   void unreadable(String reason) {
@@ -111,7 +114,7 @@ final class TopicEntry {
     }
   }
 
-  /** The topic is being deleted; the actions are those of {@link #whenOpen}. */
+  /** Marks the topic as being deleted; the actions are the same as in {@link #whenOpen}. */
   void closing(Consumer<String> onRefused, Runnable onClosed) {
     phase = Phase.CLOSING;
     whenOpen(() -> {}, onRefused, onClosed);

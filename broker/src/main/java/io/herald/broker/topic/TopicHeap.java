@@ -19,30 +19,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The rules of {@link HeapBudget#TOPICS}. Each topic and channel takes some heap, even if it is
+ * The policy for {@link HeapBudget#TOPICS}. Each topic and channel uses some heap, even if it is
  * unused, and clients can create any number of them. Without a limit, they could fill the heap and
  * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>Existing topics and channels are never refused. A {@link Topic} asks before it grows. With a
- * shared store, it asks its own node, although its partitions run on any: they are spread evenly.
- * Thread-safe.
+ * <p>Existing topics and channels are never rejected. A {@link Topic} reserves heap before it
+ * grows. With a shared store, it reserves on its own node even though its partitions can run on any
+ * node, because they are spread evenly. Thread-safe.
  */
 public final class TopicHeap {
-  /** Heap of one partition without channels and messages; measured, see ARCHITECTURE.md. */
+  /**
+   * Measured heap size of one partition without channels or messages; see docs/reference/limits.md.
+   */
   static final long PARTITION_BYTES = 16 << 10;
 
-  /** Heap of one channel in each partition. */
+  /** Heap size of one channel, per partition. */
   static final long CHANNEL_BYTES = 15 << 10;
 
   private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
 
   /**
-   * Shortest time between two counts. Each takes a millisecond or two, and refused clients keep
+   * Minimum time between recounts. Each takes a millisecond or two, and rejected clients keep
    * retrying.
    */
-  private static final long COUNT_AGAIN_NANOS = 100_000_000;
+  private static final long RECOUNT_NANOS = 100_000_000;
 
-  /** After this time, what has been granted is in the counters, or runs on other nodes. */
+  /**
+   * Lifetime of a grant. By then, the topic or channel either appears in the counters or runs on
+   * other nodes.
+   */
   private static final long GRANT_NANOS = Duration.ofSeconds(10).toNanos();
 
   private final BrokerStats stats;
@@ -52,25 +57,25 @@ public final class TopicHeap {
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
   private volatile int unopenedTopics;
 
-  /** Heap that may be used before everything is counted again. */
+  /** Heap that may be granted before the next full recount. */
   private long allowance;
 
-  private long counted; // in the budget
+  private long counted; // charged to the budget
   private long countedAt;
-  private long refusedBytes = Long.MAX_VALUE; // at the latest count
+  private long refusedBytes = Long.MAX_VALUE; // as of the latest count
 
   /**
-   * Heap for something that may not have started yet.
+   * Heap reserved for a topic or channel that may not have started yet.
    *
-   * @param before what the counters showed for its topic at that time
+   * @param before the counters' value for the topic at the time of the grant
    */
   private record Grant(TopicName topic, long before, long bytes, long at) {}
 
   /**
-   * Creates the limit of a node.
+   * Creates the limit for a node.
    *
-   * @param isShared whether nodes share the store. Then everything counts twice, because a node
-   *     must have room for the partitions of a failed one, and for replication
+   * @param isShared whether nodes share the store. If so, everything counts twice, because a node
+   *     must have capacity for the partitions of a failed one, and for replication
    */
   public TopicHeap(BrokerStats stats, HeapBudget budget, boolean isShared) {
     this.stats = stats;
@@ -84,11 +89,11 @@ public final class TopicHeap {
   }
 
   /**
-   * Reserves heap for a topic that is new or grows.
+   * Reserves heap for a new or growing topic.
    *
-   * @param partitions new ones
-   * @param channels new ones, counted once for each partition that they are in
-   * @return the error for the client, with advice for the operator; null if there was enough
+   * @param partitions number of new partitions
+   * @param channels number of new channels, counted once per partition
+   * @return the error for the client, with advice for the operator; null if there was enough heap
    */
   String refusal(TopicName topic, long partitions, long channels) {
     long bytes = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
@@ -97,12 +102,13 @@ public final class TopicHeap {
       return null;
     }
     String refusal =
-        ("this node creates no more topics and channels: they would exceed the %s of memory that"
-                + " they may take; delete some, or restart the node with a larger HERALD_HEAP")
+        ("this node cannot create more topics or channels: they would exceed their"
+                + " memory budget of %s; delete some, or restart the node with a larger"
+                + " HERALD_HEAP")
             .formatted(ByteSize.format(budget.bytesMax() >> 20 << 20));
-    String ending = fullLines.ending(now);
+    String ending = fullLines.suffix(now);
     if (ending != null) {
-      LOG.warn("refused a client of topic {}: {}{}", topic, refusal, ending);
+      LOG.warn("rejected a client of topic {}: {}{}", topic, refusal, ending);
     }
     return refusal;
   }
@@ -111,7 +117,7 @@ public final class TopicHeap {
   synchronized boolean take(TopicName topic, long bytes, long now) {
     long wanted = weight * bytes;
     if (allowance < wanted) {
-      if (wanted >= refusedBytes && now - countedAt < COUNT_AGAIN_NANOS) {
+      if (wanted >= refusedBytes && now - countedAt < RECOUNT_NANOS) {
         return false;
       }
       count(now);
@@ -120,7 +126,7 @@ public final class TopicHeap {
         refusedBytes = wanted;
         return false;
       }
-      allowance = wanted + left / 8; // connections may take the rest meanwhile
+      allowance = wanted + left / 8; // connections may use the rest in the meantime
     }
     allowance -= wanted;
     counted += wanted;
@@ -129,7 +135,7 @@ public final class TopicHeap {
     return true;
   }
 
-  /** Brings the budget up to date, because topics and channels also end, and move between nodes. */
+  /** Brings the budget up to date, because topics and channels also stop and move between nodes. */
   public synchronized void count(long now) {
     grants.removeIf(grant -> now - grant.at > GRANT_NANOS);
     long bytes = unopenedTopics * (PARTITION_BYTES + CHANNEL_BYTES);
@@ -149,7 +155,7 @@ public final class TopicHeap {
     refusedBytes = Long.MAX_VALUE;
   }
 
-  /** Forgets what was granted to a topic that has been deleted. */
+  /** Discards the grants for a deleted topic. */
   synchronized void deleted(TopicName topic) {
     grants.removeIf(grant -> grant.topic.equals(topic));
   }
@@ -169,7 +175,7 @@ public final class TopicHeap {
    * Checks that the heap is large enough for the stored topics, before they are opened. Otherwise,
    * the node would run for a while and then crash.
    *
-   * @throws IllegalStateException says what to do
+   * @throws IllegalStateException if the heap is too small; the message explains the fix
    */
   public static void check(Collection<String> persistenceIds, long heapBytes) {
     long topics = persistenceIds.stream().filter(Topics::isTopic).count();

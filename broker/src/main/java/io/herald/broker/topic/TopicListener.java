@@ -6,28 +6,40 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** Is informed of the topics and channels on this node, to announce them to others. */
+/**
+ * Receives notifications about the topics and channels on this node, so that it can announce
+ * them to other nodes.
+ */
 public interface TopicListener {
   /** Ignores everything, for topics that must not be announced. */
-  TopicListener NOBODY = new TopicListener() {};
+  TopicListener NO_OP = new TopicListener() {};
 
-  /** A topic accepts publishes. */
+  /**
+   * Called when a topic starts to accept publishes.
+   */
   default void topicOpened(TopicName topic) {}
 
-  /** A number, from 0, that rises whenever the registry changes. Read for each stored batch. */
+  /**
+   * A counter that starts at 0 and increases whenever the registry changes. Read for each stored
+   * batch.
+   */
   default LongSupplier registryVersion() {
     return () -> 0;
   }
 
-  /** A partition has stored its first batch, or the first since the registry has changed. */
+  /**
+   * Called when a partition has stored its first batch, or the first since the registry changed.
+   */
   default void published(TopicName topic, Supplier<Set<ChannelName>> channels) {}
 
   default void topicDeleted(TopicName topic) {}
 
-  /** With a shared store: no partition of the topic runs on this node any more. */
+  /** With a shared store, called when the topic no longer has any partition on this node. */
   default void topicLeft(TopicName topic) {}
 
-  /** A channel accepts consumers. */
+  /**
+   * Called when a channel starts to accept consumers.
+   */
   default void channelOpened(TopicName topic, ChannelName channel) {}
 
   default void channelDeleted(TopicName topic, ChannelName channel) {}

@@ -15,15 +15,15 @@ import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.Countdown;
-import io.herald.broker.request.AnswerCollector;
-import io.herald.broker.request.AnswerCollector.Again;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ReplyCollector;
+import io.herald.broker.request.ReplyCollector.Retry;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
@@ -51,7 +51,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   public sealed interface Command {}
 
-  /** Opens a topic for publishing, and creates it if necessary. */
+  /** Opens a topic for publishing, creating it if necessary. */
   public record Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo)
       implements Command {}
 
@@ -71,11 +71,11 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       ActorRef<StatusReply<Published>> replyTo)
       implements Command {}
 
-  /** Subscribes a connection; creates topic and channel if necessary. */
+  /** Subscribes a connection; creates the topic and channel if necessary. */
   public record Subscribe(TopicName topic, ChannelName channel, Subscriber consumer)
       implements Command {}
 
-  /** Subscribes a connection to one partition again, after its channel there has stopped. */
+  /** Resubscribes a connection to one partition after its channel in that partition has stopped. */
   public record Resubscribe(
       TopicName topic, ChannelName channel, int partition, Subscriber consumer)
       implements Command {}
@@ -83,7 +83,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /**
    * Creates a topic unless it exists.
    *
-   * @param spec its properties; if it must be ordered, an existing topic must be ordered as well
+   * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
+   *     as well
    */
   public record CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo)
       implements Command {}
@@ -97,13 +98,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   /** Sends a request to an existing topic and its partitions. */
   public record Ask(
-      TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionAnswers>> replyTo)
+      TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo)
       implements Command {}
 
   private record AskAgain(TopicName topic, TopicRequest request, ActorRef<PartitionReply> replyTo)
       implements Command {}
 
-  /** A subscriber's channel has been created, or could not be: then {@code failure} is not null. */
+  /** The result of creating a subscriber's channel; {@code failure} is null on success. */
   private record ChannelOpened(Subscribe subscribe, int attemptsLeft, Throwable failure)
       implements Command {}
 
@@ -112,13 +113,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private record OpenChannelAgain(ChannelOpened failed) implements Command {}
 
   /**
-   * Lists the stored topics. They are opened when a client needs them, and otherwise one after the
-   * other, so that they are listed and their deferred messages become due. Answered when all have
+   * Registers the stored topics. Each is opened when a client needs it, or otherwise in the
+   * background, so that it is listed and its deferred messages become due. Replies once all have
    * been opened.
    */
   public record OpenAll(List<TopicName> topics, ActorRef<Done> replyTo) implements Command {}
 
-  /** Stops opening and creating topics; answered when all channels have stored their progress. */
+  /** Stops opening and creating topics; replies once all channels have stored their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   public record Opened(OpenTopic topic) implements Command {}
@@ -132,7 +133,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** A topic does not exist, and there is no memory for it. Its actor has stopped. */
   public record NotCreated(TopicName topic, String reason) implements Command {}
 
-  /** A topic cannot be read from this node's disk, and is refused until it is {@link Opened}. */
+  /**
+   * A topic cannot be read from this node's disk; requests for it are rejected until it is {@link
+   * Opened}.
+   */
   public record Unreadable(TopicName topic, String reason) implements Command {}
 
   /** A topic has been deleted with all its data. */
@@ -144,7 +148,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   @FunctionalInterface
   public interface ClusterTopics {
     /**
-     * Represents a topic on this node, and informs {@code topics} when it is available.
+     * Creates a proxy for a topic on this node, which notifies {@code topics} when the topic is
+     * available.
      *
      * @param mayCreate whether the topic is created if it does not exist
      * @param newSpec its properties in that case
@@ -153,34 +158,32 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Command> topics);
   }
 
-  /**
-   * Time limit for the answers of partitions, which may be moving. Callers wait a little longer.
-   */
-  private static final Duration ANSWER_PATIENCE = Duration.ofSeconds(20);
+  /** Timeout for replies from partitions, which may be moving. Callers wait a little longer. */
+  private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(20);
 
   /**
-   * Time limit for changes with the embedded store. Nothing gets lost within a node, so only the
+   * Timeout for changes with the embedded store. Messages are not lost within a node, so only the
    * disk can be slow.
    */
-  private static final Duration DISK_PATIENCE = Duration.ofSeconds(50);
+  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(50);
 
-  /** Interval for repeating requests; longer than partitions usually need to answer. */
-  private static final Duration ASK_AGAIN_AFTER = Duration.ofSeconds(3);
+  /** Retry interval for requests; longer than partitions usually need to reply. */
+  private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
 
-  /** Time limit for creating a subscriber's channel, and the number of attempts. */
-  private static final Duration CHANNEL_PATIENCE = Duration.ofSeconds(5);
+  /** Timeout for creating a subscriber's channel, and the number of attempts. */
+  private static final Duration CHANNEL_TIMEOUT = Duration.ofSeconds(5);
 
-  /** The time limit if the partitions know the channel, so that they can do without the topic. */
-  private static final Duration KNOWN_CHANNEL_PATIENCE = Duration.ofSeconds(1);
+  /** The timeout if the partitions already have the channel and therefore do not need the topic. */
+  private static final Duration KNOWN_CHANNEL_TIMEOUT = Duration.ofSeconds(1);
 
-  /** Number of stored topics that are opened at the same time in the background. */
+  /** Number of stored topics that are opened concurrently in the background. */
   private static final int OPENING_MAX = 4;
 
   private static final String EXITING = "exiting";
 
   private static final int CHANNEL_ATTEMPTS = 6;
-  private static final Duration CHANNEL_SOON_AGAIN = Duration.ofMillis(100);
-  private static final Duration CHANNEL_AGAIN_AFTER = Duration.ofSeconds(1);
+  private static final Duration CHANNEL_FAST_RETRY_DELAY = Duration.ofMillis(100);
+  private static final Duration CHANNEL_RETRY_DELAY = Duration.ofSeconds(1);
 
   private final TopicContext shared;
   private final ClusterTopics running;
@@ -189,7 +192,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private final Map<TopicName, TopicEntry> entries = new HashMap<>();
   private final Consumer<ConnectionMessage> connections;
 
-  /** Stored topics that have not been opened since the start. */
+  /** Stored topics that have not been opened since startup. */
   private final Set<TopicName> unopened = new LinkedHashSet<>();
 
   private int opening; // stored topics that are being opened
@@ -217,7 +220,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     shared.directory().openedBy(context.getSelf());
   }
 
-  /** Whether a persistence id belongs to a topic. */
+  /** Whether a persistence ID belongs to a topic. */
   public static boolean isTopic(String persistenceId) {
     return persistenceId.startsWith(Topic.PERSISTENCE_ID_PREFIX);
   }
@@ -229,7 +232,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /**
    * Creates the actor.
    *
-   * @param cluster empty with the embedded store, when all topics run on this node
+   * @param cluster empty with the embedded store, where all topics run on this node
    * @param defaultPartitions number of partitions if the creator of a topic does not specify one
    * @param connections sends a message to every connection of the node
    */
@@ -325,8 +328,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   }
 
   /**
-   * Uses a topic for a caller; starts it, and creates it with {@code spec}, if necessary. Exactly
-   * one of the actions runs, now or later.
+   * Opens a topic for a caller, creating it with {@code spec} if necessary. Exactly one of the
+   * actions runs, now or later.
    */
   private void use(TopicName name, TopicSpec spec, Runnable onOpen, Consumer<String> onRefused) {
     attempt(
@@ -344,7 +347,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         });
   }
 
-  /** The same for a topic that must exist; {@code onClosed} runs if it does not. */
+  /** Like {@link #use}, for a topic that must exist; {@code onClosed} runs if it does not. */
   private void useExisting(
       TopicName name, Consumer<TopicEntry> onOpen, Consumer<String> onRefused, Runnable onClosed) {
     attempt(
@@ -372,12 +375,14 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         () -> attempt(name, onRefused, onClosed));
   }
 
-  /** Runs a step of one caller. If it fails, the caller is refused, and all others are served. */
+  /** Runs a step for one caller. If it fails, only that caller is rejected. */
   private void attempt(TopicName name, Consumer<String> onRefused, Runnable step) {
     try {
       step.run();
     } catch (RuntimeException | AssertionError failure) {
-      getContext().getLog().error("topic {}: a request failed and is refused", name, failure);
+      getContext()
+          .getLog()
+          .error("topic {}: rejected a request because of an internal error", name, failure);
       onRefused.accept("internal error; see the log of this node");
     }
   }
@@ -402,10 +407,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     return new TopicEntry(actor);
   }
 
-  /**
-   * Why the topic cannot be used now, or null. A new topic needs space that a full disk lacks, and
-   * memory.
-   */
+  /** Why the topic cannot be used now, or null. A new topic needs memory and free disk space. */
   private String refusal(TopicName topic, TopicSpec spec) {
     if (isDraining) {
       return EXITING;
@@ -415,7 +417,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
     String full = topic.isEphemeral() ? null : shared.reserve().refusal();
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
-    // With a shared store, only the topic's own node knows whether it is new.
+    // With a shared store, only the topic's own node can determine whether it is new.
     return full != null || isShared ? full : shared.heap().refusal(topic, partitions, 0);
   }
 
@@ -452,15 +454,18 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     ask(
         subscribe.topic(),
         new CreateChannel(subscribe.channel(), List.of()),
-        isKnown(subscribe) ? KNOWN_CHANNEL_PATIENCE : CHANNEL_PATIENCE,
+        isKnown(subscribe) ? KNOWN_CHANNEL_TIMEOUT : CHANNEL_TIMEOUT,
         failure -> new ChannelOpened(subscribe, attempts - 1, failure));
   }
 
-  /** Sends a request to a topic, and this actor a command with the failure, or null. */
+  /**
+   * Sends a request to a topic, and then sends this actor a command with the failure, or with null
+   * on success.
+   */
   private void ask(
-      TopicName topic, TopicRequest request, Duration patience, Function<Throwable, Command> next) {
+      TopicName topic, TopicRequest request, Duration timeout, Function<Throwable, Command> next) {
     ActorRef<Command> self = getContext().getSelf();
-    ActorRef<StatusReply<PartitionAnswers>> answered =
+    ActorRef<StatusReply<PartitionResults>> answered =
         getContext()
             .spawnAnonymous(
                 Countdown.one(
@@ -470,12 +475,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         new Topic.Ask(
             request,
             getContext()
-                .spawnAnonymous(AnswerCollector.create(request.isChange(), patience, answered))));
+                .spawnAnonymous(ReplyCollector.create(request.isChange(), timeout, answered))));
   }
 
   /**
-   * Whether partitions on this node have the channel, in a cluster where the topic or another
-   * partition may be on a node that has died. Partitions make ephemeral channels by themselves.
+   * Whether partitions on this node have the channel. If so, a shorter timeout applies, because the
+   * topic or another partition may be on a failed node. Partitions create ephemeral channels
+   * themselves.
    */
   private boolean isKnown(Subscribe subscribe) {
     return isShared
@@ -509,13 +515,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       boolean isFirst = opened.attemptsLeft() == CHANNEL_ATTEMPTS - 1;
       getContext()
           .scheduleOnce(
-              isFirst ? CHANNEL_SOON_AGAIN : CHANNEL_AGAIN_AFTER,
+              isFirst ? CHANNEL_FAST_RETRY_DELAY : CHANNEL_RETRY_DELAY,
               getContext().getSelf(),
               new OpenChannelAgain(opened));
     } else if (!isEnough || (entry == null && opened.attemptsLeft() <= 0)) {
       String reason = entry == null ? "to deleted topic/channel" : opened.failure().getMessage();
       subscribe.consumer().connection().tell(new SubscribeFailed(reason));
-    } else if (entry == null || entry.partitions() == 0) { // deleted since
+    } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
       subscribe(subscribe, opened.attemptsLeft());
     } else {
       for (int index = 0; index < entry.partitions(); index++) {
@@ -539,7 +545,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         () -> onResubscribe(again));
   }
 
-  /** If the topic cannot be opened, it may still be created: its actor keeps retrying. */
+  /**
+   * Creates a topic. Even if it cannot be opened now, it may be created later, because its actor
+   * keeps retrying.
+   */
   private void onCreate(CreateTopic create) {
     use(
         create.topic(),
@@ -610,7 +619,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private void onClosed(TopicName name) {
     shared.directory().remove(name);
-    if (!isShared) { // else this node may already have partitions of the next topic
+    if (!isShared) { // otherwise this node may already have partitions of the next incarnation
       shared.stats().remove(name);
     }
     TopicEntry entry = entries.remove(name);
@@ -620,8 +629,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   }
 
   /**
-   * Handles a failed topic, which stopped without being deleted; its next user opens it again.
-   * Those who wait are refused, because a topic that always fails would keep the node busy.
+   * Handles a failed topic, which stopped without being deleted; its next user reopens it. Waiting
+   * callers are rejected, because a topic that always fails would keep the node busy.
    */
   private void onEnded(Ended ended) {
     TopicEntry entry = entries.get(ended.topic());
@@ -632,7 +641,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       getContext()
           .getLog()
           .error(
-              "topic {} failed and was closed; its next publisher or consumer opens it again",
+              "topic {} failed and was closed; it will be reopened for its next publisher"
+                  + " or consumer",
               ended.topic());
       shared.directory().remove(ended.topic());
       entries.remove(ended.topic());
@@ -642,16 +652,16 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private ActorRef<PartitionReply> collector(Ask ask) {
     boolean isChange = ask.request().isChange();
-    Duration patience = isChange && !isShared ? DISK_PATIENCE : ANSWER_PATIENCE;
+    Duration timeout = isChange && !isShared ? DISK_TIMEOUT : REPLY_TIMEOUT;
     ActorRef<Command> self = getContext().getSelf();
     Consumer<ActorRef<PartitionReply>> asking =
-        asker -> self.tell(new AskAgain(ask.topic(), ask.request(), asker));
-    Optional<Again> again =
-        ask.request().isRepeatable()
-            ? Optional.of(new Again(ASK_AGAIN_AFTER, isShared, asking))
+        replyTo -> self.tell(new AskAgain(ask.topic(), ask.request(), replyTo));
+    Optional<Retry> again =
+        ask.request().isRetryable()
+            ? Optional.of(new Retry(RETRY_INTERVAL, isShared, asking))
             : Optional.empty();
     return getContext()
-        .spawnAnonymous(AnswerCollector.create(isChange, patience, again, ask.replyTo()));
+        .spawnAnonymous(ReplyCollector.create(isChange, timeout, again, ask.replyTo()));
   }
 
   private void toTopic(TopicName name, Topic.Asked command) {
@@ -672,7 +682,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private void onOpenAll(OpenAll openAll) {
     openAll.topics().stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
     shared.heap().unopened(unopened.size());
-    unopened.forEach(shared.listener()::topicOpened); // clients may look for them at once
+    unopened.forEach(shared.listener()::topicOpened); // clients may look them up immediately
     openNext(() -> openAll.replyTo().tell(Done.getInstance()));
   }
 
@@ -692,14 +702,17 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
   }
 
-  /** Lets the channels of an open topic load what /stats says of them, such as a pause. */
+  /**
+   * Makes the channels of an open topic load the state that /stats reports, such as whether they
+   * are paused.
+   */
   private void load(TopicName name, Runnable opened, Runnable allOpened) {
     loading++;
     ask(
         name,
         new AwaitChannels(),
-        ANSWER_PATIENCE,
-        failure -> new ChannelsLoaded(allOpened)); // also if one cannot be read
+        REPLY_TIMEOUT,
+        failure -> new ChannelsLoaded(allOpened)); // even if a channel cannot be read
     opened.run();
   }
 
@@ -712,11 +725,11 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         getContext().spawnAnonymous(Countdown.create(open.size(), drain.replyTo()));
     open.forEach(entry -> entry.tell(new Topic.Drain(counter)));
     if (isShared) {
-      // Gateways would keep asking for partitions that no node hosts any more.
-      ActorRef<Done> nobody = getContext().getSystem().ignoreRef();
+      // Gateways would keep requesting partitions that are no longer hosted on any node.
+      ActorRef<Done> ignored = getContext().getSystem().ignoreRef();
       entries.values().stream()
           .filter(entry -> !entry.isOpen())
-          .forEach(entry -> entry.tell(new Topic.Drain(nobody)));
+          .forEach(entry -> entry.tell(new Topic.Drain(ignored)));
     }
   }
 }

@@ -14,8 +14,8 @@ import java.util.zip.Deflater;
 import java.util.zip.Inflater;
 
 /**
- * Raw deflate, with Java's own compressor: Netty's cannot be stopped while it expands, and frees
- * native memory only when a connection closes in an orderly way.
+ * Raw deflate, using the JDK implementation. The Netty codec cannot be paused during decompression,
+ * and frees native memory only when a connection closes gracefully.
  *
  * @param level from 1 (fast) to 9 (small)
  */
@@ -67,7 +67,7 @@ public record DeflateLayer(int level) implements TransportLayer {
         piece.writerIndex(piece.writerIndex() + count);
       } catch (DataFormatException broken) {
         piece.release();
-        throw new DecompressionException("broken deflate: " + broken.getMessage());
+        throw new DecompressionException("invalid deflate data: " + broken.getMessage());
       }
     }
 
@@ -104,16 +104,16 @@ public record DeflateLayer(int level) implements TransportLayer {
   }
 
   /**
-   * Compresses. Each flush of the connection also flushes the compressor, so that the client can
-   * read everything it was sent.
+   * Compresses output. Each flush of the connection also flushes the compressor, so that the client
+   * can read everything it was sent.
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
+  @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
   private static final class Output extends ChannelOutboundHandlerAdapter {
     private static final int BUFFER_BYTES = 16 * 1024;
 
     private final Deflater deflater;
 
-    /** Whether the compressor may still hold output back. */
+    /** Whether the compressor may still have buffered output. */
     private boolean unflushed;
 
     Output(int level) {

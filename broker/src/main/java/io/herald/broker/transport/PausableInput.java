@@ -10,28 +10,28 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Decompresses input in small pieces, one for each read of the connection, because the whole may be
- * a thousand times larger than its compressed form. Compressed input waits here, and the socket is
- * not read until all of it has been decompressed.
+ * Decompresses input in small pieces, one per read, because it can expand a thousandfold.
+ * Compressed input is buffered here, and the socket is not read until all of it has been
+ * decompressed.
  */
 abstract class PausableInput extends ChannelDuplexHandler {
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
   private final ClientMemory memory = ClientMemory.ofThisProcess();
-  private boolean isRefused; // for good, because later input would follow a gap
+  private boolean isRefused; // permanently, because later input would have a gap
   private long waitingBytes;
   private long countedBytes; // see ClientMemory.recount
   private boolean wanted;
 
-  /** The event for the end of the input, which is passed on after all waiting input; else null. */
+  /** The end-of-input event, which is forwarded after all buffered input; null until it arrives. */
   private Object end;
 
-  /** Decompresses the next piece of the waiting input; null if it needs more input. */
+  /** Decompresses the next piece of buffered input. Returns null if more input is needed. */
   abstract ByteBuf next(ChannelHandlerContext context, Deque<ByteBuf> input);
 
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
     ByteBuf chunk = (ByteBuf) message;
-    isRefused = isRefused || memory.refusesUnrequested(waitingBytes, chunk.readableBytes());
+    isRefused = isRefused || memory.rejectsUnrequested(waitingBytes, chunk.readableBytes());
     if (isRefused) {
       chunk.release();
       var unused = context.close();
@@ -53,7 +53,10 @@ abstract class PausableInput extends ChannelDuplexHandler {
     }
   }
 
-  /** Each piece is a task of its own, so that highly compressed input does not hold the loop. */
+  /**
+   * Decompresses each piece in a separate task, so that highly compressed input cannot
+   * monopolize the loop.
+   */
   @Override
   public void read(ChannelHandlerContext context) {
     wanted = true;

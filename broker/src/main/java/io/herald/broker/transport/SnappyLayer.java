@@ -20,8 +20,8 @@ public record SnappyLayer() implements TransportLayer {
   }
 
   /**
-   * Passes small pieces to Netty's decoder, because it always decompresses its whole input: one
-   * byte can become up to 21.
+   * Feeds the Netty decoder small pieces, because it always decompresses its entire input, and one
+   * byte can expand to 21.
    */
   private static final class Slices extends PausableInput {
     private static final int SLICE_BYTES = 4 * 1024;
@@ -39,13 +39,17 @@ public record SnappyLayer() implements TransportLayer {
   }
 
   /**
-   * Netty's decoder would collect chunks of up to 16 MiB. The format allows 64 KiB of data in a
-   * chunk. So a compressed chunk is refused immediately if it is larger than that can become.
+   * Immediately rejects any chunk larger than the worst-case encoding of 64 KiB. The Netty
+   * decoder would buffer chunks of up to 16 MiB, but the format allows only 64 KiB of data per
+   * chunk.
    */
   private static final class Chunks extends SnappyFrameDecoder {
     private static final int DATA_BYTES = 64 * 1024;
 
-    /** Header, checksum, and the size to which incompressible data can grow. */
+    /**
+     * Maximum size of a chunk: the header, the checksum, and the worst-case size of
+     * incompressible data.
+     */
     private static final int CHUNK_BYTES_MAX = 4 + 4 + 32 + DATA_BYTES + DATA_BYTES / 6;
 
     Chunks() {
@@ -59,8 +63,7 @@ public record SnappyLayer() implements TransportLayer {
       super.decode(context, in, out);
       boolean waits = in.readableBytes() == before;
       if (waits && before > CHUNK_BYTES_MAX) {
-        throw new DecompressionException(
-            "a snappy chunk of more than " + CHUNK_BYTES_MAX + " bytes");
+        throw new DecompressionException("snappy chunk exceeds " + CHUNK_BYTES_MAX + " bytes");
       }
     }
   }

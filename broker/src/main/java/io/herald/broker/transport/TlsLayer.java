@@ -10,9 +10,9 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;
 
 /**
- * TLS, as the server.
+ * Server-side TLS.
  *
- * @param handshakes runs the arithmetic of the handshake, which would block an event loop
+ * @param handshakes runs the handshake cryptography, which would block an event loop
  * @param onSuccess receives the session after the handshake
  * @param onFailure receives the reason if the handshake fails
  */
@@ -29,8 +29,8 @@ public record TlsLayer(
     pipeline.addBefore(before, "tls", handler());
   }
 
-  /** Creates Netty's handler. */
-  @SuppressWarnings("FutureReturnValueIgnored") // the same future
+  /** Creates the Netty handler. */
+  @SuppressWarnings("FutureReturnValueIgnored") // addListener returns the same future
   public SslHandler handler() {
     SslHandler handler = new Handler(engine, handshakes);
     handler.setHandshakeTimeoutMillis(timeout.toMillis());
@@ -58,8 +58,8 @@ public record TlsLayer(
     }
 
     /**
-     * A handshake may still fail on its own thread after the client has disconnected; that is no
-     * error.
+     * Handles an exception. A handshake can still fail on its own thread after the client has
+     * disconnected, which is not an error.
      */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {

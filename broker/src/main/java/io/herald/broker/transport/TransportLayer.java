@@ -2,15 +2,15 @@ package io.herald.broker.transport;
 
 import io.netty.channel.ChannelPipeline;
 
-/** TLS or compression, through which all bytes of a connection pass once it has been added. */
+/** A TLS or compression layer. Once it is added, all of the connection's bytes pass through it. */
 public sealed interface TransportLayer permits TlsLayer, SnappyLayer, DeflateLayer {
 
-  /** Puts the layer between the socket and the handler {@code before}. */
+  /** Inserts the layer between the socket and the handler {@code before}. */
   void addTo(ChannelPipeline pipeline, String before);
 
   /**
-   * Whether the layer holds output back until the client has added it, too. TLS does, because it
-   * begins with a handshake.
+   * Whether the layer buffers output until the client has also enabled it. TLS does, because it
+   * starts with a handshake.
    */
   default boolean awaitsClient() {
     return false;

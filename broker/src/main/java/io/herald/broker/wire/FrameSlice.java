@@ -5,7 +5,7 @@ import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
 
 /**
- * One or more adjacent message frames in an array that is never modified, and may have others.
+ * One or more adjacent message frames in an immutable array, which may also contain other frames.
  *
  * @param count number of frames
  */
@@ -20,12 +20,12 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return array == next.array && to == next.from;
   }
 
-  /** The same frames in an array of their own. */
+  /** A copy of the frames in a separate array. */
   public FrameSlice copied() {
     return new FrameSlice(Arrays.copyOfRange(array, from, to), 0, sizeBytes(), count);
   }
 
-  /** The frames in the form that a consumer wants; usually the same. */
+  /** The frames in the layout that a consumer requested; usually this slice itself. */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
     if (layout == Headers.Layout.NONE || (layout == Headers.Layout.IF_ANY && headers.isEmpty())) {
       return this;

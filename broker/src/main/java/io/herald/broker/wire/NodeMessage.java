@@ -1,10 +1,10 @@
 package io.herald.broker.wire;
 
 /**
- * A message that may go to another node. It is written as CBOR by the names of its components, so a
- * new message needs no layout; only those that are streamed have one of their own.
+ * A message that may be sent to another node. It is serialized as CBOR by component name, so a new
+ * message needs no layout. Only streamed messages have a dedicated one.
  *
- * <p>A component may be added while nodes of two versions run, if it is a number, a flag or an
- * Optional: an older node ignores it, and in messages of an older node it is 0, false or empty.
+ * <p>Adding a number, boolean or Optional component is safe during a rolling upgrade: older nodes
+ * ignore it, and it defaults to 0, false or empty in their messages.
  */
 public interface NodeMessage {}

@@ -22,8 +22,8 @@ import java.time.Instant;
 import java.util.function.Function;
 
 /**
- * How Jackson writes records, between nodes and over HTTP: by their components, and some types in
- * the shape of another type.
+ * Configures how Jackson serializes records, both between nodes and over HTTP: by component, with
+ * some types converted to a surrogate type.
  */
 public final class Shapes {
   private final SimpleModule module = new SimpleModule("herald");
@@ -37,14 +37,14 @@ public final class Shapes {
   public <M extends ObjectMapper, B extends MapperBuilder<M, B>> B addTo(B builder) {
     return builder
         .addModules(new Jdk8Module(), module)
-        .visibility(PropertyAccessor.GETTER, Visibility.NONE) // not all are components
+        .visibility(PropertyAccessor.GETTER, Visibility.NONE) // not all getters are components
         .visibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
         .visibility(PropertyAccessor.FIELD, Visibility.ANY)
         .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // of a newer node
+        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // sent by newer nodes
   }
 
-  /** Adds a type that is written as a text, also as the key of a map. */
+  /** Adds a type that is serialized as a string, including as a map key. */
   public <T> Shapes addText(Class<T> type, Function<T, String> write, Function<String, T> read) {
     module.addKeyDeserializer(
         type,
@@ -58,7 +58,7 @@ public final class Shapes {
   }
 
   /**
-   * Adds a type that is written as another.
+   * Adds a type that is serialized as another type.
    *
    * @param read throws an IllegalArgumentException for an invalid value
    */

@@ -29,7 +29,7 @@ public final class WireReader extends VarintReader {
       length = (length << 8) | (in.get() & 0xff);
     }
     if (length < 0 || length > in.remaining()) {
-      throw new IllegalArgumentException("ends within its head");
+      throw new IllegalArgumentException("truncated header");
     }
     byte[] head = new byte[length];
     in.get(head);
@@ -49,12 +49,12 @@ public final class WireReader extends VarintReader {
     return value == 1;
   }
 
-  /** Reads an actor reference, of any node. */
+  /** Reads a reference to an actor on any node. */
   public <T> ActorRef<T> ref() {
     return refs.resolveActorRef(text());
   }
 
-  /** Reads {@code count} frames without id and time. */
+  /** Reads {@code count} frames without ID and timestamp. */
   public byte[] newFrames(int count) {
     return PackedMessages.readBodies(frames, count);
   }
@@ -70,7 +70,7 @@ public final class WireReader extends VarintReader {
   public void expectEnd() {
     super.expectEnd();
     if (frames.hasRemaining()) {
-      throw new IllegalArgumentException(frames.remaining() + " bytes too many");
+      throw new IllegalArgumentException(frames.remaining() + " trailing bytes");
     }
   }
 }

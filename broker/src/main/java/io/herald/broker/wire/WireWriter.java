@@ -9,15 +9,15 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Writes one message: small components into a head, messages behind it. The messages are copied
- * once, to where they leave the node.
+ * Writes one inter-node message: a head with the small components, followed by the message data.
+ * The data is copied only once, into the outbound buffer.
  *
  * <pre>
  * 0            4              4 + n
  * ┌────────────┬──────────────┬──────────
  * │ n          │ head         │ messages …
  * └────────────┴──────────────┴──────────
- *  n big-endian; the head in varints, texts, and nothing else
+ *  n big-endian; the head contains only varints and strings
  * </pre>
  */
 public final class WireWriter extends VarintWriter {
@@ -69,17 +69,17 @@ public final class WireWriter extends VarintWriter {
     text(refs.toSerializationFormat(actor));
   }
 
-  /** Writes frames without id and time. */
+  /** Writes frames without ID and timestamp. */
   public void newFrames(byte[] frames, int count) {
     bulk.add(new Bodies(frames, count));
   }
 
-  /** Writes frames, without the boundaries of the slices. */
+  /** Writes frames, omitting slice boundaries. */
   public void frames(FrameSlice slice) {
     bulk.add(new Frames(slice));
   }
 
-  /** The message, in an array of its own. */
+  /** The message in a new array. */
   @Override
   public byte[] toByteArray() {
     byte[] headBytes = super.toByteArray();

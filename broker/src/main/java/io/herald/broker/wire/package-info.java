@@ -1,2 +1,2 @@
-/** The bytes of messages between nodes. */
+/** The wire format of inter-node messages. */
 package io.herald.broker.wire;

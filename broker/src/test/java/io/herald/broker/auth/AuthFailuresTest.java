@@ -2,8 +2,8 @@ package io.herald.broker.auth;
 
 import static io.herald.broker.auth.AuthServersTest.answer;
 import static io.herald.broker.auth.AuthServersTest.asking;
+import static io.herald.broker.auth.AuthServersTest.closedAddress;
 import static io.herald.broker.auth.AuthServersTest.failure;
-import static io.herald.broker.auth.AuthServersTest.nobody;
 import static io.herald.broker.auth.AuthServersTest.query;
 import static io.herald.broker.auth.TestAuthServer.ANYTHING;
 import static io.herald.broker.auth.TestAuthServer.saying;
@@ -36,22 +36,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** Auth servers that break HTTP, and what is said of those that fail. */
+/** Auth servers that violate HTTP, and how their failures are reported. */
 @Timeout(60)
 @Isolated("reads the whole log")
 class AuthFailuresTest {
   private static final String SECRET = "open+sesame/\"1&2\"";
 
-  /** All forms in which it may be seen. */
+  /** Every encoding in which the secret could leak. */
   private static final List<String> SEEN =
       List.of("sesame", "open+", "open%2B", "open\\u002b", "b3BlbitzZXNhbWUvIjEmMiI=");
 
-  /** Does something with a connection; {@code turn} counts them from 0. */
+  /** Handles a connection. {@code turn} is its zero-based index. */
   private interface Talk {
     void to(Socket peer, int turn) throws IOException;
   }
 
-  /** A server below HTTP: talks to one connection after the other. */
+  /** A raw TCP server that handles one connection at a time. */
   private record RawServer(ServerSocket socket) implements AutoCloseable {
     static RawServer talking(Talk talk) throws IOException {
       ServerSocket socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
@@ -83,7 +83,7 @@ class AuthFailuresTest {
     }
   }
 
-  /** One request, its head and its body. */
+  /** Reads one request, including its headers and body. */
   private static String read(Socket peer) throws IOException {
     InputStream in = peer.getInputStream();
     StringBuilder request = new StringBuilder();
@@ -114,14 +114,14 @@ class AuthFailuresTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"get", "post"})
-  void aConnectionThatTheServerHasGivenUpIsReplaced(String method) throws Exception {
+  void aConnectionClosedByTheServerIsReplaced(String method) throws Exception {
     List<String> requests = new ArrayList<>();
     try (RawServer server =
             RawServer.talking(
                 (peer, turn) -> {
                   requests.add(turn + read(peer));
                   write(peer, ok(ANYTHING));
-                  requests.add(turn + read(peer)); // and closes without an answer
+                  requests.add(turn + read(peer)); // and closes without responding
                 });
         AuthServers servers = asking("--auth-http-request-method=" + method, server.address())) {
       assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
@@ -133,15 +133,15 @@ class AuthFailuresTest {
   }
 
   @Test
-  void aServerThatAlwaysClosesHasFailed() throws Exception {
+  void aServerThatAlwaysClosesIsAFailure() throws Exception {
     try (RawServer server = RawServer.talking((peer, turn) -> read(peer));
         AuthServers servers = asking("--auth-http-request-method=post", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("the exchange failed (IOException)");
+      assertThat(failure(servers.query(query("s")))).isEqualTo("the request failed (IOException)");
     }
   }
 
   @Test
-  void anAnswerThatEndsEarlyIsNone() throws Exception {
+  void aTruncatedResponseIsAFailure() throws Exception {
     String cut = ok(ANYTHING).replace("Content-Length: ", "Content-Length: 1");
     try (RawServer server =
             RawServer.talking(
@@ -150,17 +150,17 @@ class AuthFailuresTest {
                   write(peer, cut);
                 });
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("the exchange failed (IOException)");
+      assertThat(failure(servers.query(query("s")))).isEqualTo("the request failed (IOException)");
     }
   }
 
   @Test
-  void aServerThatDoesNotAcceptHasFailed() throws Exception {
+  void aServerThatDoesNotAcceptIsAFailure() throws Exception {
     List<SocketChannel> queue = new ArrayList<>();
     try (ServerSocket full = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         AuthServers servers =
             asking("--http-client-connect-timeout=200ms", "127.0.0.1:" + full.getLocalPort())) {
-      for (int n = 0; n < 4; n++) { // no more fit in the kernel's queue
+      for (int n = 0; n < 4; n++) { // fills the kernel's accept queue
         SocketChannel waiting = SocketChannel.open();
         queue.add(waiting);
         waiting.configureBlocking(false);
@@ -174,7 +174,7 @@ class AuthFailuresTest {
     }
   }
 
-  /** Ways to fail, some of which show the secret to whoever reads what came of it. */
+  /** Failure modes, some of which could leak the secret into an error message. */
   private static List<Talk> waysToFail(CountDownLatch never) {
     return List.of(
         (peer, turn) -> write(peer, read(peer)),
@@ -193,7 +193,7 @@ class AuthFailuresTest {
         (peer, turn) -> {
           read(peer);
           try {
-            never.await(); // the client ends it, and the test this thread
+            never.await(); // the client closes the connection; the test stops this thread
           } catch (InterruptedException ended) {
             Thread.currentThread().interrupt();
           }
@@ -214,7 +214,7 @@ class AuthFailuresTest {
   @ParameterizedTest
   @ValueSource(strings = {"get", "post"})
   @Tag("long")
-  void aFailureIsOneLineThatNamesTheServerAndNoSecret(String method) throws Exception {
+  void aFailureLogsOneLineWithTheServerButNotTheSecret(String method) throws Exception {
     Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     log.start();
@@ -231,7 +231,7 @@ class AuthFailuresTest {
           reasons.add(failureAt("http://me:sesame@" + server.address() + "/sesame", method));
         }
       }
-      hosts.add(nobody());
+      hosts.add(closedAddress());
       reasons.add(failureAt(hosts.get(hosts.size() - 1), method));
     } finally {
       never.countDown();
@@ -243,7 +243,7 @@ class AuthFailuresTest {
     for (int n = 0; n < lines.size(); n++) {
       assertThat(lines.get(n))
           .isEqualTo(
-              "auth server %s failed for client 10.1.2.3: %s; refusing the client"
+              "auth server %s failed for client 10.1.2.3: %s; rejecting the client"
                   .formatted(hosts.get(n), reasons.get(n)));
       assertThat(log.list.get(n).getThrowableProxy()).isNull();
       for (String part : SEEN) {
@@ -269,7 +269,7 @@ class AuthFailuresTest {
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
       for (int n = 0; n < 5; n++) {
         assertThat(failure(servers.query(query("s"))))
-            .startsWith("answered with an invalid regex: too large");
+            .startsWith("returned an invalid regex: too large");
       }
     }
   }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What an auth server's answer allows, as nsqd reads it. */
+/** What an auth response allows, as nsqd interprets it. */
 @Tag("fast")
 class AuthGrantTest {
   private static AuthGrant grant(String... entries) throws AuthFailure {
@@ -48,7 +48,7 @@ class AuthGrantTest {
     "^orders$,  .*,       subscribe,         orders,     false, true",
     "^orders$,  .*,       none,              orders,     false, false",
     "^orders$,  none,     publish subscribe, orders,     false, false",
-    "^orders$,  ^ch$,     publish subscribe, orders,     false, true", // "" is no such channel
+    "^orders$,  ^ch$,     publish subscribe, orders,     false, true", // "" does not match
     "^orders$,  ^$,       publish subscribe, orders,     true,  false",
     "^orders$,  ^$ ^ch$,  publish subscribe, orders,     true,  true",
     "^orders$,  h,        publish subscribe, orders,     false, true",
@@ -57,7 +57,7 @@ class AuthGrantTest {
     "^[a-z]+$,  .+,       publish subscribe, orders,     false, true",
     "orders#ephemeral$, .*, publish,         orders#ephemeral, true, false"
   })
-  void anEntryAllowsWhatItsRegexesFind(
+  void anEntryAllowsWhatItsRegexesMatch(
       String topicRegex,
       String channels,
       String permissions,
@@ -71,7 +71,7 @@ class AuthGrantTest {
   }
 
   @Test
-  void entriesDoNotMixWhatTheyAllow() throws AuthFailure {
+  void entriesDoNotCombineTheirPermissions() throws AuthFailure {
     AuthGrant grant =
         grant(
             entry("^a$", List.of("^one$"), List.of("subscribe")),
@@ -86,7 +86,7 @@ class AuthGrantTest {
     assertThat(grant.allowsPublish("c")).isTrue();
   }
 
-  /** nsqd's rule, word for word: publishing is asked about as the channel "". */
+  /** A literal port of nsqd's rule: publishing is checked against the channel "". */
   private record NaiveEntry(String topic, List<String> channels, List<String> permissions) {
     boolean allows(String topicName, String channelName) {
       String needed = channelName.isEmpty() ? "publish" : "subscribe";
@@ -134,7 +134,7 @@ class AuthGrantTest {
     assertThat(allowed).as("allowed at all").isGreaterThan(1000);
   }
 
-  /** Of what Go's regexes and Java's mean the same by. */
+  /** A regex that means the same in Go and Java. */
   private static String regex(Random random) {
     List<String> parts = List.of("a", "b", "[ab]", "a?", "b*", ".", "(a|b)", "(ab)+", "\\.", "-");
     StringBuilder regex = new StringBuilder(random.nextBoolean() ? "^" : "");

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Auth servers with https get a secret only if they are whom the node trusts. */
+/** The secret is sent to an HTTPS auth server only if its certificate is trusted. */
 @Timeout(60)
 class AuthOverTlsTest {
   private static final TestCertificates CA = TestCertificates.create("our CA");
@@ -45,7 +45,7 @@ class AuthOverTlsTest {
   }
 
   @Test
-  void theAuthoritiesOfTheSettingsAreTrusted() throws Exception {
+  void theConfiguredCasAreTrusted() throws Exception {
     try (AuthServers servers = asking(trustingOurs, "https://" + server.address() + "/auth")) {
       assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
       assertThat(server.requests().get(0).path()).isEqualTo("/auth");
@@ -53,7 +53,7 @@ class AuthOverTlsTest {
   }
 
   @Test
-  void othersAreNotAsked() {
+  void untrustedServersAreNotQueried() {
     TestCertificates.create("another CA").writeCa(directory.resolve("other.pem"));
     String trustingOthers = "--tls-root-ca-file=" + directory.resolve("other.pem");
     for (String flag : new String[] {"--node-id=1", trustingOthers}) {
@@ -65,7 +65,7 @@ class AuthOverTlsTest {
   }
 
   @Test
-  void aCertificateForAnotherNameIsNotEnough() {
+  void aCertificateForAnotherHostIsRejected() {
     try (AuthServers servers =
         asking(trustingOurs, "https://127.0.0.2:" + server.port() + "/auth")) {
       assertThat(failure(servers.query(query("s")))).startsWith("TLS failed: ");
@@ -74,10 +74,10 @@ class AuthOverTlsTest {
   }
 
   @Test
-  void aServerThatSpeaksNoTlsHasFailed() {
+  void aServerWithoutTlsIsAFailure() {
     try (TestAuthServer plain = TestAuthServer.answering(ANYTHING);
         AuthServers servers = asking(trustingOurs, "https://" + plain.address() + "/auth")) {
-      assertThat(failure(servers.query(query("s")))).isNotEmpty(); // it may just say nothing
+      assertThat(failure(servers.query(query("s")))).isNotEmpty(); // it may simply not respond
       assertThat(plain.requests()).isEmpty();
     }
   }

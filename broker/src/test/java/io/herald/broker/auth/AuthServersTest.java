@@ -40,13 +40,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** What auth servers are asked, and that nothing but a valid answer lets a client in. */
+/** The requests sent to auth servers. Only a valid response admits a client. */
 @Timeout(60)
 @Isolated("reads or changes the log of the whole JVM")
 class AuthServersTest {
-  private static final long PATIENCE_SECONDS = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
-  /** Flags are divided by blanks. */
+  /** Flags are separated by spaces. */
   static AuthServers asking(String flag, String... addresses) {
     Stream<String> servers = Stream.of(addresses).map(each -> "--auth-http-address=" + each);
     Stream<String> others = Stream.of(flag.split(" ", -1));
@@ -63,27 +63,27 @@ class AuthServersTest {
     return new AuthQuery("10.1.2.3", true, "ann & bob", secret.getBytes(UTF_8));
   }
 
-  static <T> T answer(CompletableFuture<T> question)
+  static <T> T answer(CompletableFuture<T> pending)
       throws ExecutionException, InterruptedException, TimeoutException {
-    Duration patience = Await.patience(Duration.ofSeconds(PATIENCE_SECONDS));
-    return question.get(patience.toMillis(), TimeUnit.MILLISECONDS);
+    Duration timeout = Await.scaled(Duration.ofSeconds(TIMEOUT_SECONDS));
+    return pending.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  static String failure(CompletableFuture<AuthGrant> question) {
-    var thrown = org.assertj.core.api.Assertions.catchThrowable(() -> answer(question));
+  static String failure(CompletableFuture<AuthGrant> pending) {
+    var thrown = org.assertj.core.api.Assertions.catchThrowable(() -> answer(pending));
     assertThat(thrown).isInstanceOf(ExecutionException.class);
     assertThat(thrown.getCause()).isInstanceOf(AuthFailure.class).hasNoCause();
     return thrown.getCause().getMessage();
   }
 
-  /** An address where nobody listens. */
-  static String nobody() {
+  /** An address with no listener. */
+  static String closedAddress() {
     return FreePort.address();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"s", "a b+c&d=e%f?#/\\\"'", "ünï ☃ \uD83D\uDE00", "\n\r\0\t\u007f"})
-  void getAsksWithAQuery(String secret) throws Exception {
+  void getSendsAQueryString(String secret) throws Exception {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
       AuthGrant grant = answer(servers.query(query(secret)));
@@ -104,7 +104,7 @@ class AuthServersTest {
   }
 
   @Test
-  void aSecretNeedNotBeText() throws Exception {
+  void aSecretMayBeBinary() throws Exception {
     byte[] all = new byte[256];
     IntStream.range(0, 256).forEach(n -> all[n] = (byte) n);
     try (TestAuthServer server = answering(ANYTHING);
@@ -120,7 +120,7 @@ class AuthServersTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"s", "a b+c&d=e%f?#/\\\"'", "ünï ☃ \uD83D\uDE00", "\n\r\0\t\u007f"})
-  void postAsksWithAJsonObjectOfArrays(String secret) throws Exception {
+  void postSendsAJsonObjectOfArrays(String secret) throws Exception {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers = asking("--auth-http-request-method=post", server.address())) {
       assertThat(answer(servers.query(query(secret))).permissionCount()).isEqualTo(1);
@@ -159,10 +159,10 @@ class AuthServersTest {
   }
 
   /**
-   * As with {@code my_auth_1}: Java's URI refuses such a name, and every machine knows this one.
+   * Like {@code my_auth_1}, this name is rejected by {@code URI}, but it resolves on every machine.
    */
   @Test
-  void aServerMayHaveANameThatJavaRefuses() throws Exception {
+  void aServerMayHaveAHostnameThatTheJdkRejects() throws Exception {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers =
             asking("--node-id=1", server.address().replace("127.0.0.1", "127.1"))) {
@@ -180,7 +180,7 @@ class AuthServersTest {
         "host:99999",
         "https://my_secret_host/"
       })
-  void anAddressThatCannotBeAskedIsRefusedWithoutRepeatingIt(String address) {
+  void anInvalidAddressIsRejectedWithoutBeingEchoed(String address) {
     assertThatThrownBy(() -> asking("--node-id=1", address))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageStartingWith("--auth-http-address: ")
@@ -190,11 +190,11 @@ class AuthServersTest {
 
   @ParameterizedTest
   @ValueSource(ints = {201, 204, 301, 400, 401, 403, 404, 500, 503})
-  void onlyStatus200LetsIn(int status) throws Exception {
+  void onlyStatus200AdmitsAClient(int status) throws Exception {
     String body = status == 204 ? "" : ANYTHING;
     try (TestAuthServer server = new TestAuthServer(saying(status, body));
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("answered status " + status);
+      assertThat(failure(servers.query(query("s")))).isEqualTo("returned status " + status);
     }
   }
 
@@ -211,7 +211,7 @@ class AuthServersTest {
                   exchange.sendResponseHeaders(307, -1);
                 });
         AuthServers servers = asking("--auth-http-request-method=" + method, server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("answered status 307");
+      assertThat(failure(servers.query(query("s")))).isEqualTo("returned status 307");
       assertThat(other.requests()).isEmpty();
     }
   }
@@ -219,29 +219,29 @@ class AuthServersTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"", "x", "{\"ttl\":0}", "{\"ttl\":1,\"authorizations\":[{\"topic\":\"(\"}]}"})
-  void anInvalidAnswerIsAFailure(String json) throws Exception {
+  void anInvalidResponseIsAFailure(String json) throws Exception {
     try (TestAuthServer server = answering(json);
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
-      assertThat(failure(servers.query(query("s")))).startsWith("answered with ");
+      assertThat(failure(servers.query(query("s")))).startsWith("returned ");
     }
   }
 
   @Test
-  void anAnswerHasASize() throws Exception {
-    String padding = " ".repeat(AuthServers.ANSWER_BYTES_MAX - ANYTHING.length());
+  void theResponseSizeIsLimited() throws Exception {
+    String padding = " ".repeat(AuthServers.RESPONSE_BYTES_MAX - ANYTHING.length());
     CountDownLatch ended = new CountDownLatch(1);
     try (TestAuthServer server = answering(ANYTHING + padding);
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
       assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
       server.responds(saying(200, ANYTHING + padding + " "));
-      assertThat(failure(servers.query(query("s")))).isEqualTo("answered more than 1048576 bytes");
+      assertThat(failure(servers.query(query("s")))).isEqualTo("returned more than 1048576 bytes");
       server.responds(endless(0, ended));
-      assertThat(failure(servers.query(query("s")))).isEqualTo("answered more than 1048576 bytes");
-      assertThat(ended.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).as("connection closed").isTrue();
+      assertThat(failure(servers.query(query("s")))).isEqualTo("returned more than 1048576 bytes");
+      assertThat(ended.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("connection closed").isTrue();
     }
   }
 
-  /** A body without end; counts {@code ended} down when nobody reads it any more. */
+  /** An endless body. Counts down {@code ended} when the client stops reading. */
   private static HttpHandler endless(int pauseMillis, CountDownLatch ended) {
     CountDownLatch never = new CountDownLatch(1);
     return exchange -> {
@@ -259,11 +259,11 @@ class AuthServersTest {
   }
 
   @Test
-  void aServerThatIsSlowWithItsHeadersHasFailed() throws Exception {
+  void slowHeadersTimeOut() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
     try (TestAuthServer server = new TestAuthServer(after(released));
         AuthServers servers = asking("--http-client-request-timeout=300ms", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("no answer within 300 ms");
+      assertThat(failure(servers.query(query("s")))).isEqualTo("no response within 300 ms");
       released.countDown();
     }
   }
@@ -280,18 +280,18 @@ class AuthServersTest {
   }
 
   @Test
-  void aServerThatIsSlowWithItsBodyHasFailed() throws Exception {
+  void aSlowBodyTimesOut() throws Exception {
     CountDownLatch ended = new CountDownLatch(1);
     try (TestAuthServer server = new TestAuthServer(endless(20, ended));
         AuthServers servers = asking("--http-client-request-timeout=300ms", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("no answer within 300 ms");
-      assertThat(ended.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).as("connection closed").isTrue();
+      assertThat(failure(servers.query(query("s")))).isEqualTo("no response within 300 ms");
+      assertThat(ended.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("connection closed").isTrue();
     }
   }
 
   @Test
-  void whereNobodyListensNobodyIsLetIn() throws Exception {
-    try (AuthServers servers = asking("--auth-http-request-method=get", nobody())) {
+  void anUnreachableServerDeniesAccess() throws Exception {
+    try (AuthServers servers = asking("--auth-http-request-method=get", closedAddress())) {
       assertThat(failure(servers.query(query("s")))).isEqualTo("cannot connect");
     }
     try (AuthServers servers = asking("--auth-http-request-method=get", "no-such-host.invalid")) {
@@ -299,15 +299,15 @@ class AuthServersTest {
     }
   }
 
-  /** Anybody who reaches the port can send wrong secrets, as fast as he likes. */
+  /** Any client that can reach the port can send invalid secrets at any rate. */
   @Test
-  void failuresDoNotFillTheLog() throws Exception {
+  void failuresDoNotFloodTheLog() throws Exception {
     Logger log = (Logger) LoggerFactory.getLogger(AuthServers.class);
     ListAppender<ILoggingEvent> seen = new ListAppender<>();
     seen.start();
     log.addAppender(seen);
     long start = System.nanoTime();
-    try (AuthServers servers = asking("--auth-http-request-method=get", nobody())) {
+    try (AuthServers servers = asking("--auth-http-request-method=get", closedAddress())) {
       for (int n = 0; n < 200; n++) {
         assertThat(failure(servers.query(query("s")))).isEqualTo("cannot connect");
       }
@@ -319,7 +319,7 @@ class AuthServersTest {
   }
 
   @Test
-  void oneServerThatAnswersIsEnough() throws Exception {
+  void oneWorkingServerIsEnough() throws Exception {
     try (TestAuthServer broken = new TestAuthServer(saying(500, ANYTHING));
         TestAuthServer invalid = answering("{}");
         TestAuthServer good = answering(ANYTHING);
@@ -327,7 +327,7 @@ class AuthServersTest {
             asking(
                 "--auth-http-request-method=post",
                 broken.address(),
-                nobody(),
+                closedAddress(),
                 good.address(),
                 invalid.address())) {
       for (int n = 1; n <= 40; n++) {
@@ -340,7 +340,7 @@ class AuthServersTest {
   }
 
   @Test
-  void whatOneServerRefusesNoOtherIsAskedAbout() throws Exception {
+  void aDenialIsNotRetriedOnAnotherServer() throws Exception {
     try (TestAuthServer one = answering("{\"ttl\":1}");
         TestAuthServer two = answering("{\"ttl\":1}");
         AuthServers servers =
@@ -354,9 +354,9 @@ class AuthServersTest {
   }
 
   @Test
-  void aLimitedNumberOfQuestionsIsOutAtATime() throws Exception {
+  void concurrentQueriesAreLimited() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
-    CountDownLatch full = new CountDownLatch(AuthServers.QUESTIONS_MAX);
+    CountDownLatch full = new CountDownLatch(AuthServers.QUERIES_MAX);
     HttpHandler held = after(released);
     try (TestAuthServer server =
             new TestAuthServer(
@@ -365,28 +365,28 @@ class AuthServersTest {
                   held.handle(exchange);
                 });
         AuthServers servers = asking("--http-client-request-timeout=30s", server.address())) {
-      List<CompletableFuture<AuthGrant>> questions = new ArrayList<>();
-      for (int n = 0; n < 3 * AuthServers.QUESTIONS_MAX; n++) {
-        questions.add(servers.query(query("s" + n)));
+      List<CompletableFuture<AuthGrant>> queries = new ArrayList<>();
+      for (int n = 0; n < 3 * AuthServers.QUERIES_MAX; n++) {
+        queries.add(servers.query(query("s" + n)));
       }
-      assertThat(full.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).isTrue();
-      assertThat(server.requests().size()).isEqualTo(AuthServers.QUESTIONS_MAX);
-      int givenUp = 10;
+      assertThat(full.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
+      assertThat(server.requests().size()).isEqualTo(AuthServers.QUERIES_MAX);
+      int canceled = 10;
       List<CompletableFuture<AuthGrant>> waiting =
-          questions.subList(AuthServers.QUESTIONS_MAX, questions.size());
-      waiting.subList(0, givenUp).forEach(each -> each.cancel(false));
+          queries.subList(AuthServers.QUERIES_MAX, queries.size());
+      waiting.subList(0, canceled).forEach(each -> each.cancel(false));
       released.countDown();
-      for (CompletableFuture<AuthGrant> question : waiting.subList(givenUp, waiting.size())) {
-        assertThat(answer(question).permissionCount()).isEqualTo(1);
+      for (CompletableFuture<AuthGrant> pending : waiting.subList(canceled, waiting.size())) {
+        assertThat(answer(pending).permissionCount()).isEqualTo(1);
       }
-      assertThat(server.requests().size()).isEqualTo(questions.size() - givenUp);
+      assertThat(server.requests().size()).isEqualTo(queries.size() - canceled);
     }
   }
 
   @Test
-  void aQuestionThatIsGivenUpMakesRoomForTheNext() throws Exception {
+  void aCanceledQueryFreesItsSlot() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
-    CountDownLatch full = new CountDownLatch(AuthServers.QUESTIONS_MAX);
+    CountDownLatch full = new CountDownLatch(AuthServers.QUERIES_MAX);
     HttpHandler held = after(released);
     try (TestAuthServer server =
             new TestAuthServer(
@@ -395,48 +395,48 @@ class AuthServersTest {
                   held.handle(exchange);
                 });
         AuthServers servers = asking("--http-client-request-timeout=30s", server.address())) {
-      List<CompletableFuture<AuthGrant>> questions =
-          IntStream.range(0, AuthServers.QUESTIONS_MAX)
+      List<CompletableFuture<AuthGrant>> queries =
+          IntStream.range(0, AuthServers.QUERIES_MAX)
               .mapToObj(n -> servers.query(query("s")))
               .toList();
-      assertThat(full.await(PATIENCE_SECONDS, TimeUnit.SECONDS)).isTrue();
+      assertThat(full.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
       server.responds(saying(200, ANYTHING));
       CompletableFuture<AuthGrant> next = servers.query(query("s"));
-      questions.get(0).cancel(false);
+      queries.get(0).cancel(false);
       assertThat(answer(next).permissionCount()).isEqualTo(1);
       released.countDown();
     }
   }
 
   @Test
-  void whoeverWaitsTooLongIsNotLetIn() throws Exception {
+  void aClientThatWaitsTooLongIsRejected() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
     try (TestAuthServer server = new TestAuthServer(after(released));
         AuthServers servers = asking("--http-client-request-timeout=200ms", server.address())) {
-      List<CompletableFuture<AuthGrant>> questions =
-          IntStream.range(0, 4 * AuthServers.QUESTIONS_MAX)
+      List<CompletableFuture<AuthGrant>> queries =
+          IntStream.range(0, 4 * AuthServers.QUERIES_MAX)
               .mapToObj(n -> servers.query(query("s")))
               .toList();
-      for (CompletableFuture<AuthGrant> question : questions) {
-        assertThat(failure(question)).isIn("no answer within 200 ms", "the auth servers are busy");
+      for (CompletableFuture<AuthGrant> pending : queries) {
+        assertThat(failure(pending)).isIn("no response within 200 ms", "the auth servers are busy");
       }
-      assertThat(server.requests().size()).isLessThan(questions.size());
+      assertThat(server.requests().size()).isLessThan(queries.size());
       released.countDown();
     }
   }
 
   @Test
-  void closingFailsWhatWaitsAndWhatComes() throws Exception {
+  void closingFailsPendingAndFutureQueries() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
     try (TestAuthServer server = new TestAuthServer(after(released))) {
       AuthServers servers = asking("--http-client-request-timeout=30s", server.address());
-      List<CompletableFuture<AuthGrant>> questions =
-          IntStream.range(0, 2 * AuthServers.QUESTIONS_MAX)
+      List<CompletableFuture<AuthGrant>> queries =
+          IntStream.range(0, 2 * AuthServers.QUERIES_MAX)
               .mapToObj(n -> servers.query(query("s")))
               .toList();
       servers.close();
-      for (CompletableFuture<AuthGrant> question : questions) {
-        assertThat(failure(question)).isEqualTo("the node is stopping");
+      for (CompletableFuture<AuthGrant> pending : queries) {
+        assertThat(failure(pending)).isEqualTo("the node is stopping");
       }
       assertThat(failure(servers.query(query("s")))).isEqualTo("the node is stopping");
       released.countDown();

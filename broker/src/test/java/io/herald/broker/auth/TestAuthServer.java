@@ -23,18 +23,18 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import javax.net.ssl.SSLContext;
 
-/** A real HTTP server that answers as it is told and remembers what it was asked. */
+/** A real HTTP server that returns configured responses and records its requests. */
 public final class TestAuthServer implements AutoCloseable {
 
-  /** Lets anybody do everything for an hour. */
+  /** Allows everything for an hour. */
   public static final String ANYTHING =
       "{\"ttl\":3600,\"identity\":\"ann\",\"identity_url\":\"http://ann\",\"authorizations\":"
           + "[{\"topic\":\".*\",\"channels\":[\".*\"],\"permissions\":[\"subscribe\",\"publish\"]}]}";
 
-  /** What came. */
+  /** A recorded request. */
   public record Request(String method, String path, String query, Headers headers, byte[] body) {
 
-    /** The query's values, each byte one character. */
+    /** The query parameters, with one character per byte. */
     Map<String, String> form() {
       Map<String, String> values = new TreeMap<>();
       for (String pair : query.split("&", -1)) {
@@ -73,17 +73,17 @@ public final class TestAuthServer implements AutoCloseable {
     server.start();
   }
 
-  /** A server that says this to everybody. */
+  /** A server that always returns this JSON. */
   public static TestAuthServer answering(String json) {
     return new TestAuthServer(saying(200, json));
   }
 
-  /** The same with https. */
+  /** The same over HTTPS. */
   public static TestAuthServer answering(String json, SSLContext tls) {
     return new TestAuthServer(saying(200, json), Optional.of(tls));
   }
 
-  /** A handler that says this to everybody. */
+  /** A handler that always returns this response. */
   public static HttpHandler saying(int status, String body) {
     return exchange -> {
       byte[] bytes = body.getBytes(UTF_8);
@@ -107,7 +107,7 @@ public final class TestAuthServer implements AutoCloseable {
     }
   }
 
-  /** From now on the server does this. */
+  /** Replaces the handler. */
   public void responds(HttpHandler newHandler) {
     handler = newHandler;
   }
@@ -121,7 +121,7 @@ public final class TestAuthServer implements AutoCloseable {
     return server.getAddress().getPort();
   }
 
-  /** All that has been asked. */
+  /** All requests received so far. */
   public List<Request> requests() {
     return requests;
   }

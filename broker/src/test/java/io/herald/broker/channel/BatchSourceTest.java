@@ -35,9 +35,11 @@ class BatchSourceTest {
     return MessageBatch.stamped(0, offset, 1, frame, Deferrals.NONE, 1);
   }
 
-  /** The partition here never answers, so the channel has what it was sent and nothing else. */
+  /**
+   * The partition never replies in this test, so the channel has only the batches that it was sent.
+   */
   @Test
-  void aConsumerThatKeepsUpGetsNewMessagesWithoutAnybodyReadingThem() {
+  void aCaughtUpConsumerGetsNewMessagesWithoutARead() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       ActorRef<Channel.Command> channel =
           channel(world, world.kit.<TopicPartition.Command>createTestProbe());
@@ -53,7 +55,7 @@ class BatchSourceTest {
     }
   }
 
-  /** It would hold a batch of up to 256 KiB for as long as nobody consumes. */
+  /** Otherwise it would hold a batch of up to 256 KiB for as long as it has no consumer. */
   @Test
   void aChannelWithoutConsumersKeepsNoMessagesInMemory() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {

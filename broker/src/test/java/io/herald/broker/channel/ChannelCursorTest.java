@@ -17,8 +17,8 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Proximity;
-import io.herald.broker.keeper.StoreTrouble;
-import io.herald.broker.partition.PlayedOwnership;
+import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.request.StoredCursor;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
@@ -40,7 +40,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** A channel's cursor over Akka's in-memory journal, with events going through their serializer. */
+/**
+ * Tests a channel's cursor on the Akka in-memory journal, with events passing through their
+ * serializer.
+ */
 @Isolated // reads the JVM-wide count of store failures
 class ChannelCursorTest {
   private static final Config CONFIG =
@@ -51,7 +54,7 @@ class ChannelCursorTest {
   private static final ActorTestKit KIT = ActorTestKit.create("cursor", CONFIG);
   private static final PersistenceTestKit JOURNAL = PersistenceTestKit.create(KIT.system());
   private static final AtomicInteger TESTS = new AtomicInteger();
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final Limits LIMITS = new Limits(1000, 60_000, 60_000, false);
 
   private final String id = "cursor|orders|0|billing" + TESTS.incrementAndGet();
@@ -61,10 +64,10 @@ class ChannelCursorTest {
     KIT.shutdownTestKit();
   }
 
-  /** Runs something in the actor that has the cursor. */
+  /** Runs a task in the actor that owns the cursor. */
   private record Run(Consumer<Life> task) implements Channel.Command {}
 
-  /** A cursor with the ledger whose changes it stores, in an actor as in a channel. */
+  /** One incarnation of a cursor and its ledger, running in an actor as they do in a channel. */
   private final class Life {
     final TestProbe<CursorState> opened = KIT.createTestProbe();
     final TestProbe<Object> answers = KIT.createTestProbe();
@@ -114,7 +117,7 @@ class ChannelCursorTest {
     }
 
     CursorState state() {
-      return opened.receiveMessage(PATIENCE);
+      return opened.receiveMessage(TIMEOUT);
     }
 
     /** Finishes everything before {@code offset} and waits until that is stored. */
@@ -125,17 +128,17 @@ class ChannelCursorTest {
                 life.ledger.skipUnread(offset);
                 life.cursor.drain(life.ledger, () -> life.answers.ref().tell(Done.getInstance()));
               }));
-      answers.expectMessage(PATIENCE, Done.getInstance());
+      answers.expectMessage(TIMEOUT, Done.getInstance());
     }
 
     StoredCursor stored() {
       actor.tell(new Run(life -> life.cursor.stored(life.ledger, life.answers.ref()::tell)));
-      return answers.expectMessageClass(StoredCursor.class, PATIENCE);
+      return answers.expectMessageClass(StoredCursor.class, TIMEOUT);
     }
 
     StatusReply<?> change(Consumer<Life> change) {
       actor.tell(new Run(change));
-      return answers.expectMessageClass(StatusReply.class, PATIENCE);
+      return answers.expectMessageClass(StatusReply.class, TIMEOUT);
     }
 
     void pause() {
@@ -143,7 +146,7 @@ class ChannelCursorTest {
     }
 
     void stop() {
-      KIT.stop(actor, PATIENCE);
+      KIT.stop(actor, TIMEOUT);
     }
   }
 
@@ -172,7 +175,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void whatWasConfirmedSurvivesARestart() {
+  void confirmedChangesSurviveARestart() {
     Life first = start(0, 100);
     first.state();
     first.actor.tell(
@@ -210,10 +213,10 @@ class ChannelCursorTest {
     life.stop();
   }
 
-  /** In a shared store, the pause may still arrive. */
+  /** In a shared store, the failed pause write may still arrive. */
   @Test
-  void theEndOfAPauseThatHasFailedIsWritten() {
-    Life life = new Life(0, 100, new PlayedOwnership(5));
+  void unpausingIsWrittenAfterAFailedPause() {
+    Life life = new Life(0, 100, new RevocableOwnership(5));
     life.state();
     JOURNAL.failNextPersisted(id);
     assertThat(life.change(Life::pause).isError()).isTrue();
@@ -237,7 +240,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aSeekSurvivesARestartAlsoWhenItsFirstWriteFails() {
+  void aSeekSurvivesARestartEvenIfItsFirstWriteFails() {
     Life first = start(0, 1000);
     first.state();
     first.finishTo(500);
@@ -255,7 +258,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aLogThatLostItsEndTakesTheCursorBack() {
+  void aTruncatedLogRewindsTheCursor() {
     Life first = start(0, 100);
     first.state();
     first.finishTo(100);
@@ -277,7 +280,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aFailedWriteIsAnsweredAndTheNextSucceeds() {
+  void aFailedWriteIsReportedAndTheNextSucceeds() {
     Life life = start(0, 100);
     life.state();
     JOURNAL.failNextPersisted(id);
@@ -288,7 +291,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aFlushThatFailsIsRepeatedUntilItIsStored() {
+  void aFailedFlushIsRetriedUntilItIsStored() {
     Life life = start(0, 100);
     life.state();
     JOURNAL.failNextPersisted(id);
@@ -298,20 +301,20 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aFirstWriteOfALeasedCursorThatFailsIsRepeated() {
+  void aFailedFirstWriteOfALeasedCursorIsRetried() {
     JOURNAL.failNextPersisted(id);
-    Life life = new Life(7, 100, new PlayedOwnership(5));
+    Life life = new Life(7, 100, new RevocableOwnership(5));
     assertThat(life.state()).isEqualTo(CursorState.startingAt(7));
     life.stop();
   }
 
   @Test
-  void whatIsStoredWhileTheLeaseIsInDoubtDoesNotCount() {
-    PlayedOwnership ownership = new PlayedOwnership(5);
+  void writesDoNotCountWhileTheLeaseIsInDoubt() {
+    RevocableOwnership ownership = new RevocableOwnership(5);
     Life life = new Life(0, 100, ownership);
     life.state();
     ownership.valid(false);
-    life.finishTo(10); // answered, because nothing can be stored now that counts
+    life.finishTo(10); // completes, because no valid write is possible now
     assertThat(life.progress.get()).isZero();
     assertThat(life.change(Life::pause).isError()).isTrue();
     ownership.valid(true);
@@ -321,7 +324,7 @@ class ChannelCursorTest {
   }
 
   @Test
-  void anEventThatTheJournalRejectsIsAnswered() {
+  void anEventThatTheJournalRejectsIsReported() {
     Life life = start(0, 100);
     life.state();
     JOURNAL.rejectNextPersisted(id);
@@ -329,12 +332,12 @@ class ChannelCursorTest {
     life.stop();
   }
 
-  /** As when the topic is deleted; the log must not say that the store has trouble. */
+  /** This happens when the topic is deleted; it must not be logged as a store error. */
   @Test
-  void aWriteThatTheChannelDoesNotWaitForHasNotFailed() {
+  void anAbandonedWriteIsNotReportedAsFailed() {
     Life life = start(0, 100);
     life.state();
-    long failures = StoreTrouble.count();
+    long failures = StoreErrorLog.count();
     CompletableFuture<Done> stopped = new CompletableFuture<>();
     JOURNAL.withPolicy(
         (persistenceId, operation) -> {
@@ -345,7 +348,7 @@ class ChannelCursorTest {
       life.actor.tell(new Run(Life::pause));
       life.answers.expectNoMessage(Duration.ofMillis(50));
       life.stop();
-      assertThat(StoreTrouble.count()).isEqualTo(failures);
+      assertThat(StoreErrorLog.count()).isEqualTo(failures);
     } finally {
       stopped.complete(Done.getInstance());
       JOURNAL.resetPolicy();

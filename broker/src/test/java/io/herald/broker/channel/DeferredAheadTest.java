@@ -24,7 +24,7 @@ class DeferredAheadTest {
   }
 
   @Test
-  void messagesBeyondTheLimitAreCountedWithoutMemoryOfTheirOwn() {
+  void messagesBeyondTheLimitAreCountedWithoutExtraMemory() {
     DeferredAhead ahead = new DeferredAhead(10);
     for (int offset = 0; offset < 100_000; offset++) {
       ahead.add(new Deferrals(new long[] {offset}, new long[] {1_000_000L + offset}), 0);
@@ -36,7 +36,7 @@ class DeferredAheadTest {
   }
 
   @Test
-  void itCountsAsAPlainListDoes() {
+  void countsMatchAPlainList() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int run = 0; run < 200; run++) {
@@ -83,7 +83,7 @@ class DeferredAheadTest {
   }
 
   @Test
-  void batchesThatAreDueTakeNoMemoryHoweverLongTheChannelLags() {
+  void dueBatchesUseNoMemoryHoweverLongTheChannelLags() {
     DeferredAhead ahead = new DeferredAhead(1_000_000);
     for (int offset = 0; offset < 10_000; offset++) {
       ahead.add(new Deferrals(new long[] {offset}, new long[] {offset + 5}), offset);

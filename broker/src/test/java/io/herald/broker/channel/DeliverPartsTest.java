@@ -14,20 +14,20 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class DeliverPartsTest {
   @Test
-  void whatFitsStaysTogether() {
+  void messagesThatFitStayTogether() {
     List<FrameSlice> slices = List.of(slice(10, 100), slice(20, 100));
     assertThat(DeliverParts.of(slices, 10_000)).containsExactly(slices);
   }
 
   @Test
-  void aMessageThatIsTooLargeIsAPartOfItsOwn() {
+  void anOversizedMessageIsASeparatePart() {
     List<FrameSlice> slices = List.of(slice(2, 10), slice(1, 5000), slice(2, 10));
     assertThat(DeliverParts.of(slices, 1000))
         .containsExactly(List.of(slices.get(0)), List.of(slices.get(1)), List.of(slices.get(2)));
   }
 
   @Test
-  void partsHoldAllMessagesInOrderAndKeepTheirBound() {
+  void partsHoldAllMessagesInOrderWithinTheSizeLimit() {
     long seed = Long.getLong("herald.model.seed", new Random().nextLong());
     Random random = new Random(seed);
     for (int round = 0; round < 3000; round++) {

@@ -9,15 +9,15 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class ForeignMessagesTest {
   @Test
-  void whatHasBeenReadIsNoLongerAhead() {
+  void readMessagesAreNoLongerCounted() {
     ForeignMessages foreign = new ForeignMessages();
     foreign.add(10, 20);
     foreign.add(20, 25);
     foreign.add(30, 31);
-    assertThat(foreign.behind(5)).isEqualTo(16);
-    assertThat(foreign.behind(22)).isEqualTo(4);
-    assertThat(foreign.behind(30)).isEqualTo(1);
-    assertThat(foreign.behind(31)).isZero();
+    assertThat(foreign.countFrom(5)).isEqualTo(16);
+    assertThat(foreign.countFrom(22)).isEqualTo(4);
+    assertThat(foreign.countFrom(30)).isEqualTo(1);
+    assertThat(foreign.countFrom(31)).isZero();
   }
 
   @Test
@@ -38,17 +38,17 @@ class ForeignMessagesTest {
       tail = end;
       read = Math.max(read, Math.max(tail - 40, tail - random.nextInt(60)));
       all.headSet(read).clear();
-      assertThat(foreign.behind(read)).isEqualTo(all.size());
+      assertThat(foreign.countFrom(read)).isEqualTo(all.size());
     }
   }
 
   @Test
-  void thereIsALimitToWhatIsKnown() {
+  void theNumberOfTrackedRangesIsLimited() {
     ForeignMessages foreign = new ForeignMessages();
     for (long n = 0; n < 10_000; n++) {
       foreign.add(2 * n, 2 * n + 1);
     }
-    assertThat(foreign.behind(0)).isEqualTo(4096);
-    assertThat(foreign.behind(20_000)).isZero();
+    assertThat(foreign.countFrom(0)).isEqualTo(4096);
+    assertThat(foreign.countFrom(20_000)).isZero();
   }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Each rule as Youzan's nsqd has it (nsqd/ext_filter.go). */
+/** Checks each rule against the behavior of Youzan's nsqd (nsqd/ext_filter.go). */
 @Tag("fast")
 class HeaderFilterTest {
   @ParameterizedTest
@@ -51,7 +51,7 @@ class HeaderFilterTest {
   }
 
   @Test
-  void severalConditionsAreAllMetOrOneIs() {
+  void multipleConditionsCanRequireAllOrAny() {
     List<Condition> two =
         List.of(new Condition(Kind.EQUAL, "a", "1"), new Condition(Kind.EQUAL, "b", "2"));
     assertThat(new HeaderFilter("", two, true, false).compile().test(Map.of("b", "2"))).isTrue();
@@ -71,7 +71,7 @@ class HeaderFilterTest {
   }
 
   @Test
-  void aTagBelongsToWhoWantsItAsLongAsSomebodyDoes() {
+  void taggedMessagesAreReservedWhileAConsumerHasTheTag() {
     var filters = new ConsumerFilters();
     Subscriber any = consumer(HeaderFilter.NONE, 0);
     assertThat(filters.add(any)).isZero();
@@ -89,11 +89,11 @@ class HeaderFilterTest {
     filters.remove(tagged("red"));
     assertThat(filters.passed(headers)).isEqualTo(1);
     filters.remove(any);
-    assertThat(filters.passed(headers)).as("nobody is there").isZero();
+    assertThat(filters.passed(headers)).as("there is no consumer").isZero();
   }
 
   @Test
-  void thereCanBe62FiltersBesideConsumersThatTakeAll() {
+  void thereCanBe62FiltersInAdditionToUnfilteredConsumers() {
     var filters = new ConsumerFilters();
     for (int n = 0; n < 62; n++) {
       assertThat(filters.hasRoomFor(tagged("t" + n))).isTrue();
@@ -105,7 +105,7 @@ class HeaderFilterTest {
   }
 
   @Test
-  void theRegexesOfAChannelAreLimitedTogether() {
+  void theRegexesOfAChannelShareOneLimit() {
     var filters = new ConsumerFilters();
     for (int n = 0; n < 4; n++) {
       assertThat(filters.hasRoomFor(matching("a{0,120}" + n))).isTrue();

@@ -1,6 +1,6 @@
 package io.herald.broker.channel;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
@@ -12,10 +12,10 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.lease.SoleOwner;
@@ -36,13 +36,13 @@ class OpeningChannelTest {
 
   @TempDir private Path directory;
   private PartitionWorld world;
-  private TestProbe<PartitionReply> asker;
+  private TestProbe<PartitionReply> replyTo;
   private ActorRef<Channel.Command> channel;
 
-  /** A request that a channel answers only when it is open. */
+  /** A request that a channel replies to only when it is open. */
   private record Request(ChannelName channel) implements ChannelTask {
     @Override
-    public void handle(ChannelAccess access, Asker replyTo) {
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
       throw new AssertionError("the channel is not open");
     }
   }
@@ -50,7 +50,7 @@ class OpeningChannelTest {
   @BeforeEach
   void start() {
     world = PartitionWorld.embedded(directory, "orders", Limits.WIDE);
-    asker = world.kit.createTestProbe();
+    replyTo = world.kit.createTestProbe();
     channel =
         world.kit.spawn(
             Channel.create(
@@ -69,14 +69,14 @@ class OpeningChannelTest {
 
   private void ask(int count) {
     for (int n = 0; n < count; n++) {
-      channel.tell(new Channel.Ask(new Request(NAME), new Asker(0, asker.ref())));
+      channel.tell(new Channel.Ask(new Request(NAME), new ReplyTarget(0, replyTo.ref())));
     }
   }
 
   private void expectRefusals(int count, String reason) {
     for (int n = 0; n < count; n++) {
       PartitionReply.Refused refused =
-          asker.expectMessageClass(PartitionReply.Refused.class, PATIENCE);
+          replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
       assertThat(refused.reason()).hasMessage(reason);
     }
   }
@@ -84,28 +84,28 @@ class OpeningChannelTest {
   private void drain() {
     TestProbe<Done> drained = world.kit.createTestProbe();
     channel.tell(new Channel.Drain(drained.ref()));
-    drained.expectMessage(PATIENCE, Done.getInstance());
+    drained.expectMessage(TIMEOUT, Done.getInstance());
   }
 
   @Test
-  void everybodyIsAnsweredAlthoughTooManyWait() {
+  void everyCallerGetsAReplyEvenIfTheStashOverflows() {
     ask(WAITING_MAX);
     drain();
     ask(1);
     expectRefusals(1, "channel c is starting and has too many requests");
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
     channel.tell(new Channel.Subscribe(0, consumer.consumer()));
-    consumer.connection.expectMessage(PATIENCE, Disconnect.INSTANCE);
+    consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
     channel.tell(Channel.Close.INSTANCE);
-    expectRefusals(WAITING_MAX, "channel c has stopped before it was open");
+    expectRefusals(WAITING_MAX, "channel c stopped before it finished opening");
   }
 
   @Test
-  void aChannelThatOpensWhileItsNodeIsStoppingTakesNoConsumers() {
+  void aChannelThatOpensWhileItsNodeIsStoppingAcceptsNoConsumers() {
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
     channel.tell(new Channel.Subscribe(0, consumer.consumer()));
     drain();
     channel.tell(new Channel.ReadableTo(0, 0, List.of()));
-    consumer.connection.expectMessage(PATIENCE, new SubscribeFailed(0, "exiting"));
+    consumer.connection.expectMessage(TIMEOUT, new SubscribeFailed(0, "exiting"));
   }
 }

@@ -44,7 +44,7 @@ class PublishTimesTest {
   void aRedeliveryMayBringAnOlderBatch() {
     note(20, 5, BORN + 1000);
     note(10, 5, BORN);
-    note(12, 3, BORN + 2); // the rest of the same
+    note(12, 3, BORN + 2); // the rest of the same batch
     note(15, 5, BORN + 500);
     assertThat(times.publishedNanos(13)).isEqualTo(BORN + 3);
     assertThat(times.publishedNanos(16)).isEqualTo(BORN + 501);
@@ -52,7 +52,7 @@ class PublishTimesTest {
   }
 
   @Test
-  void aDeferredMessageIsBornWhenItIsDue() {
+  void aDeferredMessageAgesFromItsDueTime() {
     long due = BORN / 1_000_000 + 5000;
     times.note(batch(10, 3, BORN, new Deferrals(new long[] {1}, new long[] {due})));
     assertThat(times.bornNanos(10)).isEqualTo(BORN);
@@ -61,7 +61,7 @@ class PublishTimesTest {
   }
 
   @Test
-  void finishedMessagesAreForgotten() {
+  void finishedMessagesAreEvicted() {
     for (int n = 0; n < 100; n++) {
       note(2L * n, 2, BORN + 1000L * n);
     }

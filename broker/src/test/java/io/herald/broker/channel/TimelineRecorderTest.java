@@ -1,6 +1,6 @@
 package io.herald.broker.channel;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -15,10 +15,10 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.PersistencePlugins;
@@ -32,7 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** A channel's timelines over Akka's in-memory journal, whose reads can be made to fail. */
+/** Tests a channel's timelines on the Akka in-memory journal, with injected read failures. */
 class TimelineRecorderTest {
   private static final ChannelName NAME = new ChannelName("billing");
   private static final Config CONFIG =
@@ -44,7 +44,7 @@ class TimelineRecorderTest {
   private record ReadTimeline(ChannelName channel, ActorRef<List<TimelineEntry>> replyTo)
       implements ChannelTask {
     @Override
-    public void handle(ChannelAccess access, Asker asker) {
+    public void handle(ChannelAccess access, ReplyTarget asker) {
       access.timeline(0, replyTo::tell);
     }
   }
@@ -75,9 +75,9 @@ class TimelineRecorderTest {
       channel.tell(new Channel.ReadableTo(0, 0, List.of()));
 
       TestProbe<List<TimelineEntry>> timeline = kit.createTestProbe();
-      Asker asker = new Asker(0, kit.<PartitionReply>createTestProbe().ref());
+      ReplyTarget asker = new ReplyTarget(0, kit.<PartitionReply>createTestProbe().ref());
       channel.tell(new Channel.Ask(new ReadTimeline(NAME, timeline.ref()), asker));
-      timeline.expectMessage(PATIENCE, List.of());
+      timeline.expectMessage(TIMEOUT, List.of());
 
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
       channel.tell(new Channel.Subscribe(0, consumer.consumer()));

@@ -54,7 +54,7 @@ class AppendWindowTest {
             token,
             new byte[bytes],
             1,
-            (int) token, // the window gives it another one
+            (int) token, // the window assigns a new one
             Deferrals.NONE,
             PublishMetadata.UNKNOWN,
             publisher.getRef()),
@@ -62,7 +62,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void answersGoToThePublisherUnderItsOwnToken() {
+  void repliesCarryThePublishersOriginalToken() {
     append(70, 10, 0);
     append(71, 10, 0);
     append(72, 10, 0);
@@ -80,7 +80,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void whatIsOnItsWayIsBoundedByBytesAndOrderIsKept() {
+  void inFlightAppendsAreBoundedByBytesAndStayInOrder() {
     append(1, 600, 0);
     append(2, 600, 0);
     append(3, 10, 0);
@@ -90,7 +90,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void whatIsOnItsWayIsBoundedByCount() {
+  void inFlightAppendsAreBoundedByCount() {
     for (int n = 1; n <= 6; n++) {
       append(n, 1, 0);
     }
@@ -100,14 +100,14 @@ class AppendWindowTest {
   }
 
   @Test
-  void anAppendLargerThanTheWindowGoesAlone() {
+  void anAppendLargerThanTheWindowIsSentAlone() {
     append(1, 5000, 0);
     append(2, 1, 0);
     assertThat(sent).containsExactly(1);
   }
 
   @Test
-  void whatCameBehindAnAppendThatWasTurnedAwayCannotHaveBeenWritten() {
+  void appendsAfterARejectedOneCannotHaveBeenWritten() {
     for (int n = 1; n <= 5; n++) {
       append(n, 1, 0);
     }
@@ -120,7 +120,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void afterTheDeadlineItIsUnknownWhetherItIsStoredUnlessItWasNeverSent() {
+  void afterTheDeadlineTheOutcomeIsUnknownUnlessTheAppendWasNeverSent() {
     append(1, 900, 0);
     append(2, 900, SECOND);
     append(3, 900, 5 * SECOND);
@@ -133,7 +133,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void anAnswerThatComesTooLateIsDropped() {
+  void aLateReplyIsDropped() {
     append(1, 10, 0);
     window.expire(10 * SECOND, "no answer");
     publisher.getAllReceived();
@@ -142,7 +142,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void whenThePartitionHasGoneWhatWasNeverSentIsPublishedAgain() {
+  void unsentAppendsAreRepublishedWhenThePartitionStops() {
     append(1, 900, 0);
     append(2, 900, 0);
     window.partitionGone("gone");
@@ -155,7 +155,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void whatComesDuringACallIsTheNextCall() {
+  void appendsThatArriveDuringACallFormTheNextCall() {
     mayCall = true;
     for (int n = 71; n <= 73; n++) {
       append(n, 10, 0);
@@ -180,7 +180,7 @@ class AppendWindowTest {
   }
 
   @Test
-  void onlyACallThatWasNeverSentIsRepeatedAsMessages() {
+  void onlyAnUnsentCallIsRetriedAsMessages() {
     mayCall = true;
     append(1, 10, 0);
     append(2, 10, 0);
@@ -190,10 +190,10 @@ class AppendWindowTest {
     window.answered(new Appended(2, 0, false));
     publisher.getAllReceived();
     append(3, 10, 0);
-    window.giveUpLost("too early");
+    window.failLost("too early");
     endCall(true);
     append(4, 10, 0);
-    window.giveUpLost("no answer");
+    window.failLost("no answer");
     assertThat(sent).containsExactly(1, 2, 4);
     assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
   }
@@ -206,9 +206,9 @@ class AppendWindowTest {
     window.expire(0, "no answer");
   }
 
-  /** The node was silent for a moment, and the publisher had sent the third one already. */
+  /** The node was briefly unresponsive, and the publisher had already sent the third append. */
   @Test
-  void nothingOvertakesAnAppendThatItsPublisherSendsAgain() {
+  void nothingOvertakesAnAppendThatItsPublisherResends() {
     turnAwayTheSecond();
     append(3, 10, 0);
     assertThat(publisher.getAllReceived())
@@ -218,9 +218,9 @@ class AppendWindowTest {
     assertThat(sent).containsExactly(1, 2, 3);
   }
 
-  /** HTTP's publisher repeats an append through another actor, and goes on with new ones. */
+  /** The HTTP publisher retries an append through another actor and continues with new ones. */
   @Test
-  void aPublisherThatDoesNotSendItAgainIsForgotten() {
+  void aPublisherThatDoesNotResendIsForgotten() {
     turnAwayTheSecond();
     append(3, 10, 0);
     assertThat(window.isIdle()).isFalse();
@@ -230,12 +230,14 @@ class AppendWindowTest {
     assertThat(sent).containsExactly(1, 9);
   }
 
-  /** It may still arrive. The window is not empty meanwhile, so its deadlines are checked. */
+  /**
+   * The call may still arrive. Until then the window is not empty, so its deadlines are checked.
+   */
   @Test
-  void nothingOvertakesACallThatWasGivenUp() {
+  void nothingOvertakesAnAbandonedCall() {
     mayCall = true;
     append(1, 10, 0);
-    window.giveUpSent("silent");
+    window.failInFlight("silent");
     append(2, 10, 0);
     assertThat(window.isEmpty()).isFalse();
     assertThat(calls).hasSize(1);

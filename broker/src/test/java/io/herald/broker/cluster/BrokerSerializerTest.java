@@ -68,7 +68,7 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void everyMessageArrivesAsItWasSent() throws Exception {
+  void everyMessageSurvivesARoundTrip() throws Exception {
     long seed = seed();
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     assertThat(TYPES).hasSizeGreaterThan(30);
@@ -101,7 +101,7 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void whatIsCutShortIsRefused() throws Exception {
+  void truncatedInputIsRejected() throws Exception {
     long seed = seed();
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     for (Class<?> type : TYPES) {
@@ -118,7 +118,7 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void changedBytesAreRefusedOrReadAndNothingElse() throws Exception {
+  void corruptInputIsEitherRejectedOrParsed() throws Exception {
     long seed = seed();
     Random random = new Random(seed);
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
@@ -139,15 +139,15 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void refusesMessagesOfANewerNode() {
+  void rejectsMessagesFromANewerNode() {
     assertThatThrownBy(() -> serializer.fromBinary(new byte[4], "partition.Append:4"))
         .isInstanceOf(NotSerializableException.class)
         .hasMessage("cannot read partition.Append:4: unknown message type");
   }
 
-  /** Numbers, switches and Optionals may be added to a message from one version to the next. */
+  /** Numbers, booleans and Optionals may be added to a message between versions. */
   @Test
-  void aMessageOfAnotherVersionMayHaveMoreOrLess() throws Exception {
+  void aMessageFromAnotherVersionMayHaveMoreOrFewerComponents() throws Exception {
     assertThat(
             read(
                 "request.Change$SettleMessages",
@@ -158,7 +158,7 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void aComponentTakesOnlyMessagesOfItsFamily() throws Exception {
+  void aComponentAcceptsOnlySubtypesOfItsInterface() throws Exception {
     String actor = ActorRefResolver.get(KIT.system()).toSerializationFormat(ACTORS.get(0));
     assertThat(read("topic.Topic$Ask", asking(EmptyTopic.class.getName(), Map.of(), actor)))
         .isEqualTo(new Topic.Ask(new EmptyTopic(), ACTORS.get(0).unsafeUpcast()));
@@ -181,8 +181,8 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void aLengthBeyondTheEndIsRefusedBeforeMemoryIsTakenForIt() {
-    byte[] map = {(byte) 0xa1, 0x66, 'r', 'e', 'a', 's', 'o', 'n'}; // of one: "reason" and …
+  void aLengthBeyondTheEndIsRejectedBeforeMemoryIsAllocated() {
+    byte[] map = {(byte) 0xa1, 0x66, 'r', 'e', 'a', 's', 'o', 'n'}; // one entry: "reason" and …
     for (int type : List.of(0x5a, 0x7a, 0x9a)) { // … two gigabytes of bytes, text or array
       byte[] bytes = Arrays.copyOf(map, map.length + 5);
       ByteBuffer.wrap(bytes, map.length, 5).put((byte) type).putInt(Integer.MAX_VALUE);
@@ -192,14 +192,14 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void refusesToSendWhatStaysOnItsNode() {
+  void rejectsNodeLocalMessages() {
     assertThatThrownBy(() -> serializer.manifest(Channel.Close.INSTANCE))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("not a message between nodes");
+        .hasMessageContaining("not an inter-node message");
   }
 
   @Test
-  void aDeliveryTakesOnlyTheBytesOfItsSlices() {
+  void aDeliveryContainsOnlyTheBytesOfItsSlices() {
     byte[] batch = new byte[1 << 20];
     Deliver deliver =
         new Deliver(
@@ -217,7 +217,7 @@ class BrokerSerializerTest {
         .hasSizeLessThan(2030);
   }
 
-  /** Bodies may take half of the room that messages between nodes have beside one command's. */
+  /** Bodies may use half of the space that an inter-node message has in addition to one command. */
   @Test
   void aThousandPeekedMessagesFitIntoOne() {
     List<ChannelPeek.Entry> entries = new ArrayList<>();
@@ -244,7 +244,7 @@ class BrokerSerializerTest {
   }
 
   @Test
-  void aRefusalKeepsItsReasonInsideAStatusReply() throws Exception {
+  void aRejectionKeepsItsReasonInsideAStatusReply() throws Exception {
     StatusReply<Object> refusal =
         StatusReply.error(new BrokerException(Reason.CHANNEL_NOT_FOUND, "no such channel"));
     Serialization serialization = SerializationExtension.get(SYSTEM);

@@ -25,11 +25,11 @@ class ClockSkewTest {
   }
 
   private void hear(String node, long aheadMillis) {
-    skew.heard(node, NodeClock.millis() + aheadMillis);
+    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis);
   }
 
   @Test
-  void lastingSkewIsLoggedOnceAndDelayedMessagesAreNot() {
+  void persistentSkewIsLoggedOnceAndDelayedMessagesAreNot() {
     for (int sample = 0; sample < 20; sample++) {
       hear("ahead", 600_000);
       hear("delayed", -10_000L * (sample % 6));
@@ -39,7 +39,7 @@ class ClockSkewTest {
   }
 
   @Test
-  void onlyANodeThatMostOthersDisagreeWithStopsDeletingByAge() {
+  void onlyANodeThatDisagreesWithTheMajorityStopsDeletingByAge() {
     clock.pass(Duration.ofHours(2));
     hear("a", 0);
     hear("b", -DAY);

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.Address;
 import io.herald.persistence.lease.NodeCalls;
-import io.herald.persistence.lease.OtherDisks;
-import io.herald.persistence.lease.StoreParts;
+import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.lease.RaftGroups;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,7 +36,7 @@ class HomeAllocationTest {
   }
 
   @Test
-  void aShardGoesHomeWhenItHasBeenAwayForLong() {
+  void aShardReturnsToItsPreferredNodeAfterADelay() {
     assertThat(toMove()).isEmpty();
     now += TimeUnit.SECONDS.toNanos(24);
     assertThat(toMove()).isEmpty();
@@ -46,7 +46,7 @@ class HomeAllocationTest {
   }
 
   @Test
-  void aShardLeavesANodeThatIsNotFitAtOnce() {
+  void aShardLeavesAnUnfitNodeImmediately() {
     unfit = "a:1";
     assertThat(toMove()).isEmpty();
     unfit = "b:1";
@@ -58,20 +58,20 @@ class HomeAllocationTest {
     return homes.shardsToMove(shards, Set.of(inProgress)).toCompletableFuture().join();
   }
 
-  /** The first node is the home of everything; the second one can use it, too. */
-  private final class AtHomeOnA implements StoreParts {
+  /** The first node is preferred for every shard, but the second can also host them. */
+  private final class AtHomeOnA implements RaftGroups {
     @Override
-    public int partOf(String leaseKey) {
+    public int groupOf(String leaseKey) {
       return 0;
     }
 
     @Override
-    public Optional<String> home(int part) {
+    public Optional<String> leaderOf(int part) {
       return Optional.of("a:1");
     }
 
     @Override
-    public List<String> users(int part) {
+    public List<String> eligibleNodes(int part) {
       return List.of("a:1", "b:1");
     }
 
@@ -82,7 +82,7 @@ class HomeAllocationTest {
 
     @Override
     public NodeCalls calls() {
-      return null; // placement makes none
+      return null; // placement never calls this
     }
 
     @Override
@@ -91,8 +91,8 @@ class HomeAllocationTest {
     }
 
     @Override
-    public OtherDisks otherDisks() {
-      return OtherDisks.NONE;
+    public PeerDisks peerDisks() {
+      return PeerDisks.NONE;
     }
 
     @Override
@@ -101,8 +101,8 @@ class HomeAllocationTest {
     }
 
     @Override
-    public CopyComparison compareCopies(boolean isNew) {
-      return new CopyComparison(true, List.of(), List.of());
+    public ComparisonResult compareReplicas(boolean isNew) {
+      return new ComparisonResult(true, List.of(), List.of());
     }
   }
 }

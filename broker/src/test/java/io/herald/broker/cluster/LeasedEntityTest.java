@@ -11,7 +11,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.sharding.typed.javadsl.ClusterSharding;
 import io.herald.broker.keeper.LeaseLostException;
-import io.herald.broker.partition.PlayedOwnership;
+import io.herald.broker.partition.RevocableOwnership;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.Ownership;
 import io.herald.persistence.lease.SoleOwner;
@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.event.Level;
 
-/** What becomes of a lease that an entity waits for, or has just been given, when it leaves. */
+/** What happens to a pending or newly acquired lease when its entity leaves. */
 @Isolated("reads the whole log")
 class LeasedEntityTest {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static ActorTestKit kit;
 
   private CompletableFuture<Ownership> acquired = new CompletableFuture<>();
@@ -81,62 +81,62 @@ class LeasedEntityTest {
   }
 
   @Test
-  void oneThatLeavesBeforeItOwnsAnythingGivesUp() {
+  void anEntityThatLeavesBeforeAcquiringItsLeaseStopsWaiting() {
     ActorRef<String> entity = entity(() -> {});
     entity.tell("leave");
-    released.expectTerminated(entity, PATIENCE);
+    released.expectTerminated(entity, TIMEOUT);
     assertThat(acquired).isCancelled();
   }
 
   @Test
-  void aLeaseThatComesWhenItHasBeenToldToLeaveIsGivenBack() {
+  void aLeaseAcquiredWhileLeavingIsReleased() {
     ActorRef<String> entity = entity(() -> {});
     entity.tell("leave");
-    acquired.complete(SoleOwner.INSTANCE); // before or behind it, or too late: whatever comes first
-    released.expectTerminated(entity, PATIENCE);
+    acquired.complete(SoleOwner.INSTANCE); // may arrive before it, after it, or too late
+    released.expectTerminated(entity, TIMEOUT);
     if (!acquired.isCancelled()) {
-      released.expectMessage(PATIENCE, "key");
+      released.expectMessage(TIMEOUT, "key");
     }
   }
 
   @Test
-  void oneWhoseLeaseRunsOutWhileItLeavesDoesNotWaitForItsChild() {
+  void anEntityWhoseLeaseExpiresWhileLeavingDoesNotWaitForItsChild() {
     TestProbe<String> told = kit.createTestProbe();
-    PlayedOwnership ownership = new PlayedOwnership(1);
+    RevocableOwnership ownership = new RevocableOwnership(1);
     acquired.complete(ownership);
     ActorRef<String> entity =
         entity(owned -> Behaviors.monitor(String.class, told.ref(), Behaviors.ignore()));
     entity.tell("work");
-    told.expectMessage(PATIENCE, "work");
+    told.expectMessage(TIMEOUT, "work");
     entity.tell("leave");
-    told.expectMessage(PATIENCE, "leave");
+    told.expectMessage(TIMEOUT, "leave");
     LoggingTestKit.warn("did not stop within")
         .withOccurrences(0)
         .expect(
             kit.system(),
             () -> {
               ownership.valid(false);
-              return released.expectMessage(PATIENCE, "key");
+              return released.expectMessage(TIMEOUT, "key");
             });
   }
 
   @Test
-  void oneWhoseLeaseIsLostWhileItHasNothingToDoBeginsAnew() {
+  void anIdleEntityRestartsWhenItsLeaseIsLost() {
     TestProbe<String> works = kit.createTestProbe();
-    PlayedOwnership first = new PlayedOwnership(1);
+    RevocableOwnership first = new RevocableOwnership(1);
     acquired.complete(first);
     ActorRef<String> entity = entity(() -> works.ref().tell("works"));
-    acquisitions.expectMessage(PATIENCE, "key");
-    works.expectMessage(PATIENCE, "works");
-    acquired = CompletableFuture.completedFuture(new PlayedOwnership(2));
+    acquisitions.expectMessage(TIMEOUT, "key");
+    works.expectMessage(TIMEOUT, "works");
+    acquired = CompletableFuture.completedFuture(new RevocableOwnership(2));
     first.lose();
-    acquisitions.expectMessage(PATIENCE, "key");
-    works.expectMessage(PATIENCE, "works");
+    acquisitions.expectMessage(TIMEOUT, "key");
+    works.expectMessage(TIMEOUT, "works");
     entity.tell("leave");
   }
 
   @Test
-  void oneThatFailsAgainAndAgainWaitsLongerEachTimeUpToSomeSeconds() {
+  void repeatedFailuresBackOffUpToAFewSeconds() {
     var backoff = new LeasedEntity.Backoff(new SplittableRandom(1));
     long now = Long.MAX_VALUE - 5; // System.nanoTime may overflow
     backoff.begun(now);
@@ -150,14 +150,14 @@ class LeasedEntityTest {
       assertThat(backoff.failed(now).toMillis()).isBetween(8_000L, 12_000L);
     }
     backoff.begun(now);
-    assertThat(backoff.failed(now + PATIENCE.toNanos()).toMillis())
+    assertThat(backoff.failed(now + TIMEOUT.toNanos()).toMillis())
         .as("after it has gone well")
         .isLessThan(1_000);
   }
 
   @Test
-  void oneThatFindsItsLeaseRunOutBeginsAnewWithoutAnError() {
-    PlayedOwnership ownership = new PlayedOwnership(1);
+  void anEntityThatFindsItsLeaseExpiredRestartsWithoutAnError() {
+    RevocableOwnership ownership = new RevocableOwnership(1);
     acquired.complete(ownership);
     TestProbe<String> works = kit.createTestProbe();
     ActorRef<String> entity =
@@ -169,7 +169,7 @@ class LeasedEntityTest {
                       works.ref().tell(message);
                       return Behaviors.same();
                     }));
-    acquisitions.expectMessage(PATIENCE, "key");
+    acquisitions.expectMessage(TIMEOUT, "key");
     ownership.valid(false);
     LoggingTestKit.empty()
         .withCustom(event -> event.level().toInt() >= Level.ERROR.toInt())
@@ -178,10 +178,10 @@ class LeasedEntityTest {
             kit.system(),
             () -> {
               entity.tell("under a lease that has run out");
-              acquisitions.expectMessage(PATIENCE, "key");
+              acquisitions.expectMessage(TIMEOUT, "key");
               ownership.valid(true);
               entity.tell("later");
-              works.expectMessage(PATIENCE, "later");
+              works.expectMessage(TIMEOUT, "later");
               return null;
             });
   }

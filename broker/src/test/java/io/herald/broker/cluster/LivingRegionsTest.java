@@ -19,7 +19,7 @@ class LivingRegionsTest {
   }
 
   @Test
-  void nothingMovesWhileANodeDoesNotAnswer() {
+  void nothingMovesWhileANodeIsUnresponsive() {
     ActorRef lives = Adapter.toClassic(KIT.createTestProbe().ref());
     ActorRef hasDied = Adapter.toClassic(KIT.system()).deadLetters();
     assertEquals(Set.of("7"), moves(lives));

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three ActorSystems of this JVM as a cluster. */
+/** A cluster of three ActorSystems in this JVM. */
 @Order(1)
 class NodeNotesTest {
   private static final String CONFIG =
@@ -44,7 +44,7 @@ class NodeNotesTest {
   }
 
   @Test
-  void whatADeadNodeHasSaidStaysUntilItIsForgottenAndALeaverTakesItAlong() throws Exception {
+  void aDeadNodesNoteStaysUntilForgottenButALeavingNodesNoteIsRemoved() throws Exception {
     NodeNotes seen = join("first");
     join("dying");
     join("leaving");

@@ -11,8 +11,8 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
@@ -20,9 +20,9 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Transport;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.command.SessionPhase;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -47,13 +47,13 @@ import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
-/** Any message between nodes, with components from a seed. */
+/** Generates arbitrary inter-node messages from a seed. */
 final class RandomMessages {
-  /** Families whose messages travel inside others. */
+  /** Interfaces whose messages are nested inside other messages. */
   private static final Set<Class<?>> NESTED =
       Set.of(
           Channel.Command.class,
-          PartitionAnswer.class,
+          PartitionResult.class,
           PartitionRequest.class,
           TopicPartition.Command.class,
           TopicRequest.class);
@@ -68,7 +68,7 @@ final class RandomMessages {
     this.types = types;
   }
 
-  /** What the broker has of these families, by name. Private messages are an actor's own. */
+  /** The broker's non-private implementations of these interfaces, sorted by name. */
   static List<Class<?>> types(List<Class<?>> families) {
     return new ClassFileImporter()
             .withImportOption(new ImportOption.DoNotIncludeTests())
@@ -211,7 +211,7 @@ final class RandomMessages {
     PublishMetadata metadata =
         PublishMetadata.of(random.nextBoolean() ? "" : "10.0.0.7:" + random.nextInt(65_536));
     if (random.nextInt(3) == 0) {
-      metadata = metadata.once(new PublishKey(random.nextLong(), random.nextLong()));
+      metadata = metadata.once(new DedupKey(random.nextLong(), random.nextLong()));
     }
     return random.nextInt(3) == 0 ? metadata.to(new ChannelName("dead")) : metadata;
   }

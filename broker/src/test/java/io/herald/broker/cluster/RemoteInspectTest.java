@@ -1,12 +1,12 @@
 package io.herald.broker.cluster;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.inspect.ChannelTrace;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribeHistory;
 import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.DescribePartition;
@@ -21,9 +21,9 @@ import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.nio.charset.StandardCharsets;
@@ -32,25 +32,25 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trace, peek and books of a partition of another node, over TCP. */
+/** Trace, peek and the consistency check for a partition on another node, over TCP. */
 class RemoteInspectTest {
   private static final ChannelName C = new ChannelName("c");
 
   @TempDir private Path directory;
 
   private static PartitionReply ask(RemoteWorld world, PartitionRequest request) {
-    TestProbe<PartitionReply> asker = world.other.createTestProbe();
-    world.fromOther(world.owner.partition()).tell(new TopicPartition.Ask(request, asker.ref()));
-    return asker.receiveMessage(PATIENCE);
+    TestProbe<PartitionReply> replyTo = world.other.createTestProbe();
+    world.fromOther(world.owner.partition()).tell(new TopicPartition.Ask(request, replyTo.ref()));
+    return replyTo.receiveMessage(TIMEOUT);
   }
 
-  private static <A extends PartitionAnswer> A ask(
+  private static <A extends PartitionResult> A ask(
       RemoteWorld world, PartitionRequest request, Class<A> answer) {
     return answer.cast(((PartitionReply.Answered) ask(world, request)).answer());
   }
 
   @Test
-  void whatIsSeenCrosses() {
+  void inspectionResultsCrossNodes() {
     try (RemoteWorld world = RemoteWorld.start(directory)) {
       world.owner.start(false);
       world.owner.open("c");
@@ -74,10 +74,11 @@ class RemoteInspectTest {
       assertThat(peek.entries())
           .extracting(entry -> new String(entry.message().body(), StandardCharsets.US_ASCII))
           .containsExactly("two", "thr");
-      PartitionBooks books = ask(world, new CheckBooks(), PartitionBooks.class);
-      assertThat(books.channels().get(0).inFlight()).isEqualTo(1);
-      assertThat(books.channels().get(0).ready()).isEqualTo(2);
-      assertThat(books.channels().get(0).differences()).isEmpty();
+      PartitionMessageCounts counts =
+          ask(world, new CheckConsistency(), PartitionMessageCounts.class);
+      assertThat(counts.channels().get(0).inFlight()).isEqualTo(1);
+      assertThat(counts.channels().get(0).ready()).isEqualTo(2);
+      assertThat(counts.channels().get(0).differences()).isEmpty();
       PartitionDescription described =
           ask(world, new DescribePartition(), PartitionDescription.class);
       assertThat(described.contents().firstOffset()).isEqualTo(first);

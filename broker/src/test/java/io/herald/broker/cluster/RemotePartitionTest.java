@@ -1,6 +1,6 @@
 package io.herald.broker.cluster;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -23,11 +23,11 @@ import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Publisher;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.persistence.lease.NodeCalls;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
@@ -80,11 +80,11 @@ class RemotePartitionTest {
     append(token, bodies, PublishMetadata.UNKNOWN);
   }
 
-  private void append(long token, String publishKey) {
+  private void append(long token, String dedupKey) {
     append(
         token,
         List.of("x".getBytes(US_ASCII)),
-        PublishMetadata.UNKNOWN.once(PublishKey.of(publishKey)));
+        PublishMetadata.UNKNOWN.once(DedupKey.of(dedupKey)));
   }
 
   private void append(long token, List<byte[]> bodies, PublishMetadata metadata) {
@@ -101,7 +101,7 @@ class RemotePartitionTest {
   }
 
   private void expectAppended(long token) {
-    assertThat(publisher.expectMessageClass(Appended.class, PATIENCE).token()).isEqualTo(token);
+    assertThat(publisher.expectMessageClass(Appended.class, TIMEOUT).token()).isEqualTo(token);
   }
 
   private void publish(int from, int to) {
@@ -122,16 +122,16 @@ class RemotePartitionTest {
   }
 
   @Test
-  void whatWaitsForAnAnswerIsRefusedWhenItsNodeStopsUsingTheTopic() {
+  void pendingAppendsFailWhenTheirNodeStopsUsingTheTopic() {
     TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
     remote = world.remotePartition(silent.ref(), Optional.empty());
     append(7, List.of("hello".getBytes(US_ASCII)));
-    silent.receiveMessage(PATIENCE);
-    world.other.stop(remote, PATIENCE);
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).token()).isEqualTo(7);
+    silent.receiveMessage(TIMEOUT);
+    world.other.stop(remote, TIMEOUT);
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(7);
   }
 
-  /** Joins both nodes without sockets; RaftConnectionsTest and ThreeCopiesTest have real ones. */
+  /** Connects the two nodes without sockets; the Raft and replication tests use real ones. */
   private final class Calls implements NodeCalls {
     final AtomicInteger made = new AtomicInteger();
     final AppendCalls caller;
@@ -147,7 +147,7 @@ class RemotePartitionTest {
     }
 
     @Override
-    public void answerWith(Handler handler) {
+    public void setHandler(Handler handler) {
       owner = owner == null ? handler : owner;
     }
 
@@ -173,9 +173,9 @@ class RemotePartitionTest {
   }
 
   @Test
-  void aWaitingPublisherIsServedByCallsAndByMessagesOnceTheyFail() {
+  void aSynchronousPublisherUsesCallsAndFallsBackToMessages() {
     Calls calls = new Calls(world.owner.partition());
-    int called = AppendCalls.AT_ONCE + 1; // each has given its place back
+    int called = AppendCalls.AT_ONCE + 1; // each has released its slot
     for (int n = 0; n < called + 3; n++) {
       calls.isReachable = n < called;
       publish(n, n + 1);
@@ -188,7 +188,7 @@ class RemotePartitionTest {
   }
 
   @Test
-  void callsBeginAgainWhenAnEmptyOneHasSucceeded() {
+  void callsResumeAfterAnEmptyCallSucceeds() {
     Calls calls = new Calls(world.owner.partition());
     calls.isReachable = false;
     publish(0, 1);
@@ -203,10 +203,10 @@ class RemotePartitionTest {
   }
 
   @Test
-  void aLostAnswerIsReportedWithoutWaitingForTheDeadlineAndNothingIsStoredTwice() {
+  void aLostReplyIsReportedBeforeTheDeadlineAndNothingIsStoredTwice() {
     new Calls(world.owner.partition()).losesAnswers = true;
     append(7, List.of("first".getBytes(US_ASCII)));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).reason())
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).reason())
         .endsWith("was lost");
     publish(8, 9);
     TestConsumer consumer = consumer().ready(2);
@@ -214,30 +214,32 @@ class RemotePartitionTest {
         .containsExactly("first", "m8");
   }
 
-  /** Sent to a partition that has gone, it could end as unknown. */
+  /** If it were sent to the stopped partition, its outcome could be unknown. */
   @Test
-  void whatWaitsBehindACallIsTurnedAwayWhenThePartitionGoes() {
+  void appendsQueuedAfterACallAreReturnedWhenThePartitionStops() {
     TestProbe<TopicPartition.Command> moving = world.owner.kit.createTestProbe();
     Calls calls = new Calls(moving.ref());
     append(1, List.of(new byte[1]));
     append(2, List.of(new byte[1]));
-    var first = moving.expectMessageClass(TopicPartition.Append.class, PATIENCE);
+    var first = moving.expectMessageClass(TopicPartition.Append.class, TIMEOUT);
     moving.stop();
-    publisher.expectMessage(PATIENCE, new TopicGone(2));
-    publisher.expectNoMessage(Duration.ofMillis(600)); // longer than late messages are waited for
+    publisher.expectMessage(TIMEOUT, new TopicGone(2));
+    publisher.expectNoMessage(Duration.ofMillis(600)); // longer than the wait for late replies
     first.replyTo().tell(new Appended(first.token(), 0, false));
     expectAppended(1);
     assertThat(calls.made).hasValue(1);
   }
 
-  /** So a move gives the publisher no error: its connection finds the new place. */
+  /**
+   * A move therefore causes no error for the publisher, whose connection finds the new location.
+   */
   @Test
-  void aCallToAPartitionThatHasStoppedIsTurnedAway() {
-    world.owner.kit.spawn(LostLetters.create());
+  void aCallToAStoppedPartitionIsReturned() {
+    world.owner.kit.spawn(UndeliveredResponder.create());
     TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
     Calls calls = new Calls(stopped.ref());
     stopped.stop();
-    world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), PATIENCE);
+    world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
     Publisher.Layout one = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
     var append =
         new TopicPartition.Append(
@@ -246,16 +248,16 @@ class RemotePartitionTest {
     Await.until(
         "lost letters are answered",
         () -> {
-          stopped.ref().tell(append.answeredTo(1, early.getRef()));
+          stopped.ref().tell(append.withReplyTo(1, early.getRef()));
           return early.hasMessages();
         });
     TestProbe<AppendCalls.Ended> ended = world.other.createTestProbe();
     calls.caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
-    assertThat(ended.receiveMessage(PATIENCE).replies()).containsExactly(new TopicGone(7));
+    assertThat(ended.receiveMessage(TIMEOUT).replies()).containsExactly(new TopicGone(7));
   }
 
   @Test
-  void fiveMebibytesPassAtOnce() {
+  void fiveMebibytesFitIntoOneAppend() {
     byte[] large = new byte[5 << 20];
     Arrays.fill(large, (byte) 'x');
     append(1, List.of(large));
@@ -264,7 +266,7 @@ class RemotePartitionTest {
   }
 
   @Test
-  void manySmallMessagesPassAtOnceThatTakeMuchMoreAsFrames() {
+  void manySmallMessagesFitIntoOneAppendDespiteFrameOverhead() {
     append(1, Collections.nCopies(1 << 20, new byte[] {'x'})); // 5 MiB as an MPUB
     expectAppended(1);
     assertThat(consumer().ready(1).next().body()).isEqualTo("x");
@@ -294,7 +296,7 @@ class RemotePartitionTest {
   }
 
   @Test
-  void whatACutOffNodeHeldComesToAnotherConsumer() {
+  void messagesInFlightOnADisconnectedNodeAreRedelivered() {
     publish(0, 20);
     TestConsumer lost = consumer().ready(20);
     for (int n = 0; n < 20; n++) {
@@ -330,61 +332,62 @@ class RemotePartitionTest {
   }
 
   @Test
-  void publishersAreAnsweredWhenThePartitionsNodeIsCutOff() {
+  void publishersGetAReplyWhenThePartitionsNodeIsCutOff() {
     publish(0, 1);
     world.cutOffOwner();
     append(77, List.of("x".getBytes(US_ASCII)));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).token()).isEqualTo(77);
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
   }
 
   @Test
-  void aSilentNodeGetsNoMorePublishesAndWhatItGotIsUnknown() {
+  void anUnresponsiveNodeGetsNoMorePublishesAndEarlierOnesHaveAnUnknownOutcome() {
     publish(0, 1);
     world.silenceOwner();
     append(1, List.of("plain".getBytes(US_ASCII)));
     append(2, "key");
-    assertThat(world.silences.receiveMessage(PATIENCE)).isEqualTo(new Silence(remote, true));
-    assertThat(publisher.receiveMessage(PATIENCE).token()).as("may be repeated").isEqualTo(2);
+    assertThat(world.silences.receiveMessage(TIMEOUT)).isEqualTo(new Silence(remote, true));
+    assertThat(publisher.receiveMessage(TIMEOUT).token()).as("may be repeated").isEqualTo(2);
     append(3, List.of("later".getBytes(US_ASCII)));
-    publisher.expectMessage(PATIENCE, new TopicGone(3));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, PATIENCE).token()).isEqualTo(1);
+    publisher.expectMessage(TIMEOUT, new TopicGone(3));
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(1);
     append(4, List.of("after the cluster knows".getBytes(US_ASCII)));
-    publisher.expectMessage(PATIENCE, new TopicGone(4));
+    publisher.expectMessage(TIMEOUT, new TopicGone(4));
   }
 
   @Test
-  void aConsumerHearsThatThePartitionsNodeIsCutOff() {
+  void aConsumerIsNotifiedWhenThePartitionsNodeIsCutOff() {
     TestConsumer consumer = consumer();
     world.cutOffOwner();
-    ChannelMoved moved = consumer.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+    ChannelMoved moved = consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     assertThat(moved.partition()).isZero();
     assertThat(moved.channel()).isEqualTo(consumer.channel());
   }
 
   @Test
-  void aConsumerNeedNotWaitForANodeThatTheClusterHasNotGivenUpYet() {
+  void aConsumerDoesNotWaitForTheClusterToRemoveANode() {
     TestConsumer consumer = consumer();
     world.silenceOwner();
-    consumer.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+    consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
   }
 
   @Test
-  void aLostSettlementIsNoticedAndTheSubscriptionBeginsAnew() {
+  void aLostSettlementIsDetectedAndTheConsumerResubscribes() {
     publish(0, 3);
     TestConsumer consumer = consumer().ready(3);
     for (int n = 0; n < 3; n++) {
       consumer.next();
     }
-    // as if one had been lost on the way to this node: the channel has got one more than was sent
-    TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS); // knows the channel itself
+    // simulates a lost message: the channel receives one more than this node sent
+    TestConsumer near =
+        world.owner.subscribe("c", NEVER_MILLIS); // has a direct reference to the channel
     near.channel().tell(new Channel.Settle(consumer.consumer().id(), new Settlement(), 0));
-    consumer.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+    consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     TestConsumer again = consumer().ready(3);
     assertThat(again.next().attempts()).isEqualTo(2);
   }
 
   @Test
-  void aChannelThatMovesStoresEverythingAndTellsItsConsumers() {
+  void aMovingChannelPersistsItsStateAndNotifiesItsConsumers() {
     publish(0, 10);
     TestConsumer far = consumer().ready(10);
     TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS);
@@ -399,9 +402,9 @@ class RemotePartitionTest {
         count -> count == 4);
     TestProbe<Done> moved = world.owner.kit.createTestProbe();
     near.channel().tell(new Channel.Move(moved.ref()));
-    moved.expectMessage(PATIENCE, Done.getInstance());
-    far.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
-    near.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+    moved.expectMessage(TIMEOUT, Done.getInstance());
+    far.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    near.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     world.owner.stop();
     near.connection.expectNoMessage();
     world.owner.start(false, "c");
@@ -413,9 +416,9 @@ class RemotePartitionTest {
   }
 
   @Test
-  void aDeletedChannelDisconnectsConsumersOfOtherNodes() {
+  void aDeletedChannelDisconnectsConsumersOnOtherNodes() {
     TestConsumer consumer = consumer();
     world.owner.apply(new DeleteChannel(new ChannelName("c")));
-    consumer.connection.expectMessage(PATIENCE, Disconnect.INSTANCE);
+    consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
   }
 }

@@ -1,6 +1,6 @@
 package io.herald.broker.cluster;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.request.PartitionRequest.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,16 +8,16 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.request.AnswerCollector;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekChannel;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Requests from one node to a partition of another, over TCP. */
+/** Requests from one node to a partition on another, over TCP. */
 class RemoteRequestTest {
   private static final ChannelName C = new ChannelName("c");
 
@@ -49,31 +49,31 @@ class RemoteRequestTest {
     world.close();
   }
 
-  /** What the collector on the other node makes of it. */
-  private StatusReply<PartitionAnswers> ask(PartitionRequest request) {
-    TestProbe<StatusReply<PartitionAnswers>> asker = world.other.createTestProbe();
+  /** The result that the collector on the other node produces. */
+  private StatusReply<PartitionResults> ask(PartitionRequest request) {
+    TestProbe<StatusReply<PartitionResults>> replyTo = world.other.createTestProbe();
     ActorRef<PartitionReply> collector =
-        world.other.spawn(AnswerCollector.create(request.isChange(), PATIENCE, asker.ref()));
+        world.other.spawn(ReplyCollector.create(request.isChange(), TIMEOUT, replyTo.ref()));
     collector.tell(new PartitionReply.Expected(0, 1, false));
     world.fromOther(world.owner.partition()).tell(new TopicPartition.Ask(request, collector));
-    return asker.receiveMessage(PATIENCE);
+    return replyTo.receiveMessage(TIMEOUT);
   }
 
   @Test
-  void requestsAndAnswersCross() {
+  void requestsAndRepliesCrossNodes() {
     world.owner.publish("one", "two", "three");
     Position first =
         ask(new FindPosition(SeekTarget.BEGINNING, ALL)).getValue().as(Position.class).get(0);
     assertThat(first.end()).isEqualTo(first.first() + 3);
     List<PartitionOffset> last = List.of(new PartitionOffset(0, first.end() - 1));
-    assertThat(ask(new SeekChannel(C, ALL, last, false)).getValue().as(Sought.class).get(0))
-        .isEqualTo(new Sought(first.first(), first.end() - 1, first.end(), 0, 2, 0));
+    assertThat(ask(new SeekChannel(C, ALL, last, false)).getValue().as(SeekResult.class).get(0))
+        .isEqualTo(new SeekResult(first.first(), first.end() - 1, first.end(), 0, 2, 0));
     assertThat(ask(new PauseChannel(C, true)).getValue().as(Applied.class)).containsOnlyKeys(0);
     assertThat(world.owner.stats("c").paused()).isTrue();
   }
 
   @Test
-  void refusalsKeepTheirReason() {
+  void rejectionsKeepTheirReason() {
     BrokerException refusal =
         (BrokerException) ask(new PauseChannel(new ChannelName("x"), true)).getError();
     assertThat(refusal.reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);

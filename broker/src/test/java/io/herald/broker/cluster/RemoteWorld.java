@@ -22,7 +22,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.stream.StreamSupport;
 
-/** A partition on one node, and another node that joins it over TCP; both in this JVM. */
+/** A partition on one node, and a second node that joins it over TCP. Both run in this JVM. */
 final class RemoteWorld implements AutoCloseable {
   private static final String NODE =
       """
@@ -49,7 +49,7 @@ final class RemoteWorld implements AutoCloseable {
   /** The other node. */
   final ActorTestKit other;
 
-  /** What the other node says of the partition's node. */
+  /** The other node's reports on whether the partition's node is responsive. */
   final TestProbe<RemotePartition.Silence> silences;
 
   private RemoteWorld(PartitionWorld owner, ActorTestKit other) {
@@ -85,7 +85,7 @@ final class RemoteWorld implements AutoCloseable {
         .count();
   }
 
-  /** The partition as connections of the other node reach it. */
+  /** The partition's proxy on the other node. */
   ActorRef<TopicPartition.Command> remotePartition() {
     return remotePartition(fromOther(owner.partition()), Optional.empty());
   }
@@ -95,27 +95,27 @@ final class RemoteWorld implements AutoCloseable {
     return other.spawn(RemotePartition.create(0, partition, calls, silences.ref()));
   }
 
-  /** An actor of the owner's node as the other node sees it. */
+  /** The other node's reference to an actor on the owner's node. */
   <T> ActorRef<T> fromOther(ActorRef<T> actor) {
     String path = ActorRefResolver.get(owner.kit.system()).toSerializationFormat(actor);
     return ActorRefResolver.get(other.system()).resolveActorRef(path);
   }
 
-  /** The other node is cut off without a word, and the cluster gives it up. */
+  /** Silently disconnects the other node and removes it from the cluster. */
   void cutOffOther() {
     Address address = Cluster.get(other.system()).selfMember().address();
     shutTransport(other);
     Cluster.get(owner.kit.system()).manager().tell(new Down(address));
   }
 
-  /** The owner's node is cut off without a word, and the cluster gives it up. */
+  /** Silently disconnects the owner's node and removes it from the cluster. */
   void cutOffOwner() {
     Address address = Cluster.get(owner.kit.system()).selfMember().address();
     shutTransport(owner.kit);
     Cluster.get(other.system()).manager().tell(new Down(address));
   }
 
-  /** The owner's node is cut off without a word; the cluster notices by itself. */
+  /** Silently disconnects the owner's node and lets the cluster detect that. */
   void silenceOwner() {
     shutTransport(owner.kit);
   }

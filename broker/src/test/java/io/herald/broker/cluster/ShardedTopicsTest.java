@@ -18,7 +18,6 @@ import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
@@ -28,18 +27,18 @@ import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswer;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.topic.AnnouncedTopics;
 import io.herald.broker.topic.KnownChannels;
-import io.herald.broker.topic.LostLetters;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
@@ -48,6 +47,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.Topics;
+import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
@@ -55,8 +55,8 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -82,10 +82,10 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Topics and partitions as entities of a cluster of one node, over a real store. */
+/** Topics and partitions as sharded entities in a single-node cluster with a real store. */
 @Order(1)
 class ShardedTopicsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final TopicName ORDERS = new TopicName("orders");
   private static final ChannelName ARCHIVE = new ChannelName("archive");
 
@@ -131,7 +131,7 @@ class ShardedTopicsTest {
             new BrokerStats(Instant.EPOCH),
             new TopicHeap(new BrokerStats(Instant.EPOCH), new HeapBudget("topics", 16 << 20), true),
             new HeapBudget("cache", 1 << 20),
-            new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
+            new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
             announced,
@@ -144,12 +144,12 @@ class ShardedTopicsTest {
     topics = kit.spawn(Topics.create(shared, Optional.of(sharding), 3, expansions::add), "topics");
   }
 
-  /** As a node that stops: first nobody uses the topics any more. */
+  /** Stops like a real node, which first stops using the topics. */
   @AfterEach
   void stop() {
     TestProbe<Done> drained = kit.createTestProbe();
     topics.tell(new Topics.Drain(drained.ref()));
-    drained.receiveMessage(PATIENCE);
+    drained.receiveMessage(TIMEOUT);
     sharding.stopRegionsWhenEmpty();
     kit.shutdownTestKit();
   }
@@ -168,13 +168,13 @@ class ShardedTopicsTest {
 
     expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
     assertThat(shared.directory().find(ORDERS)).isNull();
-    kit.createTestProbe().awaitAssert(PATIENCE, () -> expectNothingAnnounced());
+    kit.createTestProbe().awaitAssert(TIMEOUT, () -> expectNothingAnnounced());
     expectReason(
         this.<Done>ask(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo)), Reason.TOPIC_NOT_FOUND);
   }
 
   @Test
-  void topicsAndChannelsThatDoNotFitIntoTheHeapAreRefused() {
+  void topicsAndChannelsThatDoNotFitIntoTheHeapAreRejected() {
     expectReason(
         this.<Done>ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
         Reason.NOT_STORED);
@@ -192,7 +192,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void aDeletedTopicIsCreatedAnewByItsNextPublisher() {
+  void aDeletedTopicIsRecreatedByItsNextPublisher() {
     publish("before");
     expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
     publish("after");
@@ -201,29 +201,29 @@ class ShardedTopicsTest {
 
   /** Publishers would otherwise wait for both moves, since a partition needs its topic to start. */
   @Test
-  void aNodeHandsOverItsTopicsBeforeTheirPartitions() {
+  void aNodeHandsOffItsTopicsBeforeTheirPartitions() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     publish("before");
-    assertThat(sharding.handOver(PATIENCE)).succeedsWithin(PATIENCE);
+    assertThat(sharding.handOver(TIMEOUT)).succeedsWithin(TIMEOUT);
     assertThat(released).containsExactly("topic|orders", "partition|orders/0");
   }
 
   @Test
-  void aDeletionOfALifeBeforeDoesNothing() {
+  void deletingAnEarlierIncarnationDoesNothing() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     List<PartitionRef> before = shared.directory().find(ORDERS).partitions();
     TestProbe<Done> deleted = kit.createTestProbe();
     sharding.tell(
         ORDERS, 0, new PartitionEntity.Forward(1, new TopicPartition.Delete(deleted.ref())));
-    deleted.expectMessage(PATIENCE, Done.getInstance());
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
     TestProbe<TopicGateway.Located> gateway = kit.createTestProbe();
     sharding.tell(ORDERS, 0, new PartitionEntity.Locate(gateway.ref()));
-    TopicGateway.Located found = gateway.expectMessageClass(TopicGateway.Located.class, PATIENCE);
+    TopicGateway.Located found = gateway.expectMessageClass(TopicGateway.Located.class, TIMEOUT);
     assertThat(found.partition()).isEqualTo(before.get(0).actor());
   }
 
   @Test
-  void aChannelThatIsNotThereIsNotFoundWhateverItsKind() {
+  void aMissingChannelIsNotFoundRegardlessOfItsKind() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     for (ChannelName name : List.of(ARCHIVE, new ChannelName("passing#ephemeral"))) {
       expectReason(answer(new PauseChannel(name, true)), Reason.CHANNEL_NOT_FOUND);
@@ -238,7 +238,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void partitionsAreAskedAllOrOneByOneAndNoOthers() {
+  void aRequestReachesAllPartitionsOrOnlyTheSelectedOne() {
     expectReason(answer(new WhichPartition(ALL)), Reason.TOPIC_NOT_FOUND);
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     assertThat(answer(new WhichPartition(ALL)).getValue().as(WhichPartition.Answer.class))
@@ -249,7 +249,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void aTopicGetsMorePartitionsWithTheChannelsItHas() {
+  void newPartitionsGetTheTopicsExistingChannels() {
     expectReason(
         this.<Done>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 2, replyTo)),
         Reason.TOPIC_NOT_FOUND);
@@ -260,7 +260,7 @@ class ShardedTopicsTest {
     expectDone(replyTo -> new Topics.ExpandTopic(ORDERS, 3, replyTo));
     kit.createTestProbe()
         .awaitAssert(
-            PATIENCE, () -> assertThat(shared.directory().find(ORDERS).partitions()).hasSize(3));
+            TIMEOUT, () -> assertThat(shared.directory().find(ORDERS).partitions()).hasSize(3));
     assertThat(shared.directory().find(ORDERS).partitions()).contains(first);
     assertThat(expansions).containsExactly(new ConnectionMessage.TopicExpanded(ORDERS, 3));
     assertThat(answer(new PauseChannel(ARCHIVE, true)).getValue().as(Applied.class))
@@ -273,7 +273,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void whatIsSetIsKnownToEveryPartition() {
+  void settingsReachEveryPartition() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     ConfigChange ofArchive = new ConfigChange(Optional.of(ARCHIVE), Map.of("max-attempts", "5"));
     expectReason(answer(ofArchive), Reason.CHANNEL_NOT_FOUND);
@@ -293,8 +293,8 @@ class ShardedTopicsTest {
 
   private record ConfigOf(int partition) implements PartitionRequest {
     @Override
-    public void handle(PartitionAccess access, Asker asker) {
-      new ShowConfig().handle(access, asker);
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      new ShowConfig().handle(access, replyTo);
     }
   }
 
@@ -303,27 +303,27 @@ class ShardedTopicsTest {
   }
 
   private record WhichPartition(int partition) implements PartitionRequest {
-    record Answer(int index) implements PartitionAnswer {}
+    record Answer(int index) implements PartitionResult {}
 
     @Override
-    public void handle(PartitionAccess access, Asker asker) {
-      asker.answer(new Answer(access.id().index()));
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      replyTo.answer(new Answer(access.id().index()));
     }
   }
 
   @Test
-  void aRequestToAPartitionWhoseTopicIsGoneIsRefused() {
-    kit.spawn(LostLetters.create());
-    TestProbe<PartitionReply> asker = kit.createTestProbe();
-    TopicPartition.Ask ask = new TopicPartition.Ask(new EmptyChannel(ARCHIVE), asker.ref());
+  void aRequestToAPartitionOfADeletedTopicIsRejected() {
+    kit.spawn(UndeliveredResponder.create());
+    TestProbe<PartitionReply> replyTo = kit.createTestProbe();
+    TopicPartition.Ask ask = new TopicPartition.Ask(new EmptyChannel(ARCHIVE), replyTo.ref());
     sharding.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
     PartitionReply.Refused refused =
-        asker.expectMessageClass(PartitionReply.Refused.class, PATIENCE);
+        replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
     assertThat(refused.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
   }
 
   @Test
-  void whoWaitsForATopicIsAnsweredWhenTheNodeDrains() {
+  void requestsWaitingForATopicGetAReplyWhenTheNodeDrains() {
     TestProbe<Topic.Command> neverOpen = kit.createTestProbe();
     Topics.ClusterTopics cluster =
         (name, mayCreate, spec, owner) ->
@@ -334,23 +334,23 @@ class ShardedTopicsTest {
     TestProbe<Done> drained = kit.createTestProbe();
     stopping.tell(new Topics.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
     stopping.tell(new Topics.Drain(drained.ref()));
-    expectReason(waiting.receiveMessage(PATIENCE), Reason.OUTCOME_UNKNOWN);
-    drained.receiveMessage(PATIENCE);
+    expectReason(waiting.receiveMessage(TIMEOUT), Reason.OUTCOME_UNKNOWN);
+    drained.receiveMessage(TIMEOUT);
   }
 
-  /** Otherwise its caller would give up before he learns the reason. */
+  /** Otherwise the caller would time out before receiving the reason. */
   @Test
-  void ofATopicThatCannotStartWithoutItsStoreTheReasonIsTold() {
+  void aTopicThatCannotStartWithoutItsStoreReportsTheReason() {
     storeTrouble = Optional.of("Cassandra does not answer");
     StatusReply<Done> reply =
         ask(replyTo -> new Topics.CreateTopic(AwayStore.TOPIC, TopicSpec.of(1), replyTo));
-    expectReason(reply, Reason.OUTCOME_UNKNOWN); // it will be there when Cassandra is back
+    expectReason(reply, Reason.OUTCOME_UNKNOWN); // it will exist once Cassandra is back
     assertThat(reply.getError()).hasMessageContaining("Cassandra does not answer");
   }
 
-  /** The topic's node has just died; the nodes of its partitions tell of it. */
+  /** The topic's node has just died, so the partitions' nodes describe the topic. */
   @Test
-  void publishersUseThePartitionsThatAnswerAlsoWithoutTheTopic() {
+  void publishersUseResponsivePartitionsEvenWithoutTheTopic() {
     ActorRef<TopicPartition.Command> zero = kit.<TopicPartition.Command>createTestProbe().ref();
     ActorRef<TopicPartition.Command> one = kit.<TopicPartition.Command>createTestProbe().ref();
     TopicGateway.Hosted hosted =
@@ -375,12 +375,12 @@ class ShardedTopicsTest {
   }
 
   private static List<ActorRef<TopicPartition.Command>> usable(TestProbe<Topics.Command> users) {
-    return users.expectMessageClass(Topics.Opened.class, PATIENCE).topic().partitions().stream()
+    return users.expectMessageClass(Topics.Opened.class, TIMEOUT).topic().partitions().stream()
         .map(PartitionRef::actor)
         .toList();
   }
 
-  /** Grants no lease of one topic, as a store that is away. */
+  /** Simulates an unavailable store by granting no lease for one topic. */
   private record AwayStore(List<String> released) implements Leases {
     static final TopicName TOPIC = new TopicName("away");
 
@@ -435,13 +435,13 @@ class ShardedTopicsTest {
     assertThat(((BrokerException) reply.getError()).reason()).isEqualTo(reason);
   }
 
-  private StatusReply<PartitionAnswers> answer(TopicRequest request) {
+  private StatusReply<PartitionResults> answer(TopicRequest request) {
     return ask(replyTo -> new Topics.Ask(ORDERS, request, replyTo));
   }
 
   private <T> StatusReply<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
     TestProbe<StatusReply<T>> probe = kit.createTestProbe();
     topics.tell(command.apply(probe.ref()));
-    return probe.receiveMessage(PATIENCE);
+    return probe.receiveMessage(TIMEOUT);
   }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** A message with everything in it as text, so that two can be compared. */
+/** Renders a message and all its components as text, for comparison. */
 final class Shown {
   private Shown() {}
 
@@ -57,7 +57,7 @@ final class Shown {
         shown.add(of(each));
       }
       if (value instanceof Set) {
-        shown.sort(null); // it has no order of its own
+        shown.sort(null); // it has no inherent order
       }
       return shown.toString();
     } else if (value instanceof Record) {

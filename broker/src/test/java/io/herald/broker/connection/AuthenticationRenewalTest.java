@@ -1,9 +1,9 @@
 package io.herald.broker.connection;
 
 import static io.herald.broker.auth.TestAuthServer.saying;
-import static io.herald.broker.connection.SessionByHand.mpub;
-import static io.herald.broker.connection.SessionByHand.pub;
-import static io.herald.broker.connection.SessionByHand.withBody;
+import static io.herald.broker.connection.SessionFixture.mpub;
+import static io.herald.broker.connection.SessionFixture.pub;
+import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.TopicPartition.Append;
@@ -13,11 +13,11 @@ import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** An answer of the auth server runs out, and what the client sends meanwhile waits. */
+/** When a grant expires, the client's commands wait until it is renewed. */
 @Timeout(120)
-class AuthenticationRenewalTest extends AuthByHand {
-  /** Publishes until the answer has run out and the next PUB waits for a new one. */
-  private static int publishUntilItIsHeld(SessionByHand client) {
+class AuthenticationRenewalTest extends AuthFixture {
+  /** Publishes until the grant has expired and the next PUB is waiting for a new one. */
+  private static int publishUntilItIsHeld(SessionFixture client) {
     for (int published = 0; ; published++) {
       client.send(pub("orders", "n" + published));
       if (!client.session.wantsInput()) {
@@ -29,9 +29,9 @@ class AuthenticationRenewalTest extends AuthByHand {
   }
 
   @Test
-  void whenTheAnswerHasRunOutTheServerIsAskedAgainInMidPipeline() {
+  void anExpiredGrantIsRenewedInTheMiddleOfAPipeline() {
     server.responds(saying(200, granting(1, "orders")));
-    SessionByHand client = authed().open("orders");
+    SessionFixture client = authed().open("orders");
     for (int round = 2; round <= 3; round++) {
       CountDownLatch released = new CountDownLatch(1);
       server.responds(after(released, saying(200, granting(1, "orders"))));
@@ -51,9 +51,9 @@ class AuthenticationRenewalTest extends AuthByHand {
   }
 
   @Test
-  void aChunkThatIsHeldInItsMiddleIsExecutedOnceAndInOrder() {
+  void aPartlyHeldChunkIsExecutedOnceAndInOrder() {
     server.responds(saying(200, granting(1, "orders", "bills")));
-    SessionByHand client = authed().open("orders", "bills");
+    SessionFixture client = authed().open("orders", "bills");
     CountDownLatch released = new CountDownLatch(1);
     server.responds(after(released, saying(200, granting(60, "orders", "bills"))));
     publishUntilItIsHeld(client);
@@ -74,23 +74,23 @@ class AuthenticationRenewalTest extends AuthByHand {
   }
 
   @Test
-  void aHeldSubGoesOn() {
+  void aHeldSubResumes() {
     server.responds(saying(200, granting(1, "orders")));
-    SessionByHand consumer = authed();
-    SessionByHand producer = authed().open("orders");
+    SessionFixture consumer = authed();
+    SessionFixture producer = authed().open("orders");
     publishUntilItIsHeld(producer);
-    consumer.send("SUB orders ch\n"); // whose answer is older, and so has run out, too
+    consumer.send("SUB orders ch\n"); // its grant is older, so it has also expired
     assertThat(consumer.session.wantsInput()).isFalse();
     consumer.topics.expectNoMessage();
     consumer.hear();
-    consumer.topics.expectMessageClass(Topics.Subscribe.class, SessionByHand.PATIENCE);
+    consumer.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(server.requests()).hasSize(4);
   }
 
   @Test
-  void whenTheServerFailsAtTheSecondAskingEarlierOksComeFirst() {
+  void whenRenewalFailsEarlierOksAreSentFirst() {
     server.responds(saying(200, granting(1, "orders")));
-    SessionByHand client = authed().open("orders");
+    SessionFixture client = authed().open("orders");
     server.responds(saying(503, ""));
     Append last = null;
     for (int n = 0; client.session.wantsInput(); n++) {
@@ -110,10 +110,10 @@ class AuthenticationRenewalTest extends AuthByHand {
   }
 
   @Test
-  void whatTheSecondAnswerNoLongerAllowsIsUnauthorized() {
+  void aPermissionRevokedOnRenewalIsUnauthorized() {
     for (String answer : List.of(granting(60, "bills"), granting(60))) {
       server.responds(saying(200, granting(1, "orders")));
-      SessionByHand client = authed().open("orders");
+      SessionFixture client = authed().open("orders");
       server.responds(saying(200, answer));
       publishUntilItIsHeld(client);
       client.hear();

@@ -2,9 +2,9 @@ package io.herald.broker.connection;
 
 import static io.herald.broker.auth.TestAuthServer.ANYTHING;
 import static io.herald.broker.auth.TestAuthServer.saying;
-import static io.herald.broker.connection.SessionByHand.mpub;
-import static io.herald.broker.connection.SessionByHand.pub;
-import static io.herald.broker.connection.SessionByHand.withBody;
+import static io.herald.broker.connection.SessionFixture.mpub;
+import static io.herald.broker.connection.SessionFixture.pub;
+import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -21,21 +21,21 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** AUTH and what it is for (NSQ protocol, AUTH). */
+/** AUTH and the commands that it protects (NSQ protocol, AUTH). */
 @Timeout(120)
-class AuthenticationTest extends AuthByHand {
+class AuthenticationTest extends AuthFixture {
   @Test
-  void anUnauthorizedPublishIsRefusedBeforeMemoryIsReserved() {
+  void anUnauthorizedPublishIsRejectedBeforeMemoryIsReserved() {
     server.responds(saying(200, granting(3600, "orders")));
-    SessionByHand client = authed();
-    client.send(SessionByHand.pub("other", "x".repeat(100_000)).substring(0, 20));
+    SessionFixture client = authed();
+    client.send(SessionFixture.pub("other", "x".repeat(100_000)).substring(0, 20));
     assertThat(client.memory.bytes()).isZero();
     isRefused(client, "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
   }
 
   @Test
-  void withoutAuthServersAuthIsDisabledAndNobodyNeedsIt() {
-    SessionByHand client = new SessionByHand(kit, Optional.empty()).open("orders");
+  void withoutAuthServersAuthIsDisabledAndNotRequired() {
+    SessionFixture client = new SessionFixture(kit, Optional.empty()).open("orders");
     client.send(withBody("IDENTIFY", "{\"feature_negotiation\":true}"), pub("orders", "a"));
     assertThat(client.frames()).singleElement().asString().contains("\"auth_required\":false");
     client.store(client.append());
@@ -46,15 +46,15 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void identifySaysThatAuthIsRequired() {
-    SessionByHand client = session();
+  void identifyReportsThatAuthIsRequired() {
+    SessionFixture client = session();
     client.send(withBody("IDENTIFY", "{\"feature_negotiation\":true}"));
     assertThat(client.frames()).singleElement().asString().contains("\"auth_required\":true");
   }
 
   @Test
-  void theAuthServerIsToldOfTheClientAndTheClientOfItsIdentity() throws Exception {
-    SessionByHand client = session();
+  void theAuthServerReceivesClientDetailsAndTheClientReceivesItsIdentity() throws Exception {
+    SessionFixture client = session();
     client.send(AUTH);
     assertThat(client.frames()).isEmpty();
     assertThat(client.session.wantsInput()).isFalse();
@@ -69,13 +69,13 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void aSecretHasALength() {
+  void theSecretLengthIsLimited() {
     String longest = "s".repeat(SECRET_BYTES_MAX);
-    SessionByHand client = session();
+    SessionFixture client = session();
     client.send(withBody("AUTH", longest));
     client.hear();
     assertThat(client.frames()).containsExactly(AUTHED);
-    SessionByHand tooLong = session();
+    SessionFixture tooLong = session();
     tooLong.send(withBody("AUTH", longest + "s"));
     isRefused(tooLong, "E_BAD_BODY AUTH body too big 65537 > 65536");
     assertThat(server.requests()).hasSize(1);
@@ -83,8 +83,8 @@ class AuthenticationTest extends AuthByHand {
 
   @ParameterizedTest
   @CsvSource({"PUB", "MPUB", "DPUB", "SUB"})
-  void beforeAuthNothingGoes(String command) {
-    SessionByHand client = session().open("orders");
+  void commandsAreRejectedBeforeAuth(String command) {
+    SessionFixture client = session().open("orders");
     client.send(command(command, "orders"), pub("orders", "behind"));
     isRefused(client, "E_AUTH_FIRST AUTH required before " + command);
     assertThat(server.requests()).isEmpty();
@@ -101,9 +101,9 @@ class AuthenticationTest extends AuthByHand {
 
   @ParameterizedTest
   @CsvSource({"PUB, ''", "MPUB, ''", "DPUB, ''", "SUB, ch"})
-  void whatTheAnswerDoesNotAllowIsUnauthorized(String command, String channel) {
+  void anythingNotGrantedIsUnauthorized(String command, String channel) {
     server.responds(saying(200, granting(60, "orders")));
-    SessionByHand client = authed().open("orders", "other");
+    SessionFixture client = authed().open("orders", "other");
     client.send(command(command, "other"), pub("orders", "behind"));
     isRefused(
         client, "E_UNAUTHORIZED AUTH failed for " + command + " on \"other\" \"" + channel + "\"");
@@ -112,20 +112,20 @@ class AuthenticationTest extends AuthByHand {
   @Test
   void aChannelIsAllowedByName() {
     server.responds(saying(200, granting(60, "orders")));
-    SessionByHand client = authed();
+    SessionFixture client = authed();
     client.send("SUB orders other\n");
     isRefused(client, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"other\"");
-    SessionByHand allowed = authed();
+    SessionFixture allowed = authed();
     allowed.send("SUB orders ch\n");
     Topics.Subscribe subscribe =
-        allowed.topics.expectMessageClass(Topics.Subscribe.class, SessionByHand.PATIENCE);
+        allowed.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(subscribe.channel().value()).isEqualTo("ch");
   }
 
   @Test
-  void aBrokenAuthServerDenies() {
+  void aBrokenAuthServerDeniesAccess() {
     server.responds(saying(500, ANYTHING));
-    SessionByHand client = session().open("orders");
+    SessionFixture client = session().open("orders");
     client.send(AUTH, pub("orders", "behind"));
     client.hear();
     isRefused(client, "E_AUTH_FAILED AUTH failed");
@@ -133,9 +133,9 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void anAnswerWithoutAuthorizationsDenies() {
+  void aResponseWithoutAuthorizationsDeniesAccess() {
     server.responds(saying(200, granting(60)));
-    SessionByHand client = session().open("orders");
+    SessionFixture client = session().open("orders");
     client.send(AUTH, pub("orders", "behind"));
     client.hear();
     isRefused(client, "E_UNAUTHORIZED AUTH no authorizations found");
@@ -143,8 +143,8 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void nothingBehindAuthIsExecutedBeforeTheAnswerAndThenEverythingInOrder() {
-    SessionByHand client = session().open("orders", "bills");
+  void commandsAfterAuthWaitForTheResponseAndThenRunInOrder() {
+    SessionFixture client = session().open("orders", "bills");
     client.send(
         withBody("IDENTIFY", "{}"),
         AUTH,
@@ -167,8 +167,8 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void inputMayBeCutAnywhere() {
-    SessionByHand client = session().open("orders");
+  void inputMayBeSplitAnywhere() {
+    SessionFixture client = session().open("orders");
     for (char each : (AUTH + pub("orders", "one") + mpub("orders", "two")).toCharArray()) {
       while (!client.session.wantsInput()) {
         client.hear();
@@ -181,9 +181,9 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void aDenialInMidPipelineKeepsBehindTheOksInFrontOfIt() {
+  void aDenialInAPipelineFollowsTheEarlierOks() {
     server.responds(saying(200, granting(60, "orders", "bills")));
-    SessionByHand client = authed().open("orders", "bills", "other");
+    SessionFixture client = authed().open("orders", "bills", "other");
     client.send(pub("orders", "1"), pub("bills", "2"), pub("other", "3"), pub("orders", "4"));
     Append orders = client.append();
     Append bills = client.append();
@@ -199,7 +199,7 @@ class AuthenticationTest extends AuthByHand {
 
   @Test
   void manyTopicsMayBePublishedTo() {
-    SessionByHand client = authed();
+    SessionFixture client = authed();
     for (int n = 0; n < 200; n++) {
       client.open("t" + n);
       client.send(pub("t" + n, "a"), pub("t" + n / 2, "b"));
@@ -210,7 +210,7 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void aConnectionThatEndsGivesItsQuestionUp() throws Exception {
+  void aClosingConnectionCancelsItsQuery() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch released = new CountDownLatch(1);
     HttpHandler held = after(released, saying(200, ANYTHING));
@@ -219,7 +219,7 @@ class AuthenticationTest extends AuthByHand {
           asked.countDown();
           held.handle(exchange);
         });
-    SessionByHand client = session();
+    SessionFixture client = session();
     client.send(AUTH);
     assertThat(asked.await(30, TimeUnit.SECONDS)).isTrue();
     client.session.ended();
@@ -228,10 +228,10 @@ class AuthenticationTest extends AuthByHand {
   }
 
   @Test
-  void aNodeThatStopsDoesNotWaitForTheAnswer() {
+  void aStoppingNodeDoesNotWaitForTheResponse() {
     CountDownLatch released = new CountDownLatch(1);
     server.responds(after(released, saying(200, ANYTHING)));
-    SessionByHand client = session();
+    SessionFixture client = session();
     client.send(AUTH);
     client.session.received(Drain.INSTANCE);
     assertThat(client.session.isClosing()).isTrue();
@@ -241,7 +241,7 @@ class AuthenticationTest extends AuthByHand {
   @Test
   void theReplyIsJson() throws Exception {
     server.responds(saying(200, granting(60, "a", "b").replace("ann", "\\\"an\\u0000n\\\" <☃>")));
-    SessionByHand client = session();
+    SessionFixture client = session();
     client.send(AUTH);
     client.hear();
     assertThat(new ObjectMapper().readTree(client.frames().get(0)))

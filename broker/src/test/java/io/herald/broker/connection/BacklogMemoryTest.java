@@ -1,7 +1,7 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.connection.SessionByHand.PATIENCE;
-import static io.herald.broker.connection.SessionByHand.pub;
+import static io.herald.broker.connection.SessionFixture.TIMEOUT;
+import static io.herald.broker.connection.SessionFixture.pub;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -23,14 +23,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands that wait for partitions and channels are charged to the memory of all clients. */
+/** Commands waiting for partitions and channels are charged to the shared client memory. */
 @Timeout(120)
 class BacklogMemoryTest {
   private static final int COMMANDS = 500;
 
   private static ActorTestKit kit;
 
-  private final SessionByHand client = new SessionByHand(kit, Optional.empty()).open("orders");
+  private final SessionFixture client = new SessionFixture(kit, Optional.empty()).open("orders");
   private final TestProbe<Channel.Command> channel = kit.createTestProbe();
 
   @BeforeAll
@@ -56,9 +56,11 @@ class BacklogMemoryTest {
     client.session.received(new Subscribed(0, channel.ref()));
   }
 
-  /** Plays the channel for one settlement; returns its number of FIN, REQ and TOUCH. */
+  /**
+   * Acts as the channel for one settlement and returns its number of FIN, REQ and TOUCH commands.
+   */
   private int executeSettlement() {
-    Settlement next = channel.expectMessageClass(Channel.Settle.class, PATIENCE).settlement();
+    Settlement next = channel.expectMessageClass(Channel.Settle.class, TIMEOUT).settlement();
     int commands = 0;
     for (int n = 0; n < next.size(); n++) {
       if (next.kind(n) == Settlement.READY_ANSWERED) {
@@ -71,17 +73,17 @@ class BacklogMemoryTest {
   }
 
   @Test
-  void shortAppendsAreChargedForMoreThanTheirMessages() {
+  void smallAppendsAreChargedForTheirOverhead() {
     client.send(pub("orders once=a", "x").repeat(3000));
     assertThat(client.session.wantsInput()).isFalse();
   }
 
   @Test
-  void whileMemoryIsShortTheAppendsOfAChunkWaitForEarlierOnes() {
+  void whileMemoryIsLowAppendsWaitForEarlierOnes() {
     othersUse(client.memory.bytesMax());
     client.send(pub("orders once=a", "x").repeat(COMMANDS));
     for (int n = 0; n < COMMANDS; n++) {
-      assertThat(backlogBytes()).isBetween(1L, (long) ClientMemory.SHORT_BYTES);
+      assertThat(backlogBytes()).isBetween(1L, (long) ClientMemory.SMALL_BYTES);
       client.store(client.append());
     }
     assertThat(client.frames()).isEqualTo(Collections.nCopies(COMMANDS, "OK"));
@@ -90,14 +92,14 @@ class BacklogMemoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"FIN ID", "TOUCH ID", "REQ ID 0 why=because"})
-  void whileMemoryIsShortTheSettlementsOfAChunkWaitForEarlierOnes(String command) {
+  void whileMemoryIsLowSettlementsWaitForEarlierOnes(String command) {
     subscribe();
     othersUse(client.memory.bytesMax());
     client.send((command.replace("ID", "0000000000000001") + "\n").repeat(COMMANDS));
     assertThat(client.session.wantsInput()).isFalse();
     int executed = 0;
     while (executed < COMMANDS) {
-      assertThat(backlogBytes()).isLessThan(ClientMemory.SHORT_BYTES);
+      assertThat(backlogBytes()).isLessThan(ClientMemory.SMALL_BYTES);
       executed += executeSettlement();
     }
     assertThat(client.session.wantsInput()).isTrue();
@@ -107,13 +109,13 @@ class BacklogMemoryTest {
   void aConsumerThatBecomesIdleIsNoLongerCharged() {
     subscribe();
     client.send("FIN 0000000000000001\n".repeat(COMMANDS));
-    assertThat(backlogBytes()).isGreaterThan(ClientMemory.SHORT_BYTES);
-    assertThat(client.session.needsTurn()).isTrue();
-    client.session.turn();
+    assertThat(backlogBytes()).isGreaterThan(ClientMemory.SMALL_BYTES);
+    assertThat(client.session.needsTick()).isTrue();
+    client.session.tick();
     while (backlogBytes() > 0) {
       var unused = executeSettlement();
     }
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
   }
 
   @Test
@@ -146,11 +148,11 @@ class BacklogMemoryTest {
   }
 
   @Test
-  void aLargePublishInOneChunkIsRefusedWhileMemoryIsOverdrawn() {
+  void aLargePublishInOneChunkIsRejectedWhileMemoryIsOverBudget() {
     othersUse(2 * client.memory.bytesMax());
     client.send(
-        SessionByHand.mpub("orders", Collections.nCopies(2000, "x").toArray(String[]::new)));
-    assertThat(client.frames()).singleElement().asString().contains("short of memory");
+        SessionFixture.mpub("orders", Collections.nCopies(2000, "x").toArray(String[]::new)));
+    assertThat(client.frames()).singleElement().asString().contains("low on memory");
   }
 
   @ParameterizedTest

@@ -12,7 +12,7 @@ class ConnectionLimitsTest {
   private final ConnectionCounters counters = new ConnectionCounters();
 
   @Test
-  void thereIsRoomForSoManyInAll() throws Exception {
+  void totalConnectionsAreLimited() throws Exception {
     ConnectionLimits limits = new ConnectionLimits(2, 0, counters, () -> false);
     assertThat(limits.enter(address(1))).isEmpty();
     assertThat(limits.enter(address(2))).isEmpty();
@@ -24,7 +24,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void thereIsRoomForSoManyFromEachAddress() throws Exception {
+  void connectionsPerAddressAreLimited() throws Exception {
     ConnectionLimits limits = new ConnectionLimits(3, 1, counters, () -> false);
     assertThat(limits.enter(address(1))).isEmpty();
     assertThat(limits.enter(address(1))).contains(Reason.PER_ADDRESS);
@@ -38,7 +38,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void zeroIsNoLimit() throws Exception {
+  void zeroMeansNoLimit() throws Exception {
     ConnectionLimits limits = new ConnectionLimits(0, 0, counters, () -> false);
     for (int i = 0; i < 10_000; i++) {
       assertThat(limits.enter(address(1))).isEmpty();

@@ -1,7 +1,7 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.connection.SessionByHand.pub;
-import static io.herald.broker.connection.SessionByHand.withBody;
+import static io.herald.broker.connection.SessionFixture.pub;
+import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
-/** How a connection begins: with the magic, four bytes that name the protocol. */
+/** Connection setup, which starts with the four-byte magic that identifies the protocol. */
 @Timeout(120)
 class ConnectionSessionTest {
   private static ActorTestKit kit;
@@ -33,13 +33,13 @@ class ConnectionSessionTest {
     kit.shutdownTestKit();
   }
 
-  private static SessionByHand beginningWith(String magic) {
-    return new SessionByHand(kit, Optional.empty(), magic).open("orders");
+  private static SessionFixture beginningWith(String magic) {
+    return new SessionFixture(kit, Optional.empty(), magic).open("orders");
   }
 
   @Test
-  void theMagicMayComeInPiecesAndCommandsFollowAtOnce() {
-    SessionByHand client = beginningWith(" ");
+  void theMagicMayArriveInPiecesWithCommandsRightAfterIt() {
+    SessionFixture client = beginningWith(" ");
     client.send(" V");
     assertThat(client.session.wantsInput()).isTrue();
     client.send("2" + pub("orders", "1"));
@@ -50,7 +50,7 @@ class ConnectionSessionTest {
   /** Each report replaces a timer, and the scheduler holds cancelled timers for seconds. */
   @Test
   void aChunkChangesTheHeartbeatIntervalAtMostOnce() {
-    SessionByHand client = beginningWith("  V2");
+    SessionFixture client = beginningWith("  V2");
     String fast = withBody("IDENTIFY", "{\"heartbeat_interval\":1000}");
     String slow = withBody("IDENTIFY", "{\"heartbeat_interval\":2000}");
     client.send(fast, slow, fast, slow);
@@ -66,7 +66,7 @@ class ConnectionSessionTest {
   @Test
   void aFilterIsChargedFromIdentifyAndForEachPartitionUntilTheConnectionEnds() {
     long before = HeapBudget.CONNECTIONS.bytes();
-    SessionByHand client = beginningWith("  V2");
+    SessionFixture client = beginningWith("  V2");
     client.openPlain("wide", 100);
     client.send(identifyWithFilter(1, "x".repeat(1024)));
     assertThat(HeapBudget.CONNECTIONS.bytes() - before).isGreaterThan(2048);
@@ -79,7 +79,7 @@ class ConnectionSessionTest {
 
   @Test
   void aConsumerIsDisconnectedIfItsFilterDoesNotFitIntoNewPartitions() {
-    SessionByHand client = beginningWith("  V2");
+    SessionFixture client = beginningWith("  V2");
     client.send(identifyWithFilter(2, "a+"), "SUB orders ch\n");
     client.session.received(new TopicExpanded(new TopicName("other"), Integer.MAX_VALUE));
     assertThat(client.session.isClosing()).isFalse();
@@ -91,15 +91,15 @@ class ConnectionSessionTest {
   }
 
   @Test
-  void theMagicComesOnce() {
-    SessionByHand client = beginningWith("  V2");
+  void theMagicIsAcceptedOnlyOnce() {
+    SessionFixture client = beginningWith("  V2");
     client.send("  V2\n");
     assertThat(client.frames()).singleElement().asString().startsWith("E_INVALID");
   }
 
   @Test
-  void fourOtherBytesAreRefusedAndThreeNotYet() {
-    SessionByHand client = beginningWith("GET");
+  void aWrongMagicIsRejectedOnlyAfterFourBytes() {
+    SessionFixture client = beginningWith("GET");
     assertThat(client.session.isClosing()).isFalse();
     client.send(" / HTTP/1.1\r\n");
     assertThat(client.frames()).hasSize(1).first().asString().startsWith("E_BAD_PROTOCOL");
@@ -107,20 +107,20 @@ class ConnectionSessionTest {
   }
 
   @Test
-  void theLastByteOfTheMagicCounts() {
-    SessionByHand client = beginningWith("  V1" + pub("orders", "1"));
+  void theLastByteOfTheMagicIsChecked() {
+    SessionFixture client = beginningWith("  V1" + pub("orders", "1"));
     assertThat(client.session.isClosing()).isTrue();
     client.partition.expectNoMessage();
   }
 
   @Test
-  void theLogTellsWhoWasDisconnectedAndWhyInOneLine() {
-    Logger logger = (Logger) LoggerFactory.getLogger(ClientTrouble.class);
+  void aDisconnectLogsTheClientAndTheReasonInOneLine() {
+    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
     logger.setLevel(Level.DEBUG); // each failure has its own line
-    SessionByHand client = beginningWith("  V2");
+    SessionFixture client = beginningWith("  V2");
     client.send(withBody("IDENTIFY", "{\"user_agent\":\"my\\nagent\"}"));
     LoggingTestKit.empty()
-        .withLoggerName(ClientTrouble.class.getName())
+        .withLoggerName(ClientErrorLog.class.getName())
         .withMessageContains(
             "client 10.1.2.3:4 (my agent) disconnected: E_INVALID invalid command PUBLISH")
         .expect(

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * What a pattern switch would check at compile time: a connection knows each kind of command that a
- * client may send, and each kind of message that the broker's actors may send.
+ * The exhaustiveness check that a pattern switch would do at compile time: a connection handles
+ * every type of client command and every type of message from the broker's actors.
  */
 class EveryCommandIsHandledTest {
   private static Set<String> usedBy(Class<?>... classes) {
@@ -29,7 +29,7 @@ class EveryCommandIsHandledTest {
     return used;
   }
 
-  /** The records and enums below a sealed interface. */
+  /** The records and enums that implement a sealed interface. */
   private static Stream<Class<?>> kinds(Class<?> type) {
     return type.isSealed()
         ? Arrays.stream(type.getPermittedSubclasses()).flatMap(EveryCommandIsHandledTest::kinds)
@@ -37,13 +37,13 @@ class EveryCommandIsHandledTest {
   }
 
   @Test
-  void aConnectionKnowsEveryCommand() {
+  void aConnectionHandlesEveryCommand() {
     assertThat(usedBy(ConnectionSession.class, Publishing.class, Subscription.class))
         .containsAll(kinds(ClientCommand.class).map(Class::getName).toList());
   }
 
   @Test
-  void aConnectionKnowsEveryMessageOfTheBroker() {
+  void aConnectionHandlesEveryBrokerMessage() {
     assertThat(usedBy(ConnectionSession.class, Publishing.class, Subscription.class))
         .containsAll(
             kinds(ConnectionMessage.class)

@@ -41,7 +41,7 @@ class NegotiatedSettingsTest {
   }
 
   @Test
-  void featuresAreGrantedToWhoNegotiates() throws ProtocolException {
+  void featuresRequireFeatureNegotiation() throws ProtocolException {
     assertThat(identify("{\"feature_negotiation\":true,\"tls_v1\":true}").features())
         .isEqualTo(new Features(true, false, false, 6));
     assertThat(identify("{\"feature_negotiation\":true,\"snappy\":true}").features())
@@ -51,13 +51,13 @@ class NegotiatedSettingsTest {
 
   @ParameterizedTest
   @CsvSource({"0,6", "-3,6", "1,1", "5,5", "6,6", "9,6"})
-  void theLevelOfDeflateIsCapped(int asked, int granted) throws ProtocolException {
+  void theDeflateLevelIsCapped(int asked, int granted) throws ProtocolException {
     String json = "{\"feature_negotiation\":true,\"deflate\":true,\"deflate_level\":" + asked + "}";
     assertThat(identify(json).features()).isEqualTo(new Features(false, false, true, granted));
   }
 
   @Test
-  void whatTheNodeDoesNotOfferIsNotGranted() throws ProtocolException {
+  void disabledFeaturesAreNotGranted() throws ProtocolException {
     String all = "{\"feature_negotiation\":true,\"tls_v1\":true,\"snappy\":true,\"deflate\":true}";
     assertThat(features(all, "--snappy=false", "--deflate=false")).isEqualTo(Features.NONE);
     assertThat(features(all, "--snappy=false", "--max-deflate-level=2"))
@@ -65,7 +65,7 @@ class NegotiatedSettingsTest {
   }
 
   @Test
-  void twoCompressionsAreRefused() {
+  void requestingBothCompressionsIsRejected() {
     assertThatThrownBy(
             () -> identify("{\"feature_negotiation\":true,\"snappy\":true,\"deflate\":true}"))
         .hasMessage("E_IDENTIFY_FAILED cannot enable both deflate and snappy compression");
@@ -123,7 +123,7 @@ class NegotiatedSettingsTest {
   }
 
   @Test
-  void aFilterThatMakesNoSenseIsRefused() {
+  void anInvalidFilterIsRejected() {
     refuses("{\"type\":5}", "type must be 1 to 4");
     refuses(
         "{\"type\":1,\"filter_ext_key\":\"a\"}",
@@ -146,14 +146,14 @@ class NegotiatedSettingsTest {
     String filter = "{\"type\":%d,\"filter_ext_key\":\"a\",\"filter_data\":\"%s\"}";
     String tooLarge =
         "filter_data: too large; it may have 1024 characters and 1024 operators, with repetitions"
-            + " written out";
+            + " expanded";
     refuses(filter.formatted(2, "((a{1000}){1000}){1000}"), tooLarge);
     refuses(filter.formatted(2, "(" + "a".repeat(1000) + "){5}"), tooLarge);
     refuses(filter.formatted(3, "{".repeat(500) + "}".repeat(500)), tooLarge);
   }
 
   @Test
-  void theEmptyFilterOfYouzansClientForJavaIsNone() throws ProtocolException {
+  void theEmptyFilterFromYouzansJavaClientIsIgnored() throws ProtocolException {
     String sent = "{\"type\":1,\"inverse\":false,\"filter_ext_key\":\"\",\"filter_data\":\"\"}";
     assertThat(identify("{\"ext_filter\":" + sent + "}").filter()).isEqualTo(HeaderFilter.NONE);
   }
@@ -164,7 +164,7 @@ class NegotiatedSettingsTest {
   }
 
   @Test
-  void minusOneSwitchesOff() throws ProtocolException {
+  void minusOneDisablesASetting() throws ProtocolException {
     assertThat(identify("{\"heartbeat_interval\":-1}").heartbeatMillis()).isZero();
     assertThat(identify("{\"output_buffer_timeout\":-1}").outputBufferMillis()).isZero();
     NegotiatedSettings unbuffered = identify("{\"output_buffer_size\":-1}");
@@ -180,7 +180,7 @@ class NegotiatedSettingsTest {
     "sample_rate,           0,    99,     sample rate",
     "msg_timeout,           1000, 900000, msg timeout"
   })
-  void aNumberOutOfItsRangeIsABadBody(String key, long min, long max, String name)
+  void anOutOfRangeNumberIsABadBody(String key, long min, long max, String name)
       throws ProtocolException {
     assertThat(identify("{\"" + key + "\":" + min + "}")).isNotNull();
     assertThat(identify("{\"" + key + "\":" + max + "}")).isNotNull();
@@ -209,7 +209,7 @@ class NegotiatedSettingsTest {
         "{\"feature_negotiation\":1}",
         "{\"feature_negotiation\":\"true\"}"
       })
-  void whatIsNoJsonOrHasAWrongTypeIsABadBody(String body) {
+  void invalidJsonOrAWrongTypeIsABadBody(String body) {
     assertThatThrownBy(() -> identify(body))
         .isInstanceOf(ProtocolException.class)
         .hasMessage("E_BAD_BODY IDENTIFY failed to decode JSON body");

@@ -20,7 +20,7 @@ class OutboundQueueTest {
   private static final int WRITE_BYTES_MAX = 256 * 1024;
 
   private final OutboundQueue queue = new OutboundQueue();
-  private boolean mayGoOn;
+  private boolean mayContinue;
 
   private String write() {
     ByteBuf write = queue.nextWrite(UnpooledByteBufAllocator.DEFAULT);
@@ -36,9 +36,9 @@ class OutboundQueueTest {
     return new FrameSlice(array, 1, 1 + bytes, count);
   }
 
-  /** What the replies say that can be sent now. */
+  /** The replies that can be sent now. */
   private List<String> sent(OutboundQueue from) {
-    mayGoOn = from.sendReplies();
+    mayContinue = from.sendReplies();
     List<String> texts = new ArrayList<>();
     while (!from.isEmpty()) {
       ByteBuf write = from.nextWrite(UnpooledByteBufAllocator.DEFAULT);
@@ -65,7 +65,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void slicesBecomeOneWriteInTheirOrder() {
+  void slicesAreCombinedIntoOneWriteInOrder() {
     queue.send(slice('a', 2, 1));
     queue.send(slice('b', 3, 0));
     queue.send(slice('c', 1, 2));
@@ -74,7 +74,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void onlyBytesOfMessagesAreAccountedFor() {
+  void onlyMessageBytesAreCounted() {
     queue.send(slice('a', 2, 1));
     queue.send(slice('b', 3, 0));
     queue.send(slice('c', 4, 2));
@@ -84,7 +84,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void aWriteIsBoundedAndSlicesAreNeverCut() {
+  void aWriteIsBoundedAndSlicesAreNeverSplit() {
     queue.send(slice('a', WRITE_BYTES_MAX - 1, 1));
     queue.send(slice('b', 1, 1));
     queue.send(slice('c', 1, 1));
@@ -98,7 +98,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void repliesGoOutInTheOrderOfTheCommandsWhateverTopicAnswersFirst() {
+  void repliesFollowCommandOrderRegardlessOfWhichTopicRespondsFirst() {
     Ticket first = new Ticket();
     Ticket second = new Ticket();
     queue.ok();
@@ -113,7 +113,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void aFailureIsToldInItsPlaceAndEndsTheQueue() {
+  void aFailureIsReportedInOrderAndEndsTheQueue() {
     Ticket good = new Ticket();
     Ticket bad = new Ticket();
     queue.publish(good, ErrorCode.E_PUB_FAILED);
@@ -125,13 +125,13 @@ class OutboundQueueTest {
     assertThat(sent(queue)).isEmpty();
     good.stored(0, false);
     assertThat(sent(queue)).containsExactly("OK", "OK", "E_DPUB_FAILED disk full");
-    assertThat(mayGoOn).isFalse();
+    assertThat(mayContinue).isFalse();
     assertThat(queue.owesReply()).isFalse();
     assertThat(sent(queue)).isEmpty();
   }
 
   @Test
-  void thousandsOfPublishesOfOneAppendAreAnsweredOneByOne() {
+  void thousandsOfPublishesInOneAppendAreAcknowledgedIndividually() {
     Ticket ticket = new Ticket();
     for (int n = 0; n < 2500; n++) {
       queue.publish(ticket, ErrorCode.E_PUB_FAILED);
@@ -141,7 +141,7 @@ class OutboundQueueTest {
   }
 
   @Test
-  void anyMixOfTicketsSettledInAnyOrderAnswersEveryCommandOnce() {
+  void everyCommandGetsOneReplyRegardlessOfTicketOrder() {
     for (long seed = 0; seed < 500; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
       OutboundQueue mixed = new OutboundQueue();

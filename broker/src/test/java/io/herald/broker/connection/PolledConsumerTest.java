@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -79,27 +79,27 @@ class PolledConsumerTest {
     byte[] frame = ByteBuffer.allocate(1 << 20).putInt((1 << 20) - Integer.BYTES).array();
     consumer.tell(new Subscribed(0, channel.ref()));
     consumer.tell(new Deliver(0, List.of(new FrameSlice(frame, 0, frame.length, 1))));
-    for (int i = 0; i < 10; i++) { // at least one for each ready count that was to be answered
+    for (int i = 0; i < 10; i++) { // at least one per ready count that needed a reply
       consumer.tell(new ReadySet(0, 1, false));
     }
-    assertThat(answer).succeedsWithin(PATIENCE);
+    assertThat(answer).succeedsWithin(TIMEOUT);
     assertThat(memory.bytes()).isGreaterThan(frame.length);
 
     responded.complete(null);
     long written = 0;
     while (written == 0) {
-      written = channel.expectMessageClass(Channel.Settle.class, PATIENCE).writtenBytes();
+      written = channel.expectMessageClass(Channel.Settle.class, TIMEOUT).writtenBytes();
     }
     assertThat(written).isEqualTo(frame.length);
     assertThat(memory.bytes()).isLessThan(frame.length);
   }
 
   @Test
-  void aRequestDoesNotGoOnWaitingForAPartitionThatHasMoved() {
+  void aRequestStopsWaitingForAPartitionThatHasMoved() {
     ActorRef<Object> consumer = spawn();
     ActorRef<Channel.Command> channel = kit.<Channel.Command>createTestProbe().ref();
     consumer.tell(new Subscribed(0, channel));
     consumer.tell(new ChannelMoved(0, channel));
-    assertThat(answer).succeedsWithin(PATIENCE).isEqualTo(List.of());
+    assertThat(answer).succeedsWithin(TIMEOUT).isEqualTo(List.of());
   }
 }

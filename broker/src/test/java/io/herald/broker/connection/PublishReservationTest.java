@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.connection.SessionByHand.pub;
+import static io.herald.broker.connection.SessionFixture.pub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Long publishes on one connection while other clients need the memory. */
+/** Large publishes on one connection while other clients need the memory. */
 @Timeout(120)
 class PublishReservationTest {
   private static final int LONG = 100_000;
@@ -29,7 +29,7 @@ class PublishReservationTest {
 
   private static ActorTestKit kit;
 
-  private final SessionByHand client = new SessionByHand(kit, Optional.empty()).open("orders");
+  private final SessionFixture client = new SessionFixture(kit, Optional.empty()).open("orders");
 
   @BeforeAll
   static void startKit() {
@@ -47,12 +47,12 @@ class PublishReservationTest {
 
   private void passTurns(int turns) {
     for (int turn = 0; turn < turns; turn++) {
-      client.session.turn();
+      client.session.tick();
     }
   }
 
-  /** Another client waits for memory from now on. */
-  private HeapBudget.Place othersWait() {
+  /** Makes another client wait for memory. */
+  private HeapBudget.Reservation othersWait() {
     long others = client.memory.recount(0, client.memory.bytesMax() / 2);
     assertThat(others).isPositive();
     return client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
@@ -63,13 +63,13 @@ class PublishReservationTest {
   }
 
   @Test
-  void aPublishThatWaitsForTooLongIsRefusedOnce() {
+  void aPublishThatWaitsTooLongIsRejectedOnce() {
     long others = client.memory.recount(0, client.memory.bytesMax());
     client.send(pub("orders", "1"));
     client.send(longPub("orders").substring(0, LONG / 2));
     assertThat(client.session.wantsInput()).isFalse();
     passTurns();
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
     client.store(client.append());
     assertThat(client.frames())
         .hasSize(2)
@@ -84,7 +84,8 @@ class PublishReservationTest {
   @ValueSource(ints = {20, 3 * LONG})
   void aSenderThatStallsLosesItsMemoryWithinTwoSeconds(int sentBytes) {
     client.send(pub("orders", "x".repeat(4 * LONG)).substring(0, sentBytes));
-    HeapBudget.Place other = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+    HeapBudget.Reservation other =
+        client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
     assertThat(other.isAdmitted()).isFalse();
     passTurns(21);
     assertThat(client.frames()).singleElement().asString().contains("too slowly");
@@ -92,7 +93,7 @@ class PublishReservationTest {
   }
 
   @Test
-  void moreMessagesThanTheHeapCanReadBackAreRefused() {
+  void moreMessagesThanTheHeapCanReadBackAreRejected() {
     int count = Math.toIntExact(ClientMemory.PUBLISH_MESSAGES_MAX + 1);
     Unfinished publish =
         new Unfinished("MPUB", Kind.MPUB, new TopicName("orders"), BodyPrefix.NOTHING, LONG, count);
@@ -102,11 +103,13 @@ class PublishReservationTest {
   }
 
   @Test
-  void theTimeInTheLineDoesNotCountAgainstASender() {
-    HeapBudget.Place first = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+  void timeSpentQueuedDoesNotCountAgainstASender() {
+    HeapBudget.Reservation first =
+        client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
     String publish = pub("orders", "x".repeat(4 * LONG));
     client.send("NOP\n", publish.substring(0, 20));
-    HeapBudget.Place last = client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
+    HeapBudget.Reservation last =
+        client.memory.publishes().enter(client.memory.bytesMax(), () -> {});
     passTurns(200);
     first.close();
     for (int at = 20; at < publish.length(); at += 7000) {
@@ -121,7 +124,7 @@ class PublishReservationTest {
   @ParameterizedTest
   @ValueSource(strings = {"half-close", "error", "drain", "disconnect", "upgrade"})
   void aClientThatReadsNoRepliesKeepsNoReservation(String event) {
-    String publish = SessionByHand.mpub("orders", "x".repeat(LONG), "y");
+    String publish = SessionFixture.mpub("orders", "x".repeat(LONG), "y");
     client.send(publish.substring(0, LONG));
     assertThat(client.memory.bytes()).isPositive();
     switch (event) {
@@ -132,17 +135,18 @@ class PublishReservationTest {
       default ->
           client.send(
               publish.substring(LONG),
-              SessionByHand.withBody("IDENTIFY", "{\"feature_negotiation\":true,\"snappy\":true}"));
+              SessionFixture.withBody(
+                  "IDENTIFY", "{\"feature_negotiation\":true,\"snappy\":true}"));
     }
     assertThat(client.memory.bytes()).isZero();
     assertThat(client.session.unreservedBytes()).isLessThan(1000);
   }
 
   @Test
-  void aPublishThatHasArrivedIsNotTooSlowBecauseItsTopicIs() {
+  void aSlowTopicDoesNotMakeACompletePublishCountAsSlow() {
     client.send(longPub("new").substring(0, LONG / 2));
     client.send(longPub("new").substring(LONG / 2));
-    HeapBudget.Place other = othersWait();
+    HeapBudget.Reservation other = othersWait();
     assertThat(other.isAdmitted()).isFalse();
     passTurns();
     client.open("new", client.partition.ref());

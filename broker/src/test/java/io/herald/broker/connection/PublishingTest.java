@@ -1,9 +1,9 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.connection.SessionByHand.PATIENCE;
-import static io.herald.broker.connection.SessionByHand.mpub;
-import static io.herald.broker.connection.SessionByHand.pub;
-import static io.herald.broker.connection.SessionByHand.withBody;
+import static io.herald.broker.connection.SessionFixture.TIMEOUT;
+import static io.herald.broker.connection.SessionFixture.mpub;
+import static io.herald.broker.connection.SessionFixture.pub;
+import static io.herald.broker.connection.SessionFixture.withBody;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,9 +19,9 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -35,7 +35,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** One connection that publishes to a topic whose partition moves; the test plays the partition. */
+/**
+ * One connection that publishes to a topic whose partition moves. The test acts as the partition.
+ */
 @Timeout(120)
 class PublishingTest {
   private static final int MESSAGES = 1000;
@@ -44,7 +46,7 @@ class PublishingTest {
   private static final TopicName ORDERS = new TopicName("orders");
 
   private static ActorTestKit kit;
-  private SessionByHand client;
+  private SessionFixture client;
   private TestProbe<TopicPartition.Command> next;
 
   @BeforeAll
@@ -59,11 +61,11 @@ class PublishingTest {
 
   @BeforeEach
   void connect() {
-    client = new SessionByHand(kit, Optional.empty()).open("orders", "other");
+    client = new SessionFixture(kit, Optional.empty()).open("orders", "other");
     next = kit.createTestProbe();
   }
 
-  /** The topic is somewhere else from now on. */
+  /** Moves the topic to another location. */
   private void move() {
     client.open("orders", next.ref());
   }
@@ -73,7 +75,7 @@ class PublishingTest {
   }
 
   private Append appendAt(TestProbe<TopicPartition.Command> partition) {
-    return partition.expectMessageClass(Append.class, PATIENCE);
+    return partition.expectMessageClass(Append.class, TIMEOUT);
   }
 
   private static String body(Append append) {
@@ -84,7 +86,7 @@ class PublishingTest {
   }
 
   @Test
-  void aPublishWaitsForWhatThePartitionStillOwesWhereItWas() {
+  void aPublishWaitsForPendingRepliesFromTheOldPartition() {
     client.send(pub("orders", "1"));
     Append first = client.append();
     move();
@@ -107,7 +109,7 @@ class PublishingTest {
   }
 
   @Test
-  void whatWasTurnedAwayIsSentAgainInOrderWhenNothingIsOwedAnyMore() {
+  void returnedAppendsAreResentInOrderOnceAllRepliesHaveArrived() {
     client.send(pub("orders", "1"));
     client.send(pub("orders", "2"));
     client.send(mpub("orders", "3", "3"));
@@ -116,12 +118,12 @@ class PublishingTest {
     Append third = client.append();
     move();
     says(new TopicGone(third.token()));
-    client.topics.expectMessageClass(Topics.Open.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
     says(new TopicOpened(ORDERS));
     says(new Appended(first.token(), 0, false));
-    next.expectNoMessage(); // the second may be answered either way
+    next.expectNoMessage(); // the second may still succeed or fail
     says(new TopicGone(second.token()));
-    client.topics.expectMessageClass(Topics.Open.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
     client.send(pub("orders", "4"));
     says(new TopicOpened(ORDERS));
     assertThat(appendAt(next)).isSameAs(second);
@@ -135,34 +137,34 @@ class PublishingTest {
   }
 
   @Test
-  void aPartitionThatTurnsAwayAndStaysIsTriedAgainOnceATurn() {
+  void aPartitionThatRejectsWithoutMovingIsRetriedOncePerTick() {
     client.send(pub("orders", "1"));
     Append append = client.append();
     for (int turn = 0; turn < 3; turn++) {
-      assertThat(client.session.needsTurn()).isFalse();
+      assertThat(client.session.needsTick()).isFalse();
       says(new TopicGone(append.token()));
-      client.topics.expectMessageClass(Topics.Open.class, PATIENCE);
+      client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
       says(new TopicOpened(ORDERS));
       client.partition.expectNoMessage();
-      assertThat(client.session.needsTurn()).isTrue();
-      client.session.turn();
+      assertThat(client.session.needsTick()).isTrue();
+      client.session.tick();
       assertThat(client.append()).isSameAs(append);
     }
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
     says(new Appended(append.token(), 0, false));
     assertThat(client.frames()).containsExactly("OK");
   }
 
   @Test
-  void whatWasSentAgainIsNotSentOnceMoreWhenTheTurnIsOver() {
+  void aResentAppendIsNotSentAgainOnTheNextTick() {
     client.send(pub("orders", "1"));
     Append append = client.append();
     says(new TopicGone(append.token()));
-    says(new TopicOpened(ORDERS)); // where it was
+    says(new TopicOpened(ORDERS)); // at the old location
     move();
-    says(new TopicOpened(ORDERS)); // as another publish has asked, too
+    says(new TopicOpened(ORDERS)); // another publish also requested it
     assertThat(appendAt(next)).isSameAs(append);
-    client.session.turn();
+    client.session.tick();
     next.expectNoMessage();
     says(new Appended(append.token(), 0, false));
     assertThat(client.frames()).containsExactly("OK");
@@ -175,23 +177,23 @@ class PublishingTest {
     client.openOrdered("orders", 2, other);
     client.send(pub("orders", "1"), pub("orders", "2"));
     for (int turn = 0; turn < 3; turn++) {
-      assertThat(client.session.needsTurn()).isTrue();
-      client.session.turn();
+      assertThat(client.session.needsTick()).isTrue();
+      client.session.tick();
     }
     client.partition.expectNoMessage();
     client.openOrdered("orders", 2, other, own);
-    client.session.turn();
+    client.session.tick();
     assertThat(body(appendAt(next))).isEqualTo("1");
     assertThat(body(appendAt(next))).isEqualTo("2");
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
   }
 
   @Test
-  void aPublishWhosePartitionStaysAwayIsRefusedIfAnotherPublishKeyWouldHelp() {
+  void aPublishToAnUnavailablePartitionIsRejectedIfAnotherDedupKeyWouldHelp() {
     PartitionRef zero = new PartitionRef(0, client.partition.ref(), true);
     client.openPlain("orders", 2, zero);
-    String odd = PublishKey.of("a").partition(2) == 1 ? "a" : "b";
-    assertThat(PublishKey.of(odd).partition(2)).isEqualTo(1);
+    String odd = DedupKey.of("a").partition(2) == 1 ? "a" : "b";
+    assertThat(DedupKey.of(odd).partition(2)).isEqualTo(1);
     client.send(pub("orders key=a once=" + odd, "1")); // "a" is 97
     turn(100);
     assertThat(client.frames()).as("the partition key stays").isEmpty();
@@ -203,27 +205,27 @@ class PublishingTest {
     turn(24);
     assertThat(client.frames()).containsExactly("OK");
     turn(1);
-    assertThat(client.frames()).containsExactly("E_PUB_FAILED partition 1 of 2 does not answer");
+    assertThat(client.frames()).containsExactly("E_PUB_FAILED partition 1 of 2 is not responding");
   }
 
   private void turn(int times) {
     for (int n = 0; n < times; n++) {
-      client.session.turn();
+      client.session.tick();
     }
   }
 
   @Test
-  void onAnOrderedTopicClientsOfTheSameNameShareAPartition() {
+  void onAnOrderedTopicClientsWithTheSameIdShareAPartition() {
     PartitionRef zero = new PartitionRef(0, client.partition.ref(), true);
     PartitionRef one = new PartitionRef(1, next.ref(), true);
     client.openOrdered("orders", 2, zero, one);
-    client.send(SessionByHand.withBody("IDENTIFY", "{\"client_id\":\"b\"}"));
+    client.send(SessionFixture.withBody("IDENTIFY", "{\"client_id\":\"b\"}"));
     client.send(pub("orders", "1"));
     assertThat(body(client.append())).isEqualTo("1"); // "b" is 98
   }
 
   @Test
-  void aPublishWithAPublishKeyIsAnAppendOfItsOwnInItsPlace() {
+  void aPublishWithADedupKeyIsASeparateAppendAndStaysInOrder() {
     client.send(
         pub("orders", "1"),
         pub("orders once=a", "2"),
@@ -235,7 +237,7 @@ class PublishingTest {
     assertThat(appends)
         .extracting(append -> append.metadata().key())
         .containsExactly(
-            Optional.empty(), Optional.of(PublishKey.of("a")), Optional.of(PublishKey.of("a")));
+            Optional.empty(), Optional.of(DedupKey.of("a")), Optional.of(DedupKey.of("a")));
     Append last = client.append();
     assertThat(last.count()).isEqualTo(2);
     assertThat(last.metadata().publisher()).isEqualTo("10.1.2.3:4");
@@ -247,9 +249,9 @@ class PublishingTest {
     assertThat(client.frames()).containsExactly("OK", "OK", "OK", "OK", "OK");
   }
 
-  /** As Youzan's nsqd answers: OK, the id, the trace id, the offset and the size. */
+  /** The same reply as Youzan's nsqd: OK, the ID, the trace ID, the offset and the size. */
   @Test
-  void whoSendsATraceIdHearsWhereEachMessageIs() {
+  void aPublishWithATraceIdReturnsEachMessagesLocation() {
     String trace = "\0\0\0\0\0\0\0\5";
     client.send(
         pub("orders", "1"),
@@ -268,7 +270,7 @@ class PublishingTest {
   }
 
   @Test
-  void heraldsClientHearsThatAKeyKeepsNoOrder() {
+  void heraldsClientIsWarnedThatAKeyDoesNotOrderMessages() {
     client.openOrdered("ordered", 1, new PartitionRef(0, client.partition.ref(), true));
     String[] commands = {pub("orders key=a", "1"), pub("ordered key=a", "2"), pub("orders", "3")};
     client.send(commands);
@@ -281,9 +283,11 @@ class PublishingTest {
         .containsExactly("OK", "OK", "OK", "OK", "OK not ordered", "OK", "OK");
   }
 
-  /** Whatever else they ask for: an OK that names the message can be told from all others. */
+  /**
+   * Regardless of other options, an OK with a message ID is distinguishable from all other replies.
+   */
   @Test
-  void whoAsksForIdsHearsThatOfEachPublishAndWhetherItWasADuplicate() {
+  void aClientThatRequestsIdsGetsEachIdAndADuplicateFlag() {
     client.send(withBody("IDENTIFY", "{\"headers\":true,\"message_ids\":true}"));
     client.send(
         pub("orders", "1"),
@@ -310,7 +314,7 @@ class PublishingTest {
   }
 
   @Test
-  void whatHasAKeyGoesToTheKeysPartitionAlsoWhenItMoves() {
+  void aKeyedPublishFollowsItsPartitionWhenItMoves() {
     PartitionRef zero = new PartitionRef(0, client.partition.ref(), true);
     PartitionRef one = new PartitionRef(1, next.ref(), true);
     client.openPlain("orders", 2, zero, one);
@@ -325,17 +329,17 @@ class PublishingTest {
     TestProbe<TopicPartition.Command> later = kit.createTestProbe();
     client.openPlain("orders", 2, zero, new PartitionRef(1, later.ref(), false));
     says(new TopicGone(odd.token()));
-    client.topics.expectMessageClass(Topics.Open.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
     says(new TopicOpened(ORDERS));
     assertThat(appendAt(later)).isSameAs(odd);
   }
 
   @Test
-  void onAnOrderedTopicAPublishKeyDoesNotBreakTheOrderOfAClient() {
+  void onAnOrderedTopicADedupKeyDoesNotBreakTheOrderOfAClient() {
     PartitionRef zero = new PartitionRef(0, client.partition.ref(), true);
     PartitionRef one = new PartitionRef(1, next.ref(), true);
     client.openOrdered("orders", 2, zero, one);
-    client.send(SessionByHand.withBody("IDENTIFY", "{\"client_id\":\"b\"}"));
+    client.send(SessionFixture.withBody("IDENTIFY", "{\"client_id\":\"b\"}"));
     for (int n = 0; n < 10; n++) {
       client.send(pub("orders once=" + n, "x"));
       client.append(); // "b" is 98
@@ -345,7 +349,7 @@ class PublishingTest {
   }
 
   @Test
-  void aTopicThatCannotBeOpenedFailsWhatItTurnedAway() {
+  void aTopicThatCannotBeOpenedFailsItsReturnedAppends() {
     client.send(pub("orders", "1"));
     Append append = client.append();
     says(new TopicGone(append.token()));
@@ -356,7 +360,7 @@ class PublishingTest {
   }
 
   @Test
-  void nothingIsPublishedBehindAFailure() {
+  void nothingIsPublishedAfterAFailure() {
     client.send(pub("orders", "1"));
     Append append = client.append();
     move();
@@ -368,9 +372,12 @@ class PublishingTest {
     assertThat(client.session.isClosing()).isTrue();
   }
 
-  /** Whatever is stored, turned away and moved: one OK for each, and the order of the client. */
+  /**
+   * Across any mix of stores, rejections and moves, each publish gets one OK and the client's order
+   * is preserved.
+   */
   @Test
-  void theOrderOfTheConnectionStandsWhateverMoves() {
+  void publishOrderSurvivesAnyMove() {
     long seed = Long.getLong("herald.model.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     List<Integer> stored = new ArrayList<>();
@@ -394,14 +401,14 @@ class PublishingTest {
         if (isKnownAtOnce) {
           client.open("orders", to.getRef());
         }
-        // it stores some more, and turns away what it had not begun with
+        // it stores a few more and rejects the ones it has not started
         answer(current, random.nextInt(4), stored);
         turnAway(current, random.nextBoolean());
         client.open("orders", to.getRef());
         if (random.nextBoolean()) {
           says(new TopicOpened(ORDERS));
         }
-        client.session.turn();
+        client.session.tick();
         current = to;
       }
       oks += Collections.frequency(client.frames(), "OK");

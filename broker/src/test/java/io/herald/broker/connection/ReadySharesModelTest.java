@@ -12,21 +12,21 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Ready counts of one connection over several channels, whose messages take any time in either
- * direction, from a seed. {@code -Dherald.model.seed=N} replays one.
+ * A seeded model of one connection's ready counts across several channels, with arbitrary message
+ * delays in both directions. {@code -Dherald.model.seed=N} replays a run.
  */
 @Tag("fast")
 class ReadySharesModelTest {
   private static final int STEPS = Volume.steps();
   private static final int STEPS_PER_RUN = 2000;
 
-  /** What a connection tells a channel. */
+  /** A message from a connection to a channel. */
   private record Told(int ready, boolean toBeAnswered, int finished) {}
 
-  /** What a channel tells a connection. */
+  /** A message from a channel to a connection. */
   private record Said(int delivered, boolean isAnswer, int inFlight, boolean moreWaits) {}
 
-  /** A channel with its two directions, and what the connection has of it. */
+  /** A channel, its queues in both directions, and the connection's view of it. */
   private static final class ModelChannel {
     final Deque<Told> toChannel = new ArrayDeque<>();
     final Deque<Said> toConnection = new ArrayDeque<>();
@@ -35,7 +35,7 @@ class ReadySharesModelTest {
     int ready;
     boolean isListening;
     int atClient;
-    int stale; // at the client, too, but timed out: a FIN finishes nothing
+    int stale; // held by the client but timed out, so a FIN has no effect
 
     void hear(Told told) {
       inFlight -= Math.min(inFlight, told.finished());
@@ -68,7 +68,7 @@ class ReadySharesModelTest {
     final List<ModelChannel> channels = new ArrayList<>();
     final ReadyShares shares = new ReadyShares(this::tell);
     int readyCount;
-    int bound; // in flight may be so many: more than readyCount after RDY was lowered
+    int bound; // in-flight limit; exceeds readyCount after RDY was lowered
     int controls;
 
     World(long seed) {
@@ -85,7 +85,7 @@ class ReadySharesModelTest {
       shares.join(channels.size() - 1);
     }
 
-    /** The partition goes to another channel, and what was in flight waits there. */
+    /** Moves the partition to another channel, where its in-flight messages are requeued. */
     void move(int partition) {
       ModelChannel before = channels.get(partition);
       shares.leave(partition);
@@ -147,7 +147,7 @@ class ReadySharesModelTest {
         channel.stale = Math.max(0, channel.stale - 1);
         channel.atClient -= finished;
         channel.toChannel.add(new Told(-1, false, finished));
-        shares.settling(partition); // may ask again, behind what was finished
+        shares.settling(partition); // may query again, after the finished messages
       }
     }
 
@@ -156,7 +156,7 @@ class ReadySharesModelTest {
       channel.deliver();
     }
 
-    /** The channel takes one back, of which the connection hears nothing. */
+    /** Times out one message without notifying the connection. */
     void timeOut(ModelChannel channel) {
       if (channel.inFlight > 0 && channel.atClient > 0 && random.nextInt(10) == 0) {
         channel.inFlight--;
@@ -168,8 +168,8 @@ class ReadySharesModelTest {
     }
 
     void turn() {
-      if (shares.needsTurn()) {
-        shares.turn();
+      if (shares.needsTick()) {
+        shares.tick();
       }
     }
 
@@ -179,7 +179,7 @@ class ReadySharesModelTest {
       assertThat(inFlight).isLessThanOrEqualTo(bound);
     }
 
-    /** What may be in flight before channels hear of a lower ready count. */
+    /** The most that can be in flight before channels receive a lower ready count. */
     private int possible() {
       int sum = 0;
       for (ModelChannel channel : channels) {
@@ -196,7 +196,7 @@ class ReadySharesModelTest {
       return channels.stream().mapToLong(channel -> channel.waiting + channel.inFlight).sum();
     }
 
-    /** Everything that was said arrives, and the client finishes what it has. */
+    /** Delivers all pending messages and lets the client finish everything that it holds. */
     void exchange() {
       boolean isQuiet = false;
       while (!isQuiet) {
@@ -214,7 +214,7 @@ class ReadySharesModelTest {
       }
     }
 
-    /** Consumes all that waits; turns pass only when nothing else happens. */
+    /** Consumes the whole backlog. Ticks occur only when nothing else happens. */
     int turnsToDrain(int max) {
       for (int turns = 0; turns < max; turns++) {
         long before = Long.MIN_VALUE;
@@ -225,15 +225,15 @@ class ReadySharesModelTest {
             return turns;
           }
         }
-        assertThat(shares.needsTurn()).as("something is to be done").isTrue();
-        shares.turn();
+        assertThat(shares.needsTick()).as("something is to be done").isTrue();
+        shares.tick();
       }
       throw new AssertionError(left() + " messages wait after " + max + " turns");
     }
   }
 
   @Test
-  void neverIsMoreInFlightThanTheClientWantsAndEverythingIsConsumed() {
+  void inFlightNeverExceedsTheReadyCountAndEverythingIsConsumed() {
     long first = Long.getLong("herald.model.seed", System.nanoTime());
     boolean isReplay = Long.getLong("herald.model.seed") != null;
     for (int run = 0; run < (isReplay ? 1 : STEPS / STEPS_PER_RUN); run++) {
@@ -276,13 +276,13 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void onePartitionGetsEveryReadyCountAsItIsAndIsAskedNothing() {
+  void aSinglePartitionGetsEveryReadyCountUnchangedAndIsNeverQueried() {
     World world = world(1, 5);
     world.ready(200);
     world.ready(0);
     assertThat(world.channels.get(0).toChannel)
         .containsExactly(new Told(200, false, 0), new Told(0, false, 0));
-    assertThat(world.shares.needsTurn()).isFalse();
+    assertThat(world.shares.needsTick()).isFalse();
   }
 
   @Test
@@ -290,11 +290,11 @@ class ReadySharesModelTest {
     World world = world(4, 102);
     world.exchange();
     assertThat(world.channels).extracting(channel -> channel.ready).containsExactly(26, 26, 25, 25);
-    assertThat(world.shares.needsTurn()).isFalse();
+    assertThat(world.shares.needsTick()).isFalse();
   }
 
   @Test
-  void whereMessagesWaitSharesGoAtOnceAndOthersKeepOne() {
+  void sharesMoveImmediatelyToBusyPartitionsAndIdleOnesKeepOne() {
     World world = world(4, 100);
     world.publish(world.channels.get(2), 1000);
     world.exchange();
@@ -303,7 +303,7 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void aShareThatIsLoweredIsFreeOnlyWhenItsChannelHasAnswered() {
+  void aLoweredShareIsReassignedOnlyAfterItsChannelReplies() {
     World world = world(2, 2);
     world.publish(world.channels.get(0), 1);
     world.shares.ready(1);
@@ -313,7 +313,7 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void idleConnectionsSayNothing() {
+  void idleConnectionsSendNothing() {
     World world = world(4, 1);
     world.publish(world.channels.get(3), 1);
     world.turnsToDrain(1);
@@ -322,13 +322,13 @@ class ReadySharesModelTest {
       world.exchange();
     }
     int before = world.controls;
-    assertThat(world.shares.needsTurn()).isFalse();
+    assertThat(world.shares.needsTick()).isFalse();
     world.exchange();
     assertThat(world.controls).isEqualTo(before);
   }
 
   @Test
-  void withOneForFourPartitionsMessagesArriveWithoutWaitingForATurn() {
+  void withRdyOneAndFourPartitionsMessagesArriveWithoutWaitingForATick() {
     World world = world(4, 1);
     for (ModelChannel channel : world.channels) {
       world.publish(channel, 1);
@@ -337,7 +337,7 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void withOneForFourPartitionsEachGetsItsTurn() {
+  void withRdyOneAndFourPartitionsEachGetsItsTurn() {
     World world = world(4, 1);
     for (ModelChannel channel : world.channels) {
       world.publish(channel, 1_000_000);
@@ -347,7 +347,7 @@ class ReadySharesModelTest {
       for (int n = 0; n < 100; n++) {
         world.exchange();
       }
-      world.shares.turn();
+      world.shares.tick();
     }
     for (int n = 0; n < 4; n++) {
       consumed[n] = 1_000_000 - world.channels.get(n).waiting;
@@ -358,7 +358,7 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void aPartitionThatLeavesLeavesItsShareToTheOthers() {
+  void aRemovedPartitionsShareGoesToTheOthers() {
     World world = world(3, 9);
     world.shares.leave(1);
     world.exchange();
@@ -366,13 +366,13 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void messagesThatTimedOutMakeRoomElsewhere() {
+  void timedOutMessagesFreeCapacityForOtherPartitions() {
     World world = world(2, 1);
     world.publish(world.channels.get(0), 1);
     world.toConnection(0);
     world.publish(world.channels.get(1), 1);
     world.toConnection(1);
-    world.channels.get(0).inFlight = 0; // timed out, and somebody else has it
+    world.channels.get(0).inFlight = 0; // timed out and went to another consumer
     world.channels.get(0).atClient = 0;
     world.turnsToDrain(5);
     assertThat(world.channels.get(1).waiting).isZero();

@@ -26,7 +26,7 @@ class SocketFlowTest {
   private final EmbeddedChannel channel = new EmbeddedChannel();
   private final SocketFlow flow = new SocketFlow(channel, memory);
 
-  /** As one read of a socket with TLS returns them. */
+  /** Simulates the records returned by one read from a TLS socket. */
   private void receiveRecords() {
     for (int n = 0; n < RECORDS; n++) {
       channel.writeInbound(Unpooled.wrappedBuffer(new byte[RECORD_BYTES]));
@@ -34,7 +34,7 @@ class SocketFlowTest {
   }
 
   @Test
-  void whatTheConnectionHasReadIsNoLongerCounted() throws Exception {
+  void consumedInputIsNoLongerCounted() throws Exception {
     receiveRecords();
     assertEquals(RECORDS * RECORD_BYTES, memory.bytes());
     ActorTestKit kit = ActorTestKit.create();
@@ -58,14 +58,14 @@ class SocketFlowTest {
   }
 
   @Test
-  void aConnectionIsNotClosedForWhatOneReadReturns() {
+  void theInputFromOneReadNeverClosesAConnection() {
     var unused = memory.recount(0, memory.bytesMax());
     receiveRecords();
     assertTrue(channel.isOpen());
   }
 
   @Test
-  void aConnectionIsClosedForLittleUnrequestedInputIfMemoryIsOverdrawn() {
+  void aLittleUnrequestedInputClosesAConnectionIfMemoryIsOverBudget() {
     var unused = memory.recount(0, 2 * memory.bytesMax());
     for (int n = 0; n < RECORDS && channel.isOpen(); n++) {
       channel.writeInbound(Unpooled.wrappedBuffer(new byte[RECORD_BYTES]));
@@ -95,7 +95,7 @@ class SocketFlowTest {
   }
 
   @Test
-  void aConnectionIsClosedIfMuchArrivesUnrequestedAndMemoryIsShort() {
+  void aLotOfUnrequestedInputClosesAConnectionIfMemoryIsLow() {
     ByteBuf much = Unpooled.wrappedBuffer(new byte[(1 << 20) + 1]);
     channel.writeInbound(much);
     assertEquals(0, memory.bytes());

@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import static io.herald.broker.connection.SessionByHand.PATIENCE;
+import static io.herald.broker.connection.SessionFixture.TIMEOUT;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,14 +34,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** One connection that consumes from several partitions, whose channels the test plays. */
+/** One connection that consumes from several partitions. The test acts as their channels. */
 @Timeout(120)
 class SubscriptionTest {
   private static final int BIG = 200_000; // more than half of UNWRITTEN_BYTES_MAX
 
   private static ActorTestKit kit;
   private final List<TestProbe<Channel.Command>> channels = new ArrayList<>();
-  private SessionByHand client;
+  private SessionFixture client;
 
   @BeforeAll
   static void startKit() {
@@ -55,12 +55,12 @@ class SubscriptionTest {
 
   @BeforeEach
   void connect() {
-    client = new SessionByHand(kit, Optional.empty());
+    client = new SessionFixture(kit, Optional.empty());
   }
 
   private void subscribe(int partitions) {
     client.send("SUB orders ch\n");
-    client.topics.expectMessageClass(Topics.Subscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Subscribe.class, TIMEOUT);
     for (int partition = 0; partition < partitions; partition++) {
       channels.add(kit.createTestProbe());
       client.session.received(new Subscribed(partition, channels.get(partition).ref()));
@@ -68,13 +68,13 @@ class SubscriptionTest {
     assertThat(client.frames()).containsExactly("OK");
   }
 
-  /** What the channel of a partition is told next, as {@code kind:offset:argument}. */
+  /** The next commands sent to a partition's channel, as {@code kind:offset:argument}. */
   private List<String> told(int partition) {
     return commands(settle(partition));
   }
 
   private Settle settle(int partition) {
-    return channels.get(partition).expectMessageClass(Settle.class, PATIENCE);
+    return channels.get(partition).expectMessageClass(Settle.class, TIMEOUT);
   }
 
   private static List<String> commands(Settle settle) {
@@ -99,7 +99,7 @@ class SubscriptionTest {
         new Deliver(partition, List.of(new FrameSlice(frame, 0, frame.length, 1))));
   }
 
-  /** All that is in the queue goes to the socket, and the session hears of it. */
+  /** Writes the whole queue to the socket and notifies the session. */
   private int writeAll() {
     int count = client.frames().size();
     client.session.written();
@@ -107,17 +107,17 @@ class SubscriptionTest {
   }
 
   @Test
-  void aConnectionToOnePartitionPassesReadyCountsOnAndHasNoTurns() {
+  void aConnectionToOnePartitionForwardsReadyCountsAndNeedsNoTicks() {
     subscribe(1);
     client.send("RDY 7\n");
     assertThat(told(0)).containsExactly("RDY:0:7");
     client.send("RDY 3\nFIN " + id(0, 5) + "\n");
     assertThat(told(0)).containsExactly("FIN:5:0", "RDY:0:3");
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
   }
 
   @Test
-  void whatAChunkSaysGoesToThePartitionsItIsAboutAsOneSettlementEach() {
+  void aChunkBecomesOneSettlementPerPartition() {
     subscribe(2);
     told(0);
     told(1);
@@ -153,7 +153,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void aPartitionThatMovesOwesNoAnswers() {
+  void noRepliesAreAwaitedFromAMovingPartition() {
     subscribe(2);
     flood("FIN ID");
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
@@ -177,7 +177,7 @@ class SubscriptionTest {
     assertThat(client.session.wantsInput()).isFalse();
   }
 
-  /** Answers the ready counts that a channel has received so far. */
+  /** Confirms the ready counts that a channel has received so far. */
   private void answerAll(int partition) {
     var end = new Settle(-1, new Settlement(), 0);
     channels.get(partition).ref().tell(end);
@@ -189,7 +189,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void idsOfUnknownPartitionsAndNonsenseAreNotInFlight() {
+  void malformedIdsAndIdsOfUnknownPartitionsAreNotInFlight() {
     subscribe(1);
     client.send("FIN " + id(3, 9) + "\n", "TOUCH nonsense12345678\n", "REQ " + id(9, 1) + " 0\n");
     assertThat(client.frames())
@@ -201,7 +201,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void theReadyCountIsDividedAndMovesToWhereMessagesWait() {
+  void theReadyCountIsDividedAndShiftsToBusyPartitions() {
     subscribe(2);
     told(0);
     told(1);
@@ -209,20 +209,21 @@ class SubscriptionTest {
     assertThat(told(0)).containsExactly("RDY?:0:5");
     assertThat(told(1)).containsExactly("RDY?:0:5");
     for (int partition = 0; partition < 2; partition++) {
-      client.session.received(new ReadySet(partition, 0, false)); // of the 0 when it joined
+      client.session.received(
+          new ReadySet(partition, 0, false)); // confirms the 0 sent when it joined
       client.session.received(new ReadySet(partition, 0, false));
     }
     client.session.received(new MoreWaits(1));
     assertThat(told(0)).containsExactly("RDY?:0:1");
     channels.get(1).expectNoMessage();
-    client.session.received(new ReadySet(0, 3, false)); // sent three before it heard of the 1
+    client.session.received(new ReadySet(0, 3, false)); // sent three before it received the 1
     assertThat(told(1)).containsExactly("RDY?:0:7");
     client.send("FIN " + id(0, 1) + "\n");
     assertThat(told(0)).as("asked again").containsExactly("FIN:1:0", "RDY?:0:1");
   }
 
   @Test
-  void theFirstPartitionAnswersSubAndOthersJoin() {
+  void theFirstPartitionConfirmsSubAndOthersJoin() {
     client.send("SUB orders ch\n");
     TestProbe<Channel.Command> late = kit.createTestProbe();
     client.session.received(new Subscribed(5, late.ref()));
@@ -233,7 +234,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void aRefusalBeforeAnyPartitionIsThereRefusesSub() {
+  void aRejectionBeforeAnyPartitionHasJoinedFailsSub() {
     client.send("SUB orders ch\n");
     client.session.received(new SubscribeFailed("exiting"));
     assertThat(client.frames()).containsExactly("E_SUB_FAILED SUB failed exiting");
@@ -255,13 +256,13 @@ class SubscriptionTest {
   }
 
   @Test
-  void aPartitionThatMovesIsSubscribedToAgainAndTheConnectionStays() {
+  void theConnectionStaysOpenAndResubscribesWhenAPartitionMoves() {
     subscribe(2);
     client.send("RDY 2\n");
     deliver(1, 8, 1);
     assertThat(writeAll()).isEqualTo(1);
     client.session.received(new ChannelMoved(1, channels.get(1).ref()));
-    Topics.Resubscribe again = client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    Topics.Resubscribe again = client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     assertThat(again.partition()).isEqualTo(1);
     assertThat(again.topic().value()).isEqualTo("orders");
     assertThat(again.channel().value()).isEqualTo("ch");
@@ -269,7 +270,7 @@ class SubscriptionTest {
     client.send("FIN " + id(1, 8) + "\n");
     assertThat(client.frames())
         .containsExactly("E_FIN_FAILED FIN " + id(1, 8) + " failed ID not in flight");
-    deliver(1, 9, 1); // of the channel that has gone
+    deliver(1, 9, 1); // from the old channel
     assertThat(client.frames()).isEmpty();
 
     TestProbe<Channel.Command> next = kit.createTestProbe();
@@ -277,7 +278,7 @@ class SubscriptionTest {
     client.send("FIN " + id(1, 10) + "\n");
     List<String> commands = new ArrayList<>();
     next.fishForMessage(
-        PATIENCE,
+        TIMEOUT,
         message -> {
           commands.addAll(commands((Settle) message));
           return commands.contains("FIN:10:0")
@@ -289,23 +290,23 @@ class SubscriptionTest {
   }
 
   @Test
-  void theEndOfAChannelElsewhereIsAMove() {
+  void aRemoteChannelThatStopsIsTreatedAsAMove() {
     subscribe(1);
     client.session.terminated(Adapter.toClassic(channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
-    client.session.received(new ChannelMoved(0, channels.get(0).ref())); // the same once more
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.session.received(new ChannelMoved(0, channels.get(0).ref())); // a duplicate
     client.topics.expectNoMessage();
     assertThat(client.session.isClosing()).isFalse();
   }
 
   @Test
-  void aSubscriptionThatIsRefusedAfterAMoveIsTriedAgain() {
+  void aSubscriptionRejectedAfterAMoveIsRetried() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     client.session.received(new SubscribeFailed("exiting"));
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
   }
 
   @Test
@@ -317,59 +318,59 @@ class SubscriptionTest {
   }
 
   @Test
-  void aSubscriptionThatIsNotAnsweredAfterAMoveIsTriedAgain() {
+  void aSubscriptionWithoutAReplyAfterAMoveIsRetried() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     turns(100);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     client.session.received(new Subscribed(0, channels.get(0).ref()));
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
   }
 
   @Test
-  void aPartitionThatRefusesAfterAnotherHasAcceptedIsTriedAgain() {
+  void aPartitionThatRejectsAfterAnotherHasAcceptedIsRetried() {
     subscribe(1);
     client.session.received(new SubscribeFailed(3, "the partition is moving"));
     turns(10);
-    assertThat(client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE).partition())
+    assertThat(client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT).partition())
         .isEqualTo(3);
   }
 
   @Test
-  void aPartitionThatMovesWhileItIsSubscribedToIsTriedAgain() {
+  void aPartitionThatMovesWhileSubscribingIsRetried() {
     client.send("SUB orders ch\n");
-    client.topics.expectMessageClass(Topics.Subscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Subscribe.class, TIMEOUT);
     TestProbe<Channel.Command> moving = kit.createTestProbe();
     client.session.received(new ChannelMoved(0, moving.ref()));
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     client.session.received(new ChannelMoved(0, moving.ref())); // still there
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
     client.session.received(new Subscribed(0, kit.<Channel.Command>createTestProbe().ref()));
     assertThat(client.frames()).containsExactly("OK");
   }
 
   /** Its next owner may need a moment. */
   @Test
-  void aChannelThatHasMovedIsSoonTriedAgain() {
+  void aChannelThatHasMovedIsRetriedSoon() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
-    client.session.received(new SubscribeFailed(0, "the partition is leaving"));
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.session.received(new SubscribeFailed(0, "the partition is being moved or deleted"));
     turns(1);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, PATIENCE);
+    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
   }
 
   private void turns(int count) {
     for (int n = 0; n < count; n++) {
-      client.session.turn();
+      client.session.tick();
     }
   }
 
   @Test
-  void channelsOfThisNodeAreNotWatched() {
+  void localChannelsAreNotWatched() {
     subscribe(2);
     assertThat(client.watched).isEmpty();
   }
@@ -387,11 +388,11 @@ class SubscriptionTest {
       assertThat(told(partition)).containsExactly("RDY?:0:0");
       assertThat(told(partition)).containsExactly("FIN:2:0");
     }
-    assertThat(client.session.needsTurn()).isFalse();
+    assertThat(client.session.needsTick()).isFalse();
   }
 
   @Test
-  void drainSaysCloseWaitOnce() {
+  void drainSendsCloseWaitOnce() {
     subscribe(2);
     client.session.received(Drain.INSTANCE);
     assertThat(client.frames()).containsExactly("CLOSE_WAIT");
@@ -401,7 +402,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void theEndOfTheConnectionIsToldToEveryChannel() {
+  void everyChannelIsNotifiedWhenTheConnectionCloses() {
     subscribe(3);
     client.session.received(Disconnect.INSTANCE);
     assertThat(client.session.isClosing()).isTrue();
@@ -412,7 +413,7 @@ class SubscriptionTest {
   private void expectUnsubscribes(boolean isInterrupted) {
     for (TestProbe<Channel.Command> channel : channels) {
       channel.fishForMessage(
-          PATIENCE,
+          TIMEOUT,
           message ->
               message instanceof Channel.Unsubscribe left && left.isInterrupted() == isInterrupted
                   ? FishingOutcomes.complete()
@@ -421,7 +422,7 @@ class SubscriptionTest {
   }
 
   @Test
-  void whatIsDeliveredComesOutAsItWas() {
+  void deliveriesAreWrittenUnchanged() {
     subscribe(2);
     deliver(1, 77, 3);
     List<String> frames = client.frames();

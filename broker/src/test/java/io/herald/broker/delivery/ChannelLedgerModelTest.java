@@ -23,14 +23,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random steps of the ledger against {@link NaiveChannel}: publishing, parking, delivering,
- * answering, time, consumers, flushes, crashes and power cuts. A failure prints its seed; {@code
- * -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} makes a million steps.
+ * Checks random sequences of ledger operations against {@link NaiveChannel}: publishing, parking,
+ * delivering, settling, time, consumers, flushes, crashes and power failures. A failure prints its
+ * seed; {@code -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} runs a million
+ * steps.
  */
 @Tag("fast")
 class ChannelLedgerModelTest {
   private static final int STEPS = Volume.steps();
-  private static final int STEPS_PER_RUN = 25_000; // then all is drained and a new run begins
+  private static final int STEPS_PER_RUN =
+      25_000; // then the channel is drained and a new run starts
   private static final int BACKLOG_MAX = 20_000;
 
   private Random random;
@@ -41,14 +43,15 @@ class ChannelLedgerModelTest {
   private CursorAdvanced flushing;
   private Scan scan; // in progress
   private List<Long> fetched;
-  private List<Long> toBury; // taken from the ledger
+  private List<Long> toDeadLetter; // taken from the ledger
   private long consumersSeen;
   private boolean sampling;
-  private boolean newAreStuck; // when last offered, new messages could not use the room
-  private final StringBuilder step = new StringBuilder(); // what it does, for the message
+  private boolean newAreStuck; // at the last offer, new messages could not use the capacity
+  private final StringBuilder step =
+      new StringBuilder(); // describes the step for the failure message
 
   @Test
-  void theLedgerDoesWhatTheNaiveChannelDoes() {
+  void theLedgerMatchesTheNaiveChannel() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
@@ -61,8 +64,11 @@ class ChannelLedgerModelTest {
   }
 
   private void run(long seed) {
-    random = new Random(new SplittableRandom(seed).nextLong()); // else neighbours begin alike
-    consumersSeen = 0; // or a seed would depend on the runs before
+    random =
+        new Random(
+            new SplittableRandom(seed)
+                .nextLong()); // otherwise adjacent seeds start with similar values
+    consumersSeen = 0; // otherwise a seed would depend on earlier runs
     var parking =
         new Limits.Parking(
             1 + random.nextInt(8), 10 + random.nextInt(200), 1 + random.nextInt(400));
@@ -91,7 +97,7 @@ class ChannelLedgerModelTest {
     flushing = null;
     scan = null;
     fetched = new ArrayList<>();
-    toBury = new ArrayList<>();
+    toDeadLetter = new ArrayList<>();
     newAreStuck = false;
     ledger.limitAttempts(model.attemptsMax);
     ledger.ttl(model.ttl);
@@ -118,7 +124,7 @@ class ChannelLedgerModelTest {
     } else if (dice < 978) {
       flush();
     } else if (dice < 984) {
-      bury();
+      deadLetter();
     } else if (dice < 988) {
       cancel();
     } else if (dice < 993) {
@@ -144,12 +150,12 @@ class ChannelLedgerModelTest {
     }
   }
 
-  /** Messages for another channel are passed over as soon as they are next. */
+  /** Messages for another channel are skipped as soon as they are next. */
   private void passOver() {
     long from = ledger.readOffset();
     long end = model.runEnd(from, model.isForeign(from));
     if (model.isForeign(from)) {
-      ledger.passOver(end);
+      ledger.skipForeign(end);
       model.passOver(end);
     }
   }
@@ -189,7 +195,7 @@ class ChannelLedgerModelTest {
     }
   }
 
-  /** A scan begins, reads on, fails or ends; anything may happen in between. */
+  /** Starts, continues, fails or completes a scan; anything may happen in between. */
   private void scan() {
     if (scan == null) {
       scan = ledger.parked().beginScan(model.now);
@@ -229,7 +235,9 @@ class ChannelLedgerModelTest {
       answer(random.nextInt(50) == 0 ? anyConsumer().id : consumer.id, offset);
     }
     if (random.nextInt(20) == 0) {
-      answer(consumer.id, random.nextLong(model.tail() + 2) - 1); // mostly not its own
+      answer(
+          consumer.id,
+          random.nextLong(model.tail() + 2) - 1); // usually a message that it does not hold
     }
   }
 
@@ -254,7 +262,7 @@ class ChannelLedgerModelTest {
           .isEqualTo(model.touch(consumer, offset));
       remember(consumer, offset);
     } else {
-      remember(consumer, offset); // forgets to answer for now
+      remember(consumer, offset); // leaves it unsettled for now
     }
   }
 
@@ -291,7 +299,7 @@ class ChannelLedgerModelTest {
       int dice = random.nextInt(100);
       step.append(" redeliver ").append(offset);
       if (dice < 3) {
-        ledger.giveBack(offset);
+        ledger.putBack(offset);
         if (model.isFetching(offset)) {
           model.putBack(offset);
         }
@@ -334,45 +342,45 @@ class ChannelLedgerModelTest {
     }
   }
 
-  private void bury() {
+  private void deadLetter() {
     PendingDeadLetters deadLetters = ledger.deadLetters();
     if (random.nextBoolean()) {
       long[] taken = deadLetters.take(random.nextInt(100));
-      model.takeToBury(taken);
+      model.takeDeadLetters(taken);
       for (long offset : taken) {
         assertThat(deadLetters.reason(offset)).isEqualTo(model.unfinished.get(offset).reason);
         assertThat(deadLetters.attempts(offset)).isEqualTo(model.unfinished.get(offset).attempts);
-        toBury.add(offset);
+        toDeadLetter.add(offset);
       }
     }
-    int count = random.nextInt(toBury.size() + 1);
-    toBury.subList(0, count).forEach(this::bury);
-    toBury.subList(0, count).clear();
+    int count = random.nextInt(toDeadLetter.size() + 1);
+    toDeadLetter.subList(0, count).forEach(this::deadLetter);
+    toDeadLetter.subList(0, count).clear();
   }
 
-  private void bury(long offset) {
+  private void deadLetter(long offset) {
     PendingDeadLetters deadLetters = ledger.deadLetters();
-    step.append(" bury ").append(offset);
-    boolean expected = model.isBurying(offset);
-    assertThat(deadLetters.isUnderWay(offset)).isEqualTo(expected);
+    step.append(" dead-letter ").append(offset);
+    boolean expected = model.isDeadLettering(offset);
+    assertThat(deadLetters.isInProgress(offset)).isEqualTo(expected);
     int dice = random.nextInt(10);
     if (dice == 0) {
-      deadLetters.giveBack(offset);
+      deadLetters.putBack(offset);
       if (expected) {
-        model.buryLater(offset);
+        model.deadLetterLater(offset);
       }
       return;
     }
     if (dice == 1 && random.nextBoolean()) {
       long due = model.now + random.nextInt(10_000);
-      ledger.beginAnew(offset, due);
+      ledger.deferAsNew(offset, due);
       if (expected) {
-        model.beginAnew(offset, due);
+        model.deferAsNew(offset, due);
       }
       return;
     }
     boolean done = dice == 1 ? deadLetters.lose(offset) : deadLetters.published(offset);
-    assertThat(done).as("%d is buried", offset).isEqualTo(expected);
+    assertThat(done).as("%d is dead-lettered", offset).isEqualTo(expected);
     if (expected) {
       model.move(model.unfinished.get(offset), null);
       if (dice > 1) {
@@ -480,12 +488,12 @@ class ChannelLedgerModelTest {
     }
     assertThat(ledger.delta()).as("a second flush under way").isNull();
     int dice = random.nextInt(10);
-    if (dice > 0) { // else it failed and was not written
+    if (dice > 0) { // otherwise it failed and was not written
       persistFlush();
     }
     if (dice > 1) {
       ledger.deltaConfirmed();
-    } else { // or it was written and seemed to fail
+    } else { // it may have been written despite the reported failure
       ledger.deltaFailed();
     }
     flushing = null;
@@ -519,7 +527,9 @@ class ChannelLedgerModelTest {
     crash();
   }
 
-  /** Going back beyond this offset resets counts of retired messages, which the model does not. */
+  /**
+   * Rewinding past this offset resets the counts of retired messages, which the model does not do.
+   */
   private long foldedTo() {
     var stored = cursor.state().retired();
     var changes = ledger.changes;
@@ -542,12 +552,15 @@ class ChannelLedgerModelTest {
     open();
   }
 
-  /** Back or forth; a flush that is under way ends before, and a crash may come right after. */
+  /**
+   * Seeks backward or forward. Any flush in progress completes first, and a crash may follow
+   * immediately.
+   */
   private void seek() {
     while (flushing != null) {
       flush();
     }
-    long range = random.nextBoolean() ? 3000 : model.tail() + 1; // near by, or anywhere
+    long range = random.nextBoolean() ? 3000 : model.tail() + 1; // nearby or anywhere
     long wanted = model.read + random.nextLong(range) - range / 2;
     long offset = Math.max(foldedTo(), Math.min(model.tail(), wanted));
     step.append(": seek to ").append(offset);
@@ -574,13 +587,13 @@ class ChannelLedgerModelTest {
     step.append(": empty to ").append(upTo);
     ledger.empty(upTo);
     model.empty(upTo);
-    if (random.nextBoolean()) { // else the next flush says it
+    if (random.nextBoolean()) { // otherwise the next flush stores it
       cursor.persist(new CursorEmptied(upTo));
       model.emptiedDurably(upTo);
     }
   }
 
-  /** The next flush says it. */
+  /** Drops a message; the next flush stores that. */
   private void drop() {
     long upTo = random.nextLong(model.tail() + 1);
     step.append(": drop to ").append(upTo);
@@ -608,7 +621,7 @@ class ChannelLedgerModelTest {
     assertThat(ledger.droppedCount()).isEqualTo(model.remembered.dropped);
     assertThat(ledger.deferredCount()).isEqualTo(model.count(Where.DEFERRED));
     assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isEqualTo(model.spent.size());
-    assertThat(ledger.deadLetters().underWay()).isEqualTo(model.count(Where.BURYING));
+    assertThat(ledger.deadLetters().inProgress()).isEqualTo(model.count(Where.DEAD_LETTERING));
     assertThat(ledger.deadLetteredCount()).isEqualTo(model.remembered.dead.size());
     assertThat(ledger.expiredCount()).isEqualTo(model.remembered.expired.size());
     assertThat(ledger.skippedCount()).isEqualTo(model.remembered.skipped.size());
@@ -616,7 +629,7 @@ class ChannelLedgerModelTest {
         .isEqualTo(model.count(Where.WAITING) + model.count(Where.FETCHING));
   }
 
-  /** Of one message at each step, and of all of them now and then. */
+  /** Checks the state of one message at each step, and of all messages occasionally. */
   private void checkStates(int step) {
     ViewCheck check = new ViewCheck(ledger, model);
     check.message(random.nextLong(model.tail() + 2));
@@ -625,7 +638,9 @@ class ChannelLedgerModelTest {
     }
   }
 
-  /** No loss: with willing consumers and enough time every message gets finished. */
+  /**
+   * Checks that nothing is lost: given ready consumers and enough time, every message is finished.
+   */
   private void drain() {
     begin("drain");
     model.paused = false;
@@ -643,7 +658,7 @@ class ChannelLedgerModelTest {
       takeRedeliveries();
       fetched.forEach(this::redeliver);
       fetched.clear();
-      bury();
+      deadLetter();
       Consumer consumer = anyConsumer();
       for (long offset : consumer.got) {
         assertThat(ledger.finish(consumer.id, offset)).isEqualTo(model.finish(consumer.id, offset));

@@ -9,9 +9,12 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The rules of delivery, one at a time: consumers, what they hold, and how they answer. */
+/**
+ * Tests the delivery rules individually: consumers, their in-flight messages, and how they settle
+ * them.
+ */
 @Tag("fast")
-class ChannelLedgerTest extends LedgerByHand {
+class ChannelLedgerTest extends LedgerFixture {
   @Test
   void aMessageIsDeliveredAndFinishedOnce() {
     consumer(7, 10);
@@ -24,7 +27,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void aMessageMayBeAnsweredOnlyByTheConsumerThatHoldsIt() {
+  void aMessageCanBeSettledOnlyByTheConsumerThatHoldsIt() {
     consumer(1, 1);
     offer(1);
     consumer(2, 1);
@@ -43,7 +46,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void theReadyCountIsACeilingOnWhatIsInFlight() {
+  void theReadyCountCapsMessagesInFlight() {
     consumer(1, 3);
     assertThat(offer(10)).isEqualTo(3);
     assertThat(ledger.capacity()).isZero();
@@ -63,7 +66,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void aBatchIsSharedInContiguousRunsByRoom() {
+  void aBatchIsSplitIntoContiguousRunsByCapacity() {
     consumer(1, 100);
     consumer(2, 300);
     assertThat(offer(40)).isEqualTo(40);
@@ -83,7 +86,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void aPausedChannelDeliversNothingAndTakesAnswers() {
+  void aPausedChannelDeliversNothingButAcceptsSettlements() {
     consumer(1, 10);
     offer(2);
     ledger.requeue(1, 1, 0, NOW);
@@ -97,7 +100,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void aTimedOutMessageComesAgainWithASecondAttempt() {
+  void aTimedOutMessageIsRedeliveredAsASecondAttempt() {
     consumer(1, 1);
     offer(1);
     assertThat(ledger.nextWakeMillis()).isEqualTo(NOW + TIMEOUT);
@@ -110,7 +113,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void touchBeginsTheTimeoutAnewButNeverBeyondTheLimit() {
+  void touchResetsTheTimeoutButNeverBeyondTheLimit() {
     consumer(1, 1);
     offer(1);
     long touched = NOW + 50_000;
@@ -124,7 +127,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void whatAConsumerHoldsIsRequeuedWhenItGoes() {
+  void inFlightMessagesAreRequeuedWhenTheirConsumerLeaves() {
     consumer(1, 10);
     offer(3);
     ledger.finish(1, 1);
@@ -137,7 +140,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void aConsumerComesOnlyOnce() {
+  void aConsumerCannotBeAddedTwice() {
     consumer(1, 10);
     assertThatThrownBy(() -> ledger.addConsumer(1, TIMEOUT, 0, Proximity.ZONE))
         .isInstanceOf(IllegalArgumentException.class);
@@ -156,7 +159,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void emptyingDropsEverythingWhateverItsState() {
+  void emptyingDropsMessagesInEveryState() {
     consumer(1, 4);
     offer(4);
     ledger.requeue(1, 0, 0, NOW);
@@ -174,7 +177,7 @@ class ChannelLedgerTest extends LedgerByHand {
   }
 
   @Test
-  void depthIsWhatIsNeitherInFlightNorDeferred() {
+  void depthExcludesInFlightAndDeferredMessages() {
     consumer(1, 4);
     offer(4);
     ledger.requeue(1, 0, 0, NOW);

@@ -16,10 +16,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Messages that fail, once or always, among others that do not, and consumers of all kinds: with
- * any ready count, with backoff and without, that requeue at once, later, or never answer, and that
- * may filter. The others get through soon, and each that has failed comes again. A failure prints
- * its seed; {@code -Dherald.model.seed=N} replays it.
+ * Mixes messages that fail once or always with messages that succeed. Consumers vary in ready
+ * count, backoff and filters, and they requeue immediately, later or never. Healthy messages must
+ * be delivered promptly, and every failed message must be redelivered. A failure prints its seed;
+ * {@code -Dherald.model.seed=N} replays it.
  */
 class FailingMessagesTest {
   private static final int ALWAYS = 1_000_000;
@@ -28,12 +28,12 @@ class FailingMessagesTest {
   private static final Limits.Parking NEVER = new Limits.Parking(1_000_000, 1_000_000, 1);
   private static final Limits LIMITS = new Limits(1_000_000, 900_000, 3_600_000, false, NEVER);
 
-  /** A consumer, with or without the backoff of go-nsq. */
+  /** A consumer, with or without go-nsq's backoff. */
   private static final class Client {
     final int id;
     final int maxInFlight;
     final boolean backsOff;
-    final long requeueDelay; // times the attempts; below 0 = it does not answer
+    final long requeueDelay; // multiplied by the attempts; negative = never responds
     final Deque<Long> held = new ArrayDeque<>();
     int level;
     long pausedTo;
@@ -61,24 +61,25 @@ class FailingMessagesTest {
   private ChannelLedger ledger;
   private List<Client> clients;
   private int inFlightMax;
-  private int kinds; // of messages, if each consumer wants only one kind
+  private int kinds; // number of message kinds, if each consumer wants only one kind
   private long now;
 
-  // By offset.
+  // Indexed by offset.
   private int[] failures; // how many of its deliveries fail
-  private long[] published; // when
-  private long[] due; // 0 = at once
+  private long[] published; // publish time
+  private long[] due; // 0 = not deferred
   private int[] attempts;
 
   private int tail;
   private int left; // messages that never fail
   private long deliveries;
-  private long failedAgain; // deliveries, since there were unread messages all the time
-  private long others; // the same
-  private final Map<Long, Long> latest = new HashMap<>(); // deliveries, before this message's next
+  private long failedAgain; // deliveries while there have continuously been unread messages
+  private long others; // likewise, for other messages
+  private final Map<Long, Long> latest =
+      new HashMap<>(); // deadline for each message's next delivery, in deliveries
 
   @Test
-  void othersGetThroughAndWhatHasFailedComesAgain() {
+  void healthyMessagesGetThroughAndFailedOnesAreRedelivered() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
     for (int round = 0; round < Volume.of(100, 10_000); round++, seed++) {
@@ -144,7 +145,7 @@ class FailingMessagesTest {
     }
   }
 
-  /** Time goes on to when something can happen. */
+  /** Advances time to the next possible event. */
   private void step() {
     long next = tail < published.length ? published[tail] : Long.MAX_VALUE;
     next = Math.min(next, ledger.nextWakeMillis());
@@ -213,7 +214,7 @@ class FailingMessagesTest {
       Redelivery became = ledger.redeliver(offset, 0, now, this::deliver);
       assertThat(became).isIn(Redelivery.DELIVERED, kinds > 1 ? Redelivery.PUT_ASIDE : null);
     }
-    if (kinds == 1) { // else each kind has backlogs of its own
+    if (kinds == 1) { // otherwise each kind has separate backlogs
       noteWaits();
     }
   }
@@ -236,7 +237,10 @@ class FailingMessagesTest {
     deliveries++;
   }
 
-  /** What may come before a message that begins to wait is there, or has failed before. */
+  /**
+   * A message that starts waiting may be preceded only by existing messages or previously failed
+   * ones.
+   */
   private void noteWaits() {
     long[] waiting = ledger.view().waiting(Integer.MAX_VALUE);
     long before = tail - ledger.readOffset() + ledger.deferredCount() + waiting.length;

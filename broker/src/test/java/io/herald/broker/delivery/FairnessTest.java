@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** With equal ready counts no consumer gets more than 20 % above its share of 100,000 messages. */
+/** With equal ready counts, no consumer gets more than 20% above its share of 100,000 messages. */
 @Tag("fast")
 class FairnessTest {
   private static final int MESSAGES = 100_000;
@@ -54,7 +54,7 @@ class FairnessTest {
             got[(int) consumer] += count;
             Arrays.fill(holder, (int) first, (int) first + count, consumer);
           });
-      // Answers come in lumps, from whoever holds the oldest messages.
+      // Settlements arrive in bursts, from the consumers that hold the oldest messages.
       long until = oldest + random.nextInt(2 * batch) + (ledger.capacity() == 0 ? 1 : 0);
       for (; oldest < Math.min(until, ledger.readOffset()); oldest++) {
         ledger.finish(holder[(int) oldest], oldest);

@@ -19,7 +19,7 @@ class FinishedOffsetsTest {
   private final FinishedOffsets finished = new FinishedOffsets(messages, messages::floor);
 
   @Test
-  void whatIsBelowTheFloorIsLeftOut() {
+  void offsetsBelowTheFloorAreOmitted() {
     finished.add(3, 8);
     finished.add(10);
     assertThat(finished.drain(5)).isEqualTo(OffsetRanges.of(5, 8, 10, 11));
@@ -44,7 +44,7 @@ class FinishedOffsetsTest {
   }
 
   @Test
-  void drainsAndAddsMixAsInASet() {
+  void interleavedDrainsAndAddsMatchASet() {
     Random random = new Random(9);
     TreeSet<Long> expected = new TreeSet<>();
     messages.append(1, MessageSlots.IN_FLIGHT, 1, 0, 0, 0);

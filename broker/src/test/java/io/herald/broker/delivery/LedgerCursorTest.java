@@ -12,11 +12,11 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What of the ledger is stored, and what is there again after a crash. */
+/** Tests which ledger state is stored and recovered after a crash. */
 @Tag("fast")
-class LedgerCursorTest extends LedgerByHand {
+class LedgerCursorTest extends LedgerFixture {
   @Test
-  void aFlushHoldsWhatChangedSinceTheOneBefore() {
+  void aFlushContainsTheChangesSinceThePreviousOne() {
     consumer(1, 10);
     offer(10);
     ledger.finish(1, 0);
@@ -96,13 +96,13 @@ class LedgerCursorTest extends LedgerByHand {
   }
 
   @Test
-  void afterACrashEverythingUnfinishedComesAgain() {
+  void afterACrashAllUnfinishedMessagesAreRedelivered() {
     consumer(1, 10);
     offer(6, 5, NOW + 700);
     ledger.finish(1, 1);
     ledger.requeue(1, 2, 300, NOW);
     CursorState cursor = flushed(CursorState.START);
-    ledger.finish(1, 0); // never flushed, so it comes again
+    ledger.finish(1, 0); // never flushed, so it is redelivered
     ledger = ledgerFrom(cursor);
     delivered.clear();
     consumer(2, 10);
@@ -129,12 +129,12 @@ class LedgerCursorTest extends LedgerByHand {
   }
 
   @Test
-  void whatWasReadInALostFlushIsDeferredAgainOrSkipped() {
+  void messagesReadInALostFlushAreDeferredAgainOrSkipped() {
     consumer(1, 10);
     offer(1);
     CursorState cursor = flushed(CursorState.START);
     offer(3, 2, NOW + 700);
-    flushed(cursor); // lost in a power cut
+    flushed(cursor); // lost in a power failure
     offer(1);
     ledger = ledgerFrom(flushed(cursor));
     consumer(2, 10);

@@ -9,9 +9,9 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Messages that are delivered no more: attempts used up, too old, or cancelled. */
+/** Tests messages that are no longer delivered: out of attempts, expired, or cancelled. */
 @Tag("fast")
-class LedgerDeadLetterTest extends LedgerByHand {
+class LedgerDeadLetterTest extends LedgerFixture {
   private static final long MINUTE = 60_000;
 
   private void deliverAndRequeue(int times) {
@@ -22,14 +22,14 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void aMessageIsBuriedWhenItsLastAttemptIsRequeuedWithWhateverDelay() {
+  void aMessageIsDeadLetteredWhenItsLastAttemptIsRequeuedWithAnyDelay() {
     ledger.limitAttempts(2);
     consumer(1, 1);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
     redeliverAll(NOW);
     assertThat(ledger.requeue(1, 0, MINUTE, NOW)).isTrue();
-    assertThat(ledger.view().at(0)).isEqualTo(new MessageState(Place.BURYING, 2, 0, 0, 0));
+    assertThat(ledger.view().at(0)).isEqualTo(new MessageState(Place.DEAD_LETTERING, 2, 0, 0, 0));
     assertThat(ledger.redeliverable(NOW + MINUTE)).isZero();
     assertThat(ledger.deadLetters().take(9)).containsExactly(0);
     assertThat(ledger.deadLetters().reason(0)).isEqualTo(DeadLetterReason.REQUEUED);
@@ -73,7 +73,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void aCrashBeforeTheBurialIsStoredBuriesAgainAndOneAfterItDoesNot() {
+  void deadLetteringIsRepeatedOnlyIfACrashComesBeforeItIsStored() {
     ledger.limitAttempts(2);
     consumer(1, 1);
     offer(1);
@@ -94,7 +94,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void noNewMessagesAreDeliveredWhileAMillionCannotBeBuried() {
+  void noNewMessagesAreDeliveredWhileAMillionAwaitDeadLettering() {
     ledger.limitAttempts(1);
     consumer(1, Integer.MAX_VALUE);
     offer(Redeliveries.WAITING_MAX);
@@ -105,7 +105,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void aHigherLimitLetsGoWhatWaitsToBeBuried() {
+  void raisingTheLimitReleasesPendingDeadLetters() {
     ledger.limitAttempts(1);
     consumer(1, 1);
     offer(1);
@@ -117,7 +117,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void oldMessagesExpireWithoutConsumersButNotWhatWasDeferredToLately() {
+  void oldMessagesExpireWithoutConsumersUnlessTheyBecameDueRecently() {
     ledger.ttl(MINUTE);
     Deferrals deferrals =
         new Deferrals(new long[] {2, 3}, new long[] {NOW - MINUTE, NOW - MINUTE + 1});
@@ -131,7 +131,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void aMessageIsAsOldAsItsLastDeferralSays() {
+  void aMessageAgesFromItsLastDueTime() {
     ledger.ttl(MINUTE);
     consumer(1, 1);
     offer(1);
@@ -145,7 +145,7 @@ class LedgerDeadLetterTest extends LedgerByHand {
   }
 
   @Test
-  void whatWaitsForItsTimeCanBeCancelledBeforeItIsReadAndStaysSoAfterACrash() {
+  void cancellingAnUnreadDeferredMessageSurvivesACrash() {
     consumer(1, 1);
     assertThat(ledger.cancel(1, NOW + MINUTE, NOW)).isTrue();
     assertThat(ledger.cancel(0, 0, NOW)).as("due at once").isFalse();

@@ -9,11 +9,11 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Messages that wait for their time, by REQ or DPUB. */
+/** Tests messages that are deferred by REQ or DPUB. */
 @Tag("fast")
-class LedgerDeferralTest extends LedgerByHand {
+class LedgerDeferralTest extends LedgerFixture {
   @Test
-  void aRequeueWithDelayWaitsForItsTime() {
+  void aRequeueWithDelayWaitsUntilItIsDue() {
     consumer(1, 1);
     offer(1);
     assertThat(ledger.requeue(1, 0, 5_000, NOW)).isTrue();
@@ -56,7 +56,7 @@ class LedgerDeferralTest extends LedgerByHand {
   }
 
   @Test
-  void tooManyDeferredMessagesAreRefusedAndStayInFlight() {
+  void deferralsBeyondTheLimitAreRejectedAndStayInFlight() {
     consumer(1, 10);
     offer(4);
     for (int offset = 0; offset < 3; offset++) {
@@ -67,7 +67,7 @@ class LedgerDeferralTest extends LedgerByHand {
   }
 
   @Test
-  void aMessagePublishedForLaterIsSetAsideAndFirstDeliveredWhenDue() {
+  void aDeferredPublishIsSetAsideAndFirstDeliveredWhenDue() {
     consumer(1, 10);
     assertThat(offer(5, 2, NOW + 100)).isEqualTo(5);
     assertThat(delivered).containsExactly("1:0+2", "1:3+2");
@@ -80,14 +80,17 @@ class LedgerDeferralTest extends LedgerByHand {
   }
 
   @Test
-  void aMessagePublishedForLaterNeedsNoRoom() {
+  void aDeferredPublishNeedsNoCapacity() {
     assertThat(offer(1, 0, NOW + 100)).isEqualTo(1);
     assertThat(ledger.deferredCount()).isEqualTo(1);
   }
 
-  /** In memory, parked, requeued and unread, while the clock was a year ahead. */
+  /**
+   * Covers in-memory, parked, requeued and unread messages that were deferred while the clock was a
+   * year ahead.
+   */
   @Test
-  void dueTimesOfAWrongClockAreNotWaitedFor() {
+  void dueTimesFromAnIncorrectClockAreIgnored() {
     long wrong = NOW + 31_536_000_000L;
     Limits limits = new Limits(3, 900_000, 3_600_000, false, new Limits.Parking(1, 10, 100));
     ledger = new ChannelLedger(limits, CursorState.START, new Random(1));
@@ -114,7 +117,7 @@ class LedgerDeferralTest extends LedgerByHand {
   }
 
   @Test
-  void aPublishDeferralThatIsOverIsAMessageLikeOthers() {
+  void aDeferredPublishThatIsAlreadyDueIsDeliveredNormally() {
     consumer(1, 10);
     assertThat(offer(5, 2, NOW)).isEqualTo(5);
     assertThat(delivered).containsExactly("1:0+5");

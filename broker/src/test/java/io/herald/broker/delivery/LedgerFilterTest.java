@@ -13,9 +13,9 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Consumers that want certain messages only: here, by the remainder of the offset. */
+/** Tests consumers with filters, which here match on the remainder of the offset. */
 @Tag("fast")
-class LedgerFilterTest extends LedgerByHand {
+class LedgerFilterTest extends LedgerFixture {
   private static final int EVEN = 1;
   private static final int ODD = 2;
 
@@ -45,11 +45,11 @@ class LedgerFilterTest extends LedgerByHand {
     ledger.finish(2, 1);
     redeliverAll(NOW);
     assertThat(delivered).endsWith("2:5 x1").hasSize(6);
-    assertThat(ledger.view().books().differences()).isEmpty();
+    assertThat(ledger.view().counts().differences()).isEmpty();
   }
 
   @Test
-  void whatNobodyWantsWaitsOrIsFinished() {
+  void unwantedMessagesWaitOrAreFinished() {
     ledger.filter(LedgerFilterTest::passed, false);
     consumer(1, 100, EVEN);
     ledger.filter(offset -> offset % 2 == 0 ? 1L << EVEN : 0, false);
@@ -57,7 +57,7 @@ class LedgerFilterTest extends LedgerByHand {
     assertThat(ledger.waitingCount()).isEqualTo(3);
 
     consumer(2, 1, ODD);
-    ledger.filter(LedgerFilterTest::passed, false); // somebody has come who wants them
+    ledger.filter(LedgerFilterTest::passed, false); // a matching consumer has subscribed
     redeliverAll(NOW);
     assertThat(delivered).endsWith("2:1 x1").hasSize(4);
 
@@ -70,9 +70,9 @@ class LedgerFilterTest extends LedgerByHand {
     assertThat(unwantedCount()).isEqualTo(4);
   }
 
-  /** Else it would be fetched again and again. */
+  /** Otherwise it would be fetched repeatedly. */
   @Test
-  void whatWaitsInAnOrderedTopicIsNotFetchedForAConsumerThatDoesNotWantIt() {
+  void aWaitingMessageInAnOrderedTopicIsNotFetchedForANonMatchingConsumer() {
     Limits ordered = new Limits(3, 900_000, 3_600_000, true);
     ledger = new ChannelLedger(ordered, CursorState.START, new Random(1));
     ledger.filter(LedgerFilterTest::passed, false);
@@ -89,7 +89,7 @@ class LedgerFilterTest extends LedgerByHand {
   }
 
   @Test
-  void whoSamplesAndFiltersLeavesNothingThatWaitsForNobody() {
+  void samplingWithAFilterLeavesNoMessagesStranded() {
     ledger.filter(offset -> 1L << EVEN, false);
     ledger.addConsumer(1, TIMEOUT, 20, Proximity.ZONE);
     ledger.filter(1, EVEN);
@@ -102,7 +102,7 @@ class LedgerFilterTest extends LedgerByHand {
   }
 
   @Test
-  void aRestartKnowsWhatWasSetAside() {
+  void setAsideMessagesSurviveARestart() {
     ledger.filter(LedgerFilterTest::passed, false);
     consumer(1, 100, EVEN);
     offer(4);
@@ -114,9 +114,11 @@ class LedgerFilterTest extends LedgerByHand {
     assertThat(delivered).endsWith("2:1 x1", "2:3 x1").hasSize(4);
   }
 
-  /** Whoever comes, goes, answers or does not: each gets what it wants, and all of that. */
+  /**
+   * However consumers join, leave or settle messages, they get all matching messages and no others.
+   */
   @Test
-  void everyMessageGoesToSomebodyWhoWantsIt() {
+  void everyMessageGoesToAMatchingConsumer() {
     for (int round = 0; round < Volume.of(200, 20_000); round++) {
       long seed = System.nanoTime();
       try {
@@ -182,7 +184,7 @@ class LedgerFilterTest extends LedgerByHand {
           held.remove(offset);
         }
       }
-      assertThat(ledger.view().books().differences()).isEmpty();
+      assertThat(ledger.view().counts().differences()).isEmpty();
     }
     assertThat(ledger.ackFloor()).isEqualTo(300);
   }

@@ -21,9 +21,9 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What a ledger takes of the heap and of the store, whatever clients send. */
+/** Tests a ledger's heap and storage usage under any client behavior. */
 @Tag("fast")
-class LedgerMemoryTest extends LedgerByHand {
+class LedgerMemoryTest extends LedgerFixture {
   private static final int COUNT = 60_000;
   private static final long DELAY = 600_000;
   private static final Limits WIDE = new Limits(1_000_000, 900_000, 3_600_000, false);
@@ -64,7 +64,7 @@ class LedgerMemoryTest extends LedgerByHand {
 
   @ParameterizedTest
   @MethodSource("cases")
-  void deferredMessagesTakeLittleMemoryAndComeOnceOnTimeAfterARestart(
+  void deferredMessagesUseLittleMemoryAndAreDeliveredOnceOnTimeAfterARestart(
       Delays pattern, int batch, MemoryPressure pressure) {
     delays = pattern;
     open(pressure);
@@ -107,10 +107,10 @@ class LedgerMemoryTest extends LedgerByHand {
 
   @ParameterizedTest
   @EnumSource(names = {"HIGH", "EXCEEDED", "CRITICAL"})
-  void underPressureDelaysAreRefusedAndDeliveriesFollowTheFinishes(MemoryPressure pressure) {
+  void underPressureDelaysAreRejectedAndDeliveriesFollowTheFinishes(MemoryPressure pressure) {
     open(pressure);
     assertThat(offer(COUNT)).isEqualTo(pressure.activeMax);
-    assertThat(ledger.isShortOfMemory()).isTrue();
+    assertThat(ledger.isLowOnMemory()).isTrue();
     for (int offset = 0; offset < pressure.deferredMax; offset++) {
       assertThat(ledger.requeue(1, offset, DELAY, NOW)).isTrue();
     }
@@ -125,7 +125,7 @@ class LedgerMemoryTest extends LedgerByHand {
 
   @ParameterizedTest
   @EnumSource(Ending.class)
-  void whatMessagesTakeIsCountedAndReleased(Ending ending) {
+  void messageMemoryIsCountedAndReleased(Ending ending) {
     open(MemoryPressure.NONE);
     offer(COUNT);
     for (int offset = 0; offset < COUNT && ending != Ending.IN_FLIGHT; offset++) {
@@ -203,7 +203,7 @@ class LedgerMemoryTest extends LedgerByHand {
     }
   }
 
-  /** Wakes up only when the ledger asks for it, and at most twice a second. */
+  /** Wakes up only when the ledger requests it, and at most twice a second. */
   private void deliverUntil(long end) {
     while (ledger.nextWakeMillis() <= end) {
       now = Math.max(now, (ledger.nextWakeMillis() + 499) / 500 * 500);

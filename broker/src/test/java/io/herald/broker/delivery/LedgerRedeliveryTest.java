@@ -9,11 +9,11 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Messages that come again, and what they leave to new ones. */
+/** Tests redeliveries, and how they share capacity with new messages. */
 @Tag("fast")
-class LedgerRedeliveryTest extends LedgerByHand {
+class LedgerRedeliveryTest extends LedgerFixture {
   @Test
-  void whatIsBeingFetchedWhenTheChannelIsPausedGoesBack() {
+  void messagesBeingFetchedArePutBackWhenTheChannelIsPaused() {
     consumer(1, 10);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
@@ -24,7 +24,7 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void requeuedMessagesComeInOrderBehindThoseThatWait() {
+  void requeuedMessagesAreDeliveredInOrderAfterWaitingOnes() {
     consumer(1, 3);
     offer(3);
     ledger.requeue(1, 2, 0, NOW);
@@ -61,13 +61,13 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void whatIsBeingFetchedTakesUpCapacity() {
+  void messagesBeingFetchedUseCapacity() {
     consumer(1, 2);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     assertThat(ledger.capacity()).isEqualTo(1);
-    ledger.giveBack(0);
+    ledger.putBack(0);
     assertThat(ledger.capacity()).isEqualTo(2);
   }
 
@@ -83,7 +83,10 @@ class LedgerRedeliveryTest extends LedgerByHand {
     assertThat(ledger.capacity()).isEqualTo(2);
   }
 
-  /** Delivers what there is to a consumer that takes one message at a time and requeues it. */
+  /**
+   * Delivers the available messages to a consumer that receives one message at a time and requeues
+   * it.
+   */
   private void requeueEverything(int published, int deliveries) {
     while (delivered.size() < deliveries) {
       for (long offset : ledger.takeRedeliveries(10, ledger.readOffset() < published, NOW)) {
@@ -98,7 +101,7 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void aRequeuedMessageGoesBehindThoseThatWait() {
+  void aRequeuedMessageIsQueuedAfterTheBacklog() {
     consumer(1, 1);
     requeueEverything(5, 12);
     assertThat(delivered)
@@ -108,7 +111,7 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void itsPlaceIsByTimeSoThatNewOnesDoNotKeepItWaiting() {
+  void newerMessagesDoNotDelayARequeuedMessage() {
     consumer(1, 1);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
@@ -119,30 +122,30 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void aLongBacklogDoesNotHoldItUpForever() {
+  void aLargeBacklogDoesNotDelayARequeuedMessageForever() {
     consumer(1, 1);
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
-    long patience = Redeliveries.WAIT_MILLIS_MAX;
-    assertThat(ledger.takeRedeliveries(10, true, NOW + patience - 1)).isEmpty();
-    assertThat(ledger.takeRedeliveries(10, true, NOW + patience)).containsExactly(0);
+    long timeout = Redeliveries.WAIT_MILLIS_MAX;
+    assertThat(ledger.takeRedeliveries(10, true, NOW + timeout - 1)).isEmpty();
+    assertThat(ledger.takeRedeliveries(10, true, NOW + timeout)).containsExactly(0);
   }
 
   @Test
-  void tooManyThatWaitKeepNewOnesOut() {
+  void tooManyWaitingMessagesBlockNewOnes() {
     int most = Redeliveries.WAITING_MAX;
     consumer(1, most + 1);
     assertThat(offer(most)).isEqualTo(most);
     ledger.removeConsumer(1);
     consumer(2, 1);
     assertThat(offer(1)).isZero();
-    redeliverAll(NOW); // in spite of those that are unread
+    redeliverAll(NOW); // despite the unread messages
     ledger.finish(2, 0);
     assertThat(offer(1)).isEqualTo(1);
   }
 
   @Test
-  void redeliveriesGetEverythingWhileTheNewMessagesAreStuck() {
+  void redeliveriesGetAllCapacityWhileNewMessagesAreStuck() {
     ledger.limitMemory(MemoryPressure.EXCEEDED);
     consumer(1, 100);
     assertThat(offer(100)).isEqualTo(MemoryPressure.EXCEEDED.activeMax);
@@ -156,12 +159,12 @@ class LedgerRedeliveryTest extends LedgerByHand {
   }
 
   @Test
-  void placesKeptForNewMessagesThatAreStuckAreNotForgotten() {
+  void capacityReservedForStuckNewMessagesIsNotLost() {
     ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
     ledger.ready(1, 1);
     consumer(2, 2);
     assertThat(offer(2)).isEqualTo(2);
-    ledger.ready(2, 0); // from here on only the sampling consumer has room, and takes 1 %
+    ledger.ready(2, 0); // from here on, only the sampling consumer has capacity, and it receives 1%
     ledger.requeue(2, 0, 0, NOW);
     ledger.requeue(2, 1, 0, NOW);
     for (int i = 0; i < 5; i++) {

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Consumers that want a part of the messages only. */
+/** Tests consumers that receive only a sample of the messages. */
 @Tag("fast")
-class LedgerSamplingTest extends LedgerByHand {
+class LedgerSamplingTest extends LedgerFixture {
   @Test
   void aSamplingConsumerLeavesTheRestToTheOthers() {
     ledger.addConsumer(1, TIMEOUT, 10, Proximity.ZONE);
@@ -20,7 +20,7 @@ class LedgerSamplingTest extends LedgerByHand {
   }
 
   @Test
-  void whatNoSamplingConsumerTakesWaitsForOneThatTakesAll() {
+  void messagesSkippedBySamplingWaitForANonSamplingConsumer() {
     ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
     ledger.ready(1, 1000);
     consumer(2, 0);
@@ -33,7 +33,7 @@ class LedgerSamplingTest extends LedgerByHand {
   }
 
   @Test
-  void aDeferredMessageThatWaitsForAnotherConsumerKeepsNoFailedOneBack() {
+  void aDeferredMessageWaitingForAnotherConsumerDoesNotBlockAFailedOne() {
     ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
     consumer(2, 1);
     offer(1);
@@ -51,7 +51,7 @@ class LedgerSamplingTest extends LedgerByHand {
   }
 
   @Test
-  void whereAllConsumersSampleTheRestIsFinished() {
+  void ifAllConsumersSampleTheRestIsFinished() {
     ledger.addConsumer(1, TIMEOUT, 25, Proximity.ZONE);
     ledger.ready(1, 100_000);
     assertThat(offer(20_000)).isEqualTo(20_000);

@@ -17,9 +17,9 @@ import java.util.TreeSet;
 import java.util.stream.LongStream;
 
 /**
- * The rules of delivery written as plainly as possible, with a map entry for every message: what
- * {@link ChannelLedger} is compared with. It decides nothing that the ledger may choose; it checks
- * each choice.
+ * The reference model for {@link ChannelLedger}: the delivery rules, written as plainly as
+ * possible, with a map entry per message. Where the ledger has a choice, the model only validates
+ * it.
  */
 final class NaiveChannel {
   enum Where {
@@ -29,7 +29,7 @@ final class NaiveChannel {
     DEFERRED,
     PARKED,
     SPENT,
-    BURYING
+    DEAD_LETTERING
   }
 
   static final class Message {
@@ -61,7 +61,7 @@ final class NaiveChannel {
     final long id;
     final long msgTimeout;
     final int sampleRate;
-    final List<Long> got = new ArrayList<>(); // also what it no longer holds
+    final List<Long> got = new ArrayList<>(); // including messages that it no longer holds
     int readyCount;
     int inFlight;
     boolean held;
@@ -73,13 +73,15 @@ final class NaiveChannel {
     }
   }
 
-  /** What a flush wrote: everything unfinished below readTo, and what else is remembered. */
+  /**
+   * The content of a flush: all unfinished messages below readTo, and the other tracked offsets.
+   */
   record Flush(long readTo, TreeMap<Long, Message> unfinished, Remembered remembered) {
     static Flush from(long readTo) {
       return new Flush(readTo, new TreeMap<>(), new Remembered());
     }
 
-    /** It is stored that all below was dropped. */
+    /** The stored state after all messages below the offset were dropped. */
     Flush emptied(long upTo) {
       unfinished.headMap(upTo).clear();
       remembered.cancelled.headSet(upTo).clear();
@@ -88,12 +90,12 @@ final class NaiveChannel {
     }
   }
 
-  /** Offsets of which more is known than that they are not to be delivered. */
+  /** Offsets that will not be delivered and whose specific outcome is tracked. */
   static final class Remembered {
     final TreeSet<Long> dead = new TreeSet<>();
     final TreeSet<Long> expired = new TreeSet<>();
     final TreeSet<Long> skipped = new TreeSet<>();
-    final TreeSet<Long> cancelled = new TreeSet<>(); // and not read yet
+    final TreeSet<Long> cancelled = new TreeSet<>(); // cancelled and not read yet
     long dropped;
 
     Remembered copy() {
@@ -106,7 +108,10 @@ final class NaiveChannel {
       return copy;
     }
 
-    /** What is there from here on begins anew, or is there no more. */
+    /**
+     * Discards the state at or after this offset, because those messages are unread again or no
+     * longer exist.
+     */
     void cutAt(long offset) {
       dead.tailSet(offset).clear();
       expired.tailSet(offset).clear();
@@ -114,12 +119,12 @@ final class NaiveChannel {
       cancelled.tailSet(offset).clear();
     }
 
-    /** How many messages retired, each in its way. */
+    /** The number of retired messages for each outcome. */
     List<Long> counts() {
       return List.of((long) dead.size(), (long) expired.size(), dropped, (long) skipped.size());
     }
 
-    /** Where reading goes on. */
+    /** The offset at which reading continues. */
     long passCancelled(long read) {
       long next = read;
       while (cancelled.remove(next)) {
@@ -136,8 +141,8 @@ final class NaiveChannel {
   static final List<Long> NOTHING_RETIRED = List.of(0L, 0L, 0L, 0L);
 
   final Limits limits;
-  final List<Long> log = new ArrayList<>(); // due time of every published message, 0 = now
-  final List<Long> published = new ArrayList<>(); // when
+  final List<Long> log = new ArrayList<>(); // due time of every published message, 0 = not deferred
+  final List<Long> published = new ArrayList<>(); // publish times
   final Map<Long, Consumer> consumers = new HashMap<>();
   TreeMap<Long, Message> unfinished = new TreeMap<>();
   Deque<Long> queue = new ArrayDeque<>();
@@ -169,7 +174,7 @@ final class NaiveChannel {
     return offset < tail() && log.get((int) offset) == FOREIGN;
   }
 
-  /** Where messages end that are for this channel, or are not. */
+  /** The end of a run of messages that are all for this channel, or all for others. */
   long runEnd(long from, boolean areForeign) {
     long end = from;
     while (end < tail() && isForeign(end) == areForeign) {
@@ -178,14 +183,14 @@ final class NaiveChannel {
     return end;
   }
 
-  /** What was cancelled among them is forgotten with them. */
+  /** Cancellations among these messages are discarded with them. */
   void passOver(long end) {
     skip(read, end);
     remembered.cancelled.headSet(end).clear();
     read = remembered.passCancelled(end);
   }
 
-  /** Messages for another channel, but for those that were cancelled; returns how many. */
+  /** Skips messages for another channel, except cancelled ones; returns how many. */
   private long skip(long from, long end) {
     List<Long> foreign =
         LongStream.range(from, end)
@@ -223,7 +228,7 @@ final class NaiveChannel {
     return paused ? 0 : Math.max(0, free);
   }
 
-  /** Whether the order of messages forbids to read on. */
+  /** Whether ordering prevents further reading. */
   boolean isHeldByOrder() {
     return limits.isOrdered() && !unfinished.isEmpty();
   }
@@ -295,7 +300,7 @@ final class NaiveChannel {
     consumer.got.add(offset);
   }
 
-  /** Which of these messages were published for later, and when they are due. */
+  /** Which of these messages were published as deferred, and when they are due. */
   Deferrals deferrals(long base, int count) {
     List<Long> offsets = new ArrayList<>();
     for (long offset = base; offset < base + count; offset++) {
@@ -308,7 +313,10 @@ final class NaiveChannel {
     return new Deferrals(deferred, due);
   }
 
-  /** The ledger says that it took this many; what it did not deliver is deferred or dropped. */
+  /**
+   * Records how many messages the ledger accepted; those that it did not deliver are deferred or
+   * dropped.
+   */
   void taken(long base, int taken, ParkedMessages parked) {
     for (long offset = base; offset < base + taken; offset++) {
       if (unfinished.containsKey(offset) || remembered.cancelled.remove(offset)) {
@@ -358,7 +366,7 @@ final class NaiveChannel {
     return true;
   }
 
-  /** REQ of a consumer that has failed, which holds up an ordered topic for a second at first. */
+  /** A REQ for a failed delivery, which initially blocks an ordered topic for a second. */
   boolean requeue(long consumer, long offset, long delay, int attemptsMaxNow) {
     if (!holds(consumer, offset)) {
       return false;
@@ -453,24 +461,24 @@ final class NaiveChannel {
     }
   }
 
-  void takeToBury(long[] offsets) {
+  void takeDeadLetters(long[] offsets) {
     for (long offset : offsets) {
-      assertThat(spent.pollFirst()).as("first to be buried").isEqualTo(offset);
-      move(unfinished.get(offset), Where.BURYING);
+      assertThat(spent.pollFirst()).as("first to be dead-lettered").isEqualTo(offset);
+      move(unfinished.get(offset), Where.DEAD_LETTERING);
     }
   }
 
-  boolean isBurying(long offset) {
+  boolean isDeadLettering(long offset) {
     Message message = unfinished.get(offset);
-    return message != null && message.where == Where.BURYING;
+    return message != null && message.where == Where.DEAD_LETTERING;
   }
 
-  void buryLater(long offset) {
+  void deadLetterLater(long offset) {
     move(unfinished.get(offset), Where.SPENT);
     spent.addFirst(offset);
   }
 
-  void beginAnew(long offset, long due) {
+  void deferAsNew(long offset, long due) {
     Message message = unfinished.get(offset);
     message.attempts = 0;
     message.failures = 0;
@@ -478,7 +486,7 @@ final class NaiveChannel {
     move(message, Where.DEFERRED);
   }
 
-  /** Only what waits for its time, read or not, can be cancelled. */
+  /** Only deferred messages, read or unread, can be cancelled. */
   boolean cancel(long offset) {
     Message message = unfinished.get(offset);
     if (message != null
@@ -501,7 +509,7 @@ final class NaiveChannel {
     return true;
   }
 
-  /** What waits, or was not read, can be dropped. */
+  /** Waiting and unread messages can be dropped. */
   boolean drop(long offset) {
     Message message = unfinished.get(offset);
     if (message != null && message.where == Where.WAITING) {
@@ -523,7 +531,7 @@ final class NaiveChannel {
     return true;
   }
 
-  /** The oldest that wait, whether there is room or not. */
+  /** Fetches the oldest waiting messages, regardless of capacity. */
   void fetchOldest(long[] offsets, int max) {
     long[] waiting =
         unfinished.values().stream()
@@ -590,7 +598,7 @@ final class NaiveChannel {
     read = remembered.passCancelled(Math.max(read, upTo));
   }
 
-  /** As {@link #empty}, and the unfinished ones are counted, also those that were never read. */
+  /** Like {@link #empty}, but counts the unfinished messages, including unread ones. */
   long dropBelow(long upTo) {
     long unread = Math.max(0, upTo - read) - remembered.cancelled.headSet(upTo).size();
     unread -= skip(read, upTo);
@@ -612,7 +620,7 @@ final class NaiveChannel {
     return new SeekEffect(replayed, skipped, count(Where.IN_FLIGHT));
   }
 
-  /** Durable at once: nothing that was flushed before counts any more. */
+  /** Takes effect durably and immediately, superseding all earlier flushes. */
   void seek(long offset) {
     for (Message message : new ArrayList<>(unfinished.values())) {
       move(message, null);
@@ -629,7 +637,7 @@ final class NaiveChannel {
     durablyEmptiedTo = 0;
   }
 
-  /** How many messages that retired are stored, each in its way. */
+  /** The stored number of retired messages for each outcome. */
   List<Long> storedCounts() {
     return durable.remembered.counts();
   }
@@ -649,7 +657,7 @@ final class NaiveChannel {
     durable = underWay.emptied(durablyEmptiedTo);
   }
 
-  /** The log lost its end; new messages will have the same offsets. */
+  /** The log was truncated; new messages will reuse the offsets. */
   void rewind(long tail) {
     log.subList((int) tail, log.size()).clear();
     published.subList((int) tail, published.size()).clear();
@@ -659,7 +667,7 @@ final class NaiveChannel {
     durablyEmptiedTo = Math.min(durablyEmptiedTo, tail);
   }
 
-  /** Only what was flushed is left. */
+  /** Only flushed state survives. */
   void crash() {
     consumers.clear();
     counts.clear();

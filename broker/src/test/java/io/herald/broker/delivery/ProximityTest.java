@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("fast")
-class ProximityTest extends LedgerByHand {
+class ProximityTest extends LedgerFixture {
   @ParameterizedTest
   @CsvSource({
     "z, r, z, r, ZONE",
@@ -47,7 +47,7 @@ class ProximityTest extends LedgerByHand {
   }
 
   @Test
-  void aMessageThatComesBackGoesToTheNearestReadyConsumer() {
+  void aRequeuedMessageGoesToTheNearestReadyConsumer() {
     consumer(1, 1, ELSEWHERE);
     offer(1);
     consumer(2, 1, REGION);

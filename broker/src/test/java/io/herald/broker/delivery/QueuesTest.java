@@ -10,13 +10,13 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The two queues against those of the JDK. */
+/** Compares the two queues with their JDK equivalents. */
 @Tag("fast")
 class QueuesTest {
   private record Deferred(long due, long offset) {}
 
   @Test
-  void deferredMessagesComeByDueTimeThenOffset() {
+  void deferredMessagesAreOrderedByDueTimeThenOffset() {
     Random random = new Random(1);
     DeferredQueue queue = new DeferredQueue();
     PriorityQueue<Deferred> expected =
@@ -45,7 +45,7 @@ class QueuesTest {
   }
 
   @Test
-  void requeuedMessagesComeFirstInFirstOut() {
+  void requeuedMessagesAreFirstInFirstOut() {
     Random random = new Random(2);
     RequeuedQueue queue = new RequeuedQueue();
     Deque<Long> expected = new ArrayDeque<>();

@@ -17,9 +17,9 @@ class RateLimitTest {
     assertThat(limit.nextMillis()).isEqualTo(Long.MAX_VALUE);
   }
 
-  /** Whatever is taken and whenever somebody looks, never much more than the limit passes. */
+  /** For any pattern of use and polling, the rate never significantly exceeds the limit. */
   @Test
-  void theRateIsKept() {
+  void theRateIsEnforced() {
     for (long perSecond : new long[] {1, 7, 1000, 5_000_000}) {
       long seed = System.nanoTime();
       Random random = new Random(seed);
@@ -46,7 +46,7 @@ class RateLimitTest {
   }
 
   @Test
-  void itBeginsAtOnceWhateverTheClockShows() {
+  void itStartsImmediatelyAtAnyClockValue() {
     for (long perSecond : new long[] {8 << 20, 10_000_000, Long.MAX_VALUE}) {
       limit.set(perSecond);
       assertThat(limit.left(1_797_894_183_861L)).isPositive();
@@ -54,7 +54,7 @@ class RateLimitTest {
   }
 
   @Test
-  void whoWaitsLongMayNotCatchUp() {
+  void aLongIdlePeriodDoesNotAllowABurst() {
     limit.set(100);
     assertThat(limit.left(1_000_000)).isEqualTo(10);
     assertThat(limit.left(2_000_000)).isEqualTo(10);

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/** What the store has of a channel: all that comes or goes passes through bytes. */
+/** A channel's stored state. Every read and write passes through serialization. */
 public final class StoredCursor {
   private static final int UNSYNCED_MAX = 20;
 
@@ -20,7 +20,7 @@ public final class StoredCursor {
   private CursorState synced = CursorState.START;
   private CursorState state = CursorState.START;
 
-  /** As it is stored. */
+  /** The stored state. */
   public CursorState state() {
     return state;
   }
@@ -40,7 +40,7 @@ public final class StoredCursor {
     unsynced.clear();
   }
 
-  /** A power cut destroys some of the events that were only in the page cache. */
+  /** A power failure destroys some of the events that were only in the page cache. */
   public void losePower(RandomGenerator random) {
     state = synced;
     for (CursorEvent event : unsynced) {
@@ -51,7 +51,7 @@ public final class StoredCursor {
     sync();
   }
 
-  /** What is stored is read back as a snapshot. */
+  /** Reads the stored state back through a snapshot. */
   public void recoverFromSnapshot() {
     state = (CursorState) serialized(state);
   }

@@ -78,7 +78,7 @@ class UnfinishedMessagesTest {
   }
 
   @Test
-  void skippingKeepsWhatIsUnfinished() {
+  void skippingKeepsUnfinishedMessages() {
     append(3);
     finish(1);
     messages.skipTo(1_000_000);
@@ -88,10 +88,10 @@ class UnfinishedMessagesTest {
   }
 
   @Test
-  void theFirstMessageInAnotherStateIsFoundBehindStragglers() {
+  void theFirstMessageInAnotherStateIsFoundAfterStragglers() {
     messages.append(2, DEFERRED, 1, 0, 0, 0);
     assertThat(messages.firstExcept(DEFERRED)).isEqualTo(2);
-    messages.skipTo(1000); // makes stragglers of them
+    messages.skipTo(1000); // turns them into stragglers
     messages.append(1, FINISHED, 1, 0, 0, 0);
     messages.append(1, DEFERRED, 1, 0, 0, 0);
     append(1);
@@ -103,7 +103,7 @@ class UnfinishedMessagesTest {
   }
 
   @Test
-  void randomMessagesAreFoundAsInASet() {
+  void randomOperationsMatchASet() {
     Random random = new Random(11);
     TreeSet<Long> expected = new TreeSet<>();
     for (int i = 0; i < 20_000; i++) {

@@ -11,7 +11,7 @@ import java.util.Comparator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** Compares what a ledger shows of its messages with what the naive channel knows of them. */
+/** Compares a ledger's view of its messages with the naive channel's state. */
 final class ViewCheck {
   private final ChannelLedger ledger;
   private final LedgerView view;
@@ -23,7 +23,7 @@ final class ViewCheck {
     this.model = model;
   }
 
-  /** Every message but those long finished, every list, and the books. */
+  /** Checks every message except those finished long ago, every list, and the counts. */
   void everything(CursorState stored, boolean isFlushed) {
     for (long offset = Math.max(0, model.floor() - 2); offset < model.tail() + 2; offset++) {
       message(offset);
@@ -41,20 +41,23 @@ final class ViewCheck {
               retired.dropped(),
               retired.skipped().count());
     }
-    LedgerBooks books = view.books();
-    assertThat(books.against(stored, isFlushed)).isEmpty();
-    assertThat(books.inFlight()).isEqualTo(model.count(Where.IN_FLIGHT));
-    assertThat(books.deferred() - books.parked()).isEqualTo(model.count(Where.DEFERRED));
-    assertThat(books.burying()).isEqualTo(model.count(Where.SPENT) + model.count(Where.BURYING));
-    assertThat(books.waiting()).isEqualTo(model.count(Where.WAITING) + model.count(Where.FETCHING));
-    assertThat(books.finishedFrom(0) + books.parked())
+    LedgerCounts ledgerCounts = view.counts();
+    assertThat(ledgerCounts.against(stored, isFlushed)).isEmpty();
+    assertThat(ledgerCounts.inFlight()).isEqualTo(model.count(Where.IN_FLIGHT));
+    assertThat(ledgerCounts.deferred() - ledgerCounts.parked())
+        .isEqualTo(model.count(Where.DEFERRED));
+    assertThat(ledgerCounts.deadLettering())
+        .isEqualTo(model.count(Where.SPENT) + model.count(Where.DEAD_LETTERING));
+    assertThat(ledgerCounts.waiting())
+        .isEqualTo(model.count(Where.WAITING) + model.count(Where.FETCHING));
+    assertThat(ledgerCounts.finishedFrom(0) + ledgerCounts.parked())
         .isEqualTo(model.read - model.unfinished.size() + model.count(Where.PARKED));
     if (isFlushed) {
       assertThat(stored.parked()).isEqualTo(ledger.parked().spans());
     }
   }
 
-  /** One message. */
+  /** Checks one message. */
   void message(long offset) {
     Message message = model.unfinished.get(offset);
     boolean isParked = message != null && message.where == Where.PARKED;
@@ -79,15 +82,17 @@ final class ViewCheck {
       boolean isCancelled = model.remembered.cancelled.contains(offset);
       return offset < model.read || isCancelled ? MessageState.FINISHED : MessageState.UNREAD;
     }
-    boolean isToBury = message.where == Where.SPENT || message.where == Where.BURYING;
-    Place place = isToBury ? Place.BURYING : Place.valueOf(message.where.name());
+    boolean isPendingDeadLetter =
+        message.where == Where.SPENT || message.where == Where.DEAD_LETTERING;
+    Place place = isPendingDeadLetter ? Place.DEAD_LETTERING : Place.valueOf(message.where.name());
     return switch (message.where) {
       case IN_FLIGHT ->
           new MessageState(
               place, message.attempts, message.consumer, message.deliveredAt, message.deadline);
       case DEFERRED -> new MessageState(place, message.attempts, 0, 0, message.due);
       case PARKED -> throw new AssertionError();
-      case WAITING, FETCHING, SPENT, BURYING -> new MessageState(place, message.attempts, 0, 0, 0);
+      case WAITING, FETCHING, SPENT, DEAD_LETTERING ->
+          new MessageState(place, message.attempts, 0, 0, 0);
     };
   }
 

@@ -97,7 +97,7 @@ class HistoryReaderTest {
   }
 
   @Test
-  void readersThatStallHoldUpNobodyAndContinueWhereTheyWere() throws Exception {
+  void stalledReadersDoNotBlockOthersAndResumeWhereTheyWere() throws Exception {
     List<HistoryReader.Reading> stalled = new ArrayList<>();
     List<Long> ofFirst = new ArrayList<>();
     for (int n = 0; n < 10; n++) {
@@ -140,16 +140,17 @@ class HistoryReaderTest {
     OffsetIndex index = OffsetIndex.EMPTY.with(0, 1).with(10, 2).with(1_000_010, 3);
     Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, 1, index, 0);
     ReadMemory memory = new ReadMemory(budget);
-    HeapBudget.Place first = result(memory.reserve(ReadReply.Stored.of("segment", segment, 1)));
-    CompletionStage<HeapBudget.Place> second = memory.reserve(SEGMENT);
+    HeapBudget.Reservation first =
+        result(memory.reserve(ReadReply.Stored.of("segment", segment, 1)));
+    CompletionStage<HeapBudget.Reservation> second = memory.reserve(SEGMENT);
     assertThat(second).isNotDone();
     first.close();
     result(second).close();
   }
 
-  /** The journal's stream ends while the reader cancels it. */
+  /** The journal's stream completes while the reader is cancelling it. */
   @Test
-  void aReadOfTheLastBatchLeavesNoStreamBehind() throws Exception {
+  void aReadOfTheLastBatchDoesNotLeakAStream() throws Exception {
     Materializer own = Materializer.createMaterializer(SYSTEM);
     EventEnvelope only = result(events("segment", 1, 1).runWith(Sink.head(), SYSTEM));
     CompletableFuture<Optional<Pair<Boolean, List<EventEnvelope>>>> chunk =

@@ -16,12 +16,12 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What lies behind an offset, compared with what was really appended there. */
+/** Compares the estimated bytes after an offset with the bytes actually appended. */
 @Tag("fast")
 class LogExtentTest {
   private static final int BATCH_BYTES_MAX = 192 * 1024;
 
-  /** The index has an entry for every 256 KiB, and the batch that passes it. */
+  /** An index entry covers 256 KiB plus the batch that crosses that boundary. */
   private static final double ENTRY_BYTES_MAX = 256 * 1024 + BATCH_BYTES_MAX;
 
   @Test
@@ -35,7 +35,7 @@ class LogExtentTest {
   private static void check(long seed) {
     Random random = new Random(new SplittableRandom(seed).nextLong());
     List<Segment> segments = new ArrayList<>();
-    TreeMap<Long, Long> bytesBefore = new TreeMap<>(); // by the offsets that batches begin at
+    TreeMap<Long, Long> bytesBefore = new TreeMap<>(); // keyed by each batch's first offset
     long offset = 1000;
     long total = 0;
     for (int number = 1; number <= 4; number++) {

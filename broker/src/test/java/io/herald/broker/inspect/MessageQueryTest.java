@@ -38,14 +38,14 @@ class MessageQueryTest {
   }
 
   @Test
-  void shortMessagesOfAllPartitionsAreCollected() {
+  void smallMessagesOfAllPartitionsAreCollected() {
     SortedMap<Integer, Found> answers = peek(1000);
     assertThat(answers).hasSize(PARTITIONS);
     assertThat(answers.values()).noneMatch(Found::mayHaveMore);
   }
 
   @Test
-  void partitionsWhoseMessagesDoNotFitSayThatTheyHaveMore() {
+  void partitionsWhoseMessagesDoNotFitReportThatTheyHaveMore() {
     SortedMap<Integer, Found> answers = peek(1 << 20);
     assertThat(answers.values().stream().mapToLong(Found::shownBytes).sum())
         .isEqualTo(MessageQuery.TOTAL_BYTES);

@@ -28,7 +28,7 @@ class EventLoopsTest {
     loops.shutDown().toCompletableFuture().join();
   }
 
-  /** As a partition that has answered a publisher, and tells its channels. */
+  /** Simulates a partition that acknowledges a publish and then notifies its channels. */
   private void answerAndCount(EventLoop loop) {
     loop.execute(
         () -> {
@@ -46,7 +46,7 @@ class EventLoopsTest {
   }
 
   @Test
-  void whatFollowsFromWaitingTasksIsDoneWhenTheLoopsHaveCaughtUp() throws Exception {
+  void followUpTasksHaveRunWhenTheLoopsHaveCaughtUp() throws Exception {
     answerAndCount(loops.loop(0));
     answerAndCount(loops.loop(1));
     CompletableFuture<Integer> counted =
@@ -63,14 +63,14 @@ class EventLoopsTest {
   }
 
   @Test
-  void whoStopsThemAgainIsAnsweredToo() throws Exception {
+  void aSecondShutdownAlsoCompletes() throws Exception {
     loops.shutDown().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     loops.shutDown().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** A node that starts again in the same process needs its ports. */
+  /** A node that restarts in the same process needs its ports. */
   @Test
-  void nothingListensWhenTheLoopsHaveEnded() throws Exception {
+  void nothingListensAfterTheLoopsHaveStopped() throws Exception {
     EventLoops ending = new EventLoops(1, SocketApi.AUTO);
     InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     SocketAddress address =

@@ -12,7 +12,10 @@ class PollBudgetTest {
 
   private final PollBudget budget = new PollBudget();
 
-  /** The share of waits in which a loop polls, if the nth wait takes so many microseconds. */
+  /**
+   * The fraction of waits during which a loop polls, given the length of the nth wait in
+   * microseconds.
+   */
   private double polledShare(IntUnaryOperator micros) {
     int polls = 0;
     for (int n = 0; n < WAITS; n++) {
@@ -27,25 +30,25 @@ class PollBudgetTest {
   }
 
   @Test
-  void aLoopPollsForAQuickClientEvenIfItIsSlowNowAndThen() {
+  void aLoopPollsForAFastClientThatIsOccasionallySlow() {
     assertThat(polledShare(n -> n % 100 == 0 ? 5000 : 10)).isGreaterThan(0.95);
   }
 
   @Test
-  void aLoopHardlyPollsIfSleepingIsCheaper() {
+  void aLoopRarelyPollsIfSleepingIsCheaper() {
     assertThat(polledShare(n -> 60)).isLessThan(0.01);
     assertThat(polledShare(n -> n % 2 == 0 ? 1 : 5000)).isLessThan(0.01);
   }
 
   @Test
-  void aLoopStopsPollingAtOnceWhenAnotherThreadHasHadItsCoreForLong() {
+  void aLoopStopsPollingImmediatelyAfterALongPreemption() {
     assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
     budget.polled(1_000_000);
     assertThat(budget.allowsPolling()).isFalse();
   }
 
   @Test
-  void aLoopStopsPollingAfterTenFailuresHoweverLongItHasPaid() {
+  void aLoopStopsPollingAfterTenFailuresRegardlessOfEarlierSuccesses() {
     assertThat(polledShare(n -> 1)).isGreaterThan(0.95);
     for (int n = 0; n < 10; n++) {
       budget.polled(PollBudget.POLL_MAX);

@@ -100,7 +100,7 @@ class SleepingSchedulerTest {
     assertThat(runs).hasValue(last);
   }
 
-  /** That is how Akka ends the timer of an actor that has stopped. */
+  /** This is how Akka cancels the timer of a stopped actor. */
   @Test
   void aSchedulerExceptionEndsARepeatedTaskQuietly() {
     Runnable task =
@@ -111,7 +111,9 @@ class SleepingSchedulerTest {
     Await.until("the timer has ended", timer::isCancelled);
   }
 
-  /** Akka's handler then ends the process, which must not go on without one of its timers. */
+  /**
+   * The Akka handler then terminates the process, which must not keep running with a missing timer.
+   */
   @Test
   void anErrorReachesTheHandlerOfTheThread() {
     Error noThread = new OutOfMemoryError("unable to create native thread");
@@ -125,7 +127,7 @@ class SleepingSchedulerTest {
   }
 
   @Test
-  void closingRunsOnlyTheTasksThatAskForItAndRefusesNewOnes() {
+  void closingRunsOnlyTheTasksThatAskForItAndRejectsNewOnes() {
     Scheduler.TaskRunOnClose last = () -> runs.addAndGet(10);
     scheduler.scheduleOnce(NEVER, last, executor);
     scheduler.scheduleOnce(NEVER, runs::incrementAndGet, executor);

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class AppendQueueTest {
   private static final int FRAME = MessageFrame.HEADER_BYTES + 6;
 
-  private final AppendQueue queue = new AppendQueue(1, 5 * FRAME, new KeyWindow(1000, 3));
+  private final AppendQueue queue = new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3));
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private long lastToken;
 
@@ -45,7 +45,7 @@ class AppendQueueTest {
     return queue.nextBatch(baseOffset, millis * 1_000_000);
   }
 
-  /** The same, and it is stored. */
+  /** Like {@link #next}, and acknowledges the batch as stored. */
   private MessageBatch store(long baseOffset, long millis) {
     MessageBatch batch = next(baseOffset, millis);
     queue.acknowledge(batch);
@@ -61,11 +61,11 @@ class AppendQueueTest {
   }
 
   private static PublishMetadata once(String key) {
-    return PublishMetadata.UNKNOWN.once(PublishKey.of(key));
+    return PublishMetadata.UNKNOWN.once(DedupKey.of(key));
   }
 
   @Test
-  void whatHasPiledUpIsOneBatchUpToTheLimit() {
+  void queuedAppendsFormOneBatchUpToTheLimit() {
     append(2, -1);
     append(3, -1);
     append(1, -1);
@@ -99,7 +99,7 @@ class AppendQueueTest {
   }
 
   @Test
-  void whatWaitsIsNotStoredWhenAWriteFailsAndOfWhatWasBeingWrittenNobodyKnows() {
+  void aFailedWriteRejectsWaitingAppendsAndHasAnUnknownOutcome() {
     append(5, -1);
     append(1, -1);
     next(100, 1);
@@ -110,14 +110,14 @@ class AppendQueueTest {
                 new AppendReply.Unconfirmed(1, "disk full"),
                 new AppendReply.Rejected(2, "disk full")));
     append(1, -1);
-    queue.turnAway();
+    queue.redirect();
     assertThat(publisher.receiveMessage()).isEqualTo(new AppendReply.TopicGone(3));
     assertThat(queue.isEmpty()).isTrue();
     assertThat(publisher.hasMessages()).isFalse();
   }
 
   @Test
-  void aRepeatIsAnsweredWithTheFirstAndNotWritten() {
+  void aDuplicateGetsTheOriginalsReplyAndIsNotWritten() {
     append(2, -1, once("a"));
     append(1, -1, once("b"));
     append(2, -1, once("a"));
@@ -126,8 +126,8 @@ class AppendQueueTest {
     assertThat(batch.count()).isEqualTo(4);
     assertThat(batch.metadata().keys().entries())
         .containsExactly(
-            new BatchMetadata.PublishKeys.Entry(100, PublishKey.of("a")),
-            new BatchMetadata.PublishKeys.Entry(102, PublishKey.of("b")));
+            new BatchMetadata.DedupKeys.Entry(100, DedupKey.of("a")),
+            new BatchMetadata.DedupKeys.Entry(102, DedupKey.of("b")));
     assertThat(publisher.getAllReceived())
         .containsExactly(stored(1, 100), stored(2, 102), stored(4, 103), repeated(3, 100));
     append(1, -1, once("b"));
@@ -139,7 +139,7 @@ class AppendQueueTest {
   }
 
   @Test
-  void aRepeatOfWhatFailsFailsToo() {
+  void aDuplicateOfAFailedAppendAlsoFails() {
     append(1, -1, once("a"));
     append(1, -1, once("a"));
     next(100, 1);
@@ -157,7 +157,7 @@ class AppendQueueTest {
   }
 
   @Test
-  void ofTooManyKeysTheOldestIsForgotten() {
+  void theOldestKeyIsEvictedWhenThereAreTooMany() {
     for (String key : List.of("a", "b", "c", "d")) {
       append(1, -1, once(key));
     }
@@ -170,7 +170,7 @@ class AppendQueueTest {
   }
 
   @Test
-  void publishersAreRunsOfMessages() {
+  void publishersAreRecordedAsRunsOfMessages() {
     append(2, -1, PublishMetadata.of("10.0.0.1:1"));
     append(1, -1, PublishMetadata.of("10.0.0.1:1"));
     append(1, -1, PublishMetadata.of("10.0.0.2:2"));
@@ -181,7 +181,7 @@ class AppendQueueTest {
   }
 
   @Test
-  void whatIsForOneChannelIsABatchOfItsOwn() {
+  void messagesForOneChannelFormASeparateBatch() {
     ChannelName channel = new ChannelName("c");
     append(1, -1);
     append(1, -1, PublishMetadata.UNKNOWN.to(channel));

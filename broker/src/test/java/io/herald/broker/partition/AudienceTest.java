@@ -3,9 +3,9 @@ package io.herald.broker.partition;
 import static io.herald.broker.stats.Count.DEPTH;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
@@ -67,7 +67,7 @@ class AudienceTest {
   }
 
   @Test
-  void theyAreNoDepthOfOthersAlsoWithoutConsumersAndBehindABacklog() {
+  void theyDoNotCountAsDepthOfOtherChannelsEvenWithoutConsumersOrWithABacklog() {
     start(Limits.WIDE);
     publishForC("one", "two");
     Await.until("depth of c", () -> depth("c"), seen -> seen == 2);
@@ -82,7 +82,7 @@ class AudienceTest {
   }
 
   @Test
-  void readFromTheStoreAfterARestartTheyAreStillForOneOnly() {
+  void theyAreStillForOneChannelWhenReadFromTheStoreAfterARestart() {
     start(NARROW);
     world.publish("one");
     publishForC("two", "three");
@@ -97,7 +97,7 @@ class AudienceTest {
   }
 
   @Test
-  void theBooksOfOthersShowThemAsSkippedAlsoAfterARestart() {
+  void otherChannelsCountThemAsSkippedEvenAfterARestart() {
     start(Limits.WIDE);
     world.publish("one");
     publishForC("two", "three");
@@ -105,23 +105,23 @@ class AudienceTest {
     other.finish(other.next());
     Await.until(
         "the cursor is stored",
-        () -> books("other").cursor(),
-        seen -> seen == ChannelBooks.Cursor.CURRENT);
-    assertBooks("other", 1, 2, 0);
-    assertBooks("c", 0, 0, 3);
+        () -> channelCounts("other").cursor(),
+        seen -> seen == ChannelMessageCounts.Cursor.CURRENT);
+    assertCounts("other", 1, 2, 0);
+    assertCounts("c", 0, 0, 3);
     world.drain();
     world.close();
     start(Limits.WIDE);
     Await.until(
         "the cursor is recovered",
-        () -> books("other").cursor(),
-        seen -> seen == ChannelBooks.Cursor.CURRENT);
-    assertBooks("other", 1, 2, 0);
-    assertBooks("c", 0, 0, 3);
+        () -> channelCounts("other").cursor(),
+        seen -> seen == ChannelMessageCounts.Cursor.CURRENT);
+    assertCounts("other", 1, 2, 0);
+    assertCounts("c", 0, 0, 3);
   }
 
   @Test
-  void whatAFullTopicDropsOfThemIsNoLossOfOthers() {
+  void droppingThemFromAFullTopicIsNotALossForOtherChannels() {
     start(new Limits(4_000, 1 << 26, Duration.ofDays(1), 0)); // small segments
     var settings = SettingValues.of(Map.of("limit-bytes", "20000", "when-full", "drop-oldest"));
     world.apply(new ApplyConfig(Set.of(), new TopicConfig(settings, Map.of())));
@@ -129,34 +129,37 @@ class AudienceTest {
       world.publish(n + "x".repeat(100));
       publishForC(n + "y".repeat(100));
     }
-    Await.until("messages are dropped", () -> books("other").dropped(), seen -> seen > 0);
-    // asked one after the other, while segments may still go
-    Await.until("half of what c loses is for the other", () -> isHalf(books("other"), books("c")));
-    assertThat(books("c").skipped()).isZero();
+    Await.until("messages are dropped", () -> channelCounts("other").dropped(), seen -> seen > 0);
+    // queried one after the other, while segments may still be deleted
+    Await.until(
+        "half of what c loses is for the other",
+        () -> isHalf(channelCounts("other"), channelCounts("c")));
+    assertThat(channelCounts("c").skipped()).isZero();
   }
 
-  private static boolean isHalf(ChannelBooks other, ChannelBooks c) {
-    return other.cursor() == ChannelBooks.Cursor.CURRENT
+  private static boolean isHalf(ChannelMessageCounts other, ChannelMessageCounts c) {
+    return other.cursor() == ChannelMessageCounts.Cursor.CURRENT
         && other.dropped() == other.skipped()
         && other.dropped() == c.dropped() / 2;
   }
 
-  private void assertBooks(String channel, long finished, long skipped, long ready) {
-    ChannelBooks books = books(channel);
-    assertThat(List.of(books.finished(), books.skipped(), books.ready()))
+  private void assertCounts(String channel, long finished, long skipped, long ready) {
+    ChannelMessageCounts channelCounts = channelCounts(channel);
+    assertThat(List.of(channelCounts.finished(), channelCounts.skipped(), channelCounts.ready()))
         .as("finished, skipped and ready in %s", channel)
         .containsExactly(finished, skipped, ready);
   }
 
-  private ChannelBooks books(String channel) {
-    PartitionReply reply = world.ask(new CheckBooks());
-    PartitionBooks all = (PartitionBooks) ((PartitionReply.Answered) reply).answer();
-    ChannelBooks books =
+  private ChannelMessageCounts channelCounts(String channel) {
+    PartitionReply reply = world.ask(new CheckConsistency());
+    PartitionMessageCounts all =
+        (PartitionMessageCounts) ((PartitionReply.Answered) reply).answer();
+    ChannelMessageCounts channelCounts =
         all.channels().stream()
             .filter(each -> each.channel().value().equals(channel))
             .findFirst()
             .orElseThrow();
-    assertThat(books.differences()).isEmpty();
-    return books;
+    assertThat(channelCounts.differences()).isEmpty();
+    return channelCounts;
   }
 }

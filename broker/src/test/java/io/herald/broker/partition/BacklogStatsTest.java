@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the counters of a channel say about its backlog. */
+/** Tests a channel's backlog counters. */
 class BacklogStatsTest {
   private static final long LONG = 60_000;
   private static final long MILLI = 1_000_000;
@@ -80,7 +80,7 @@ class BacklogStatsTest {
   }
 
   @Test
-  void aDeferredMessageIsAsOldAsTheTimeSinceItWasDue() {
+  void aDeferredMessageAgesFromItsDueTime() {
     world.open("c");
     long due = System.currentTimeMillis() + 300;
     world.expectAppended(world.append(due, List.of("later")));

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
@@ -17,42 +17,45 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a channel says whose partition may be another node's by now. */
+/** Tests a channel whose partition may now be owned by another node. */
 class ChannelLeaseTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
   private static final long LONG = 60_000;
 
   @TempDir Path directory;
 
-  private final PlayedOwnership ownership = new PlayedOwnership(7);
+  private final RevocableOwnership ownership = new RevocableOwnership(7);
 
   private PartitionWorld world(String... flags) {
     return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(ownership);
   }
 
-  /** Leaves no write under way: one that ends without a valid lease would end the partition. */
+  /**
+   * Leaves no write in progress, because a write that completes without a valid lease would stop
+   * the partition.
+   */
   private static void startWithChannel(PartitionWorld world) {
     world.start(false);
     world.open("c");
-    world.open("other"); // is stored behind all that opening c has stored
+    world.open("other"); // stored after all the writes for opening c
   }
 
   private static void expectRefusal(PartitionReply reply) {
     assertThat(reply).isInstanceOf(PartitionReply.Refused.class);
-    assertThat(((PartitionReply.Refused) reply).reason()).hasMessageContaining("may not own");
+    assertThat(((PartitionReply.Refused) reply).reason()).hasMessageContaining("may no longer own");
   }
 
   @Test
-  void consumersStayConnectedWhenAPartitionOfASharedStoreFindsItsLeaseRunOut() {
+  void consumersStayConnectedWhenTheLeaseOfAPartitionInASharedStoreExpires() {
     try (PartitionWorld world = world("--store=cassandra")) {
       world.start(false, "c", "deleted");
       TestConsumer stays = world.subscribe("c", LONG);
       TestConsumer goes = world.subscribe("deleted", LONG);
       world.apply(new DeleteChannel(new ChannelName("deleted")));
-      goes.connection.expectMessage(PATIENCE, Disconnect.INSTANCE);
+      goes.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
       ownership.valid(false);
       world.append(0, List.of("late"));
-      stays.connection.expectMessageClass(ChannelMoved.class, PATIENCE);
+      stays.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     }
   }
 
@@ -67,7 +70,7 @@ class ChannelLeaseTest {
   }
 
   @Test
-  void neitherIsAcknowledgedOrDoneWhenTheLeaseMayHaveRunOut() {
+  void neitherIsAcknowledgedOrAppliedWhenTheLeaseMayHaveExpired() {
     try (PartitionWorld world = world()) {
       startWithChannel(world);
       world.publish("kept");
@@ -81,7 +84,7 @@ class ChannelLeaseTest {
   }
 
   @Test
-  void nothingIsDeliveredWhileTheLeaseMayHaveRunOut() {
+  void nothingIsDeliveredWhileTheLeaseMayHaveExpired() {
     try (PartitionWorld world = world()) {
       startWithChannel(world);
       world.publish("waits");
@@ -94,7 +97,7 @@ class ChannelLeaseTest {
   }
 
   @Test
-  void whatIsFinishedMeanwhileIsStoredWhenTheLeaseIsValidAgain() {
+  void pendingFinishesAreStoredWhenTheLeaseIsValidAgain() {
     try (PartitionWorld world = world()) {
       startWithChannel(world);
       world.publish("one", "two");

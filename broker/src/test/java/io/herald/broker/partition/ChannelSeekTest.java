@@ -17,7 +17,7 @@ import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekChannel;
@@ -37,12 +37,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A channel that is moved through the history of a real partition. */
+/** Tests seeking a channel through the retained messages of a real partition. */
 class ChannelSeekTest {
   private static final ChannelName C = new ChannelName("c");
   private static final long LONG = 60_000;
 
-  /** Little in memory, small segments: most is read from the store. */
+  /** A small cache and small segments, so that most messages are read from the store. */
   private static final Limits NARROW = new Limits(20_000, 2_000, Duration.ofDays(1), 0);
 
   @TempDir private Path directory;
@@ -82,19 +82,19 @@ class ChannelSeekTest {
             new ChannelName(channel), ALL, List.of(new PartitionOffset(0, offset)), dryRun));
   }
 
-  private Sought seek(long offset) {
-    return (Sought) answer(ask("c", offset, false));
+  private SeekResult seek(long offset) {
+    return (SeekResult) answer(ask("c", offset, false));
   }
 
-  private Sought dryRun(long offset) {
-    return (Sought) answer(ask("c", offset, true));
+  private SeekResult dryRun(long offset) {
+    return (SeekResult) answer(ask("c", offset, true));
   }
 
   private static List<String> bodies(int from, int to) {
     return IntStream.range(from, to).mapToObj(n -> "message " + n).toList();
   }
 
-  /** In appends of 1 to 40 messages. */
+  /** Publishes in appends of 1 to 40 messages. */
   private void publish(int from, int to) {
     int size = 1;
     for (int at = from; at < to; at += size) {
@@ -105,15 +105,16 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aChannelMovedToTheBeginningGetsEverythingAgainInOrderAsOftenAsItIsMoved() {
+  void everySeekToTheBeginningReplaysAllMessagesInOrder() {
     publish(0, 2000);
     TestConsumer c = world.subscribe("c", LONG).ready(100);
     assertThat(c.consume(2000)).isEqualTo(bodies(0, 2000));
     for (int round = 0; round < 2; round++) {
       waitUntilFinished(first + 2000);
       assertThat(dryRun(first))
-          .isEqualTo(new Sought(first + 2000, first, first + 2000, 2000, 0, 0));
-      assertThat(seek(first)).isEqualTo(new Sought(first + 2000, first, first + 2000, 2000, 0, 0));
+          .isEqualTo(new SeekResult(first + 2000, first, first + 2000, 2000, 0, 0));
+      assertThat(seek(first))
+          .isEqualTo(new SeekResult(first + 2000, first, first + 2000, 2000, 0, 0));
       List<String> again = new ArrayList<>();
       for (int n = 0; n < 2000; n++) {
         Received message = c.next();
@@ -129,7 +130,7 @@ class ChannelSeekTest {
 
   private void waitUntilFinished(long offset) {
     world.admin.awaitAssert(
-        PartitionWorld.PATIENCE,
+        PartitionWorld.TIMEOUT,
         () -> {
           assertThat(dryRun(first).was()).isEqualTo(offset);
           return offset;
@@ -137,13 +138,13 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aChannelMovedForwardsSkipsAndWhatWasInFlightCountsNoMore() {
+  void aForwardSeekSkipsMessagesAndReleasesThoseInFlight() {
     publish(0, 500);
     TestConsumer c = world.subscribe("c", LONG).ready(3);
     List<Received> held = List.of(c.next(), c.next(), c.next());
     c.finish(held.get(1));
     c.next();
-    Sought expected = new Sought(first, first + 400, first + 500, 0, 399, 3);
+    SeekResult expected = new SeekResult(first, first + 400, first + 500, 0, 399, 3);
     assertThat(dryRun(first + 400)).isEqualTo(expected);
     assertThat(world.stats("c").value(IN_FLIGHT)).isEqualTo(3);
     assertThat(seek(first + 400)).isEqualTo(expected);
@@ -157,14 +158,14 @@ class ChannelSeekTest {
   }
 
   @Test
-  void whatIsRequeuedOrDeferredComesAgainAsNewOrNotAtAll() {
+  void requeuedAndDeferredMessagesAreReplayedAsNewOrSkipped() {
     publish(0, 2);
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     c.requeue(c.next(), 3_600_000);
     c.requeue(c.next(), 0);
     Received second = c.next();
     assertThat(second.attempts()).isEqualTo(2);
-    assertThat(seek(first + 1)).isEqualTo(new Sought(first, first + 1, first + 2, 0, 1, 1));
+    assertThat(seek(first + 1)).isEqualTo(new SeekResult(first, first + 1, first + 2, 0, 1, 1));
     assertThat(world.stats("c").value(DEFERRED)).isZero();
     Received again = c.next();
     assertThat(again.offset()).isEqualTo(first + 1);
@@ -172,7 +173,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aMessageThatIsPublishedForLaterWaitsForItsTimeAgain() {
+  void aReplayedDeferredPublishStillWaitsUntilItIsDue() {
     long due = System.currentTimeMillis() + 3_600_000;
     long token = world.append(due, List.of("later"));
     world.expectAppended(token);
@@ -180,10 +181,10 @@ class ChannelSeekTest {
     TestConsumer c = world.subscribe("c", LONG).ready(9);
     assertThat(c.consume(5)).isEqualTo(bodies(0, 5));
     waitUntilFinished(first);
-    assertThat(seek(first)).isEqualTo(new Sought(first, first, first + 6, 5, 0, 0));
+    assertThat(seek(first)).isEqualTo(new SeekResult(first, first, first + 6, 5, 0, 0));
     assertThat(c.consume(5)).isEqualTo(bodies(0, 5));
     world.admin.awaitAssert(
-        PartitionWorld.PATIENCE,
+        PartitionWorld.TIMEOUT,
         () -> {
           assertThat(world.stats("c").value(DEFERRED)).isEqualTo(1);
           return 1;
@@ -191,7 +192,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aMoveThatWasAnsweredSurvivesACrash() {
+  void anAcknowledgedSeekSurvivesACrash() {
     publish(0, 300);
     assertThat(world.subscribe("c", LONG).ready(100).consume(300)).hasSize(300);
     waitUntilFinished(first + 300);
@@ -207,7 +208,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void otherChannelsAndAPauseAreLeftAlone() {
+  void otherChannelsAndThePausedStateAreUnaffected() {
     world.open("d");
     publish(0, 100);
     TestConsumer c = world.subscribe("c", LONG).ready(10);
@@ -223,7 +224,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void movedAtAnyMomentItGoesOnWithExactlyTheMessageItWasMovedTo() {
+  void aSeekAtAnyMomentResumesExactlyAtTheTarget() {
     long seed = Long.getLong("herald.seek.seed", System.nanoTime());
     Random random = new Random(seed);
     publish(0, 3000);
@@ -244,7 +245,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aChannelOfAnOrderedTopicGoesOnInOrderOneAtATime() {
+  void aChannelOfAnOrderedTopicResumesInOrderOneAtATime() {
     world.close();
     world = PartitionWorld.embedded(directory, "orders", NARROW).ordered();
     world.start(false, "c");
@@ -252,7 +253,8 @@ class ChannelSeekTest {
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     assertThat(c.consume(30)).isEqualTo(bodies(0, 30));
     assertThat(c.next().offset()).isEqualTo(first + 30);
-    assertThat(seek(first + 5)).isEqualTo(new Sought(first + 30, first + 5, first + 50, 25, 0, 1));
+    assertThat(seek(first + 5))
+        .isEqualTo(new SeekResult(first + 30, first + 5, first + 50, 25, 0, 1));
     assertThat(c.next().offset()).isEqualTo(first + 5);
     c.expectNothing();
     assertThat(seek(first + 5).dropped()).isEqualTo(1);
@@ -260,7 +262,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void emptiedAfterAMoveItStaysEmpty() {
+  void aChannelEmptiedAfterASeekStaysEmpty() {
     publish(0, 50);
     assertThat(world.subscribe("c", LONG).ready(10).consume(50)).hasSize(50);
     seek(first);
@@ -271,7 +273,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void nobodyIsMovedBehindTheEndOrToAChannelThatIsNotThere() {
+  void aSeekPastTheEndOrOnAMissingChannelIsRejected() {
     publish(0, 5);
     assertThat(refusal(ask("c", first + 6, false)).reason()).isEqualTo(Reason.INVALID);
     assertThat(refusal(ask("x", first, false)).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
@@ -280,7 +282,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void anEphemeralChannelIsMovedLikeAnyOther() {
+  void anEphemeralChannelSeeksLikeAnyOther() {
     world.open("e#ephemeral");
     publish(0, 100);
     TestConsumer e = world.subscribe("e#ephemeral", LONG).ready(10);
@@ -290,7 +292,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void aNewChannelBeginsInHistoryAndIsThereAfterACrash() {
+  void aNewChannelStartsAtARetainedMessageAndSurvivesACrash() {
     publish(0, 200);
     List<PartitionOffset> from = List.of(new PartitionOffset(0, first + 150));
     world.apply(new CreateChannel(new ChannelName("new"), from));
@@ -300,14 +302,14 @@ class ChannelSeekTest {
     world.stop();
     world.start(false, "c", "new");
     assertThat(world.subscribe("new", LONG).ready(100).consume(30))
-        .containsExactlyInAnyOrderElementsOf(bodies(170, 200)); // some were on their way before
+        .containsExactlyInAnyOrderElementsOf(bodies(170, 200)); // some were already in flight
     PartitionReply again = world.ask(new CreateChannel(new ChannelName("new"), from));
     assertThat(((PartitionReply.Refused) again).reason().reason()).isEqualTo(Reason.CHANNEL_EXISTS);
   }
 
   /** Until there is a channel, messages wait. */
   @Test
-  void theFirstChannelBeginsWhereItIsToldAndNotWithAllThatWaits() {
+  void theFirstChannelStartsAtItsTargetInsteadOfTheFirstHeldMessage() {
     world.apply(new DeleteChannel(C));
     publish(0, 200);
     Position end = position(SeekTarget.END);
@@ -323,7 +325,7 @@ class ChannelSeekTest {
   }
 
   @Test
-  void everyTimeIsFoundAtTheFirstMessageOfThatTimeOrLater() {
+  void everyTimeResolvesToTheFirstMessageAtOrAfterIt() {
     publish(0, 1500);
     long[] nanos = new long[1500];
     for (int n = 0; n < nanos.length; n += 13) {
@@ -342,14 +344,14 @@ class ChannelSeekTest {
     return SeekTarget.time(time.orElseThrow()).nanos();
   }
 
-  /** Whatever is finished goes at once, so what is still there is there for the channel. */
+  /** Finished messages are deleted immediately, so any that remain are retained for the channel. */
   @Test
-  void historyThatAChannelIsMovedBackToStaysUntilItHasFinishedIt() {
+  void messagesAreRetainedUntilARewoundChannelHasFinishedThem() {
     world.close();
     Limits forgetful = new Limits(20_000, 2_000, Duration.ofMillis(1), 0);
     world = PartitionWorld.embedded(directory, "orders", forgetful);
     world.start(false, "c");
-    world.open("d"); // without it there would be no history to go back to
+    world.open("d"); // without it, no messages would be retained to rewind to
     publish(0, 2000);
     TestConsumer c = world.subscribe("c", LONG).ready(100);
     assertThat(c.consume(2000)).hasSize(2000);
@@ -358,7 +360,7 @@ class ChannelSeekTest {
     seek(first);
     TestConsumer d = world.subscribe("d", LONG).ready(100);
     assertThat(d.consume(2000)).hasSize(2000);
-    d.expectNothing(); // housekeeping comes by meanwhile
+    d.expectNothing(); // housekeeping runs in the meantime
     world.drain();
     world.stop();
     world.start(false, "c", "d");
@@ -366,7 +368,7 @@ class ChannelSeekTest {
     d.expectNothing();
     assertThat(world.subscribe("c", LONG).ready(100).consume(2000)).isEqualTo(bodies(0, 2000));
     world.admin.awaitAssert(
-        PartitionWorld.PATIENCE,
+        PartitionWorld.TIMEOUT,
         () -> {
           assertThat(position(SeekTarget.BEGINNING).first()).isEqualTo(first + 2000);
           return Done.getInstance();
@@ -378,21 +380,23 @@ class ChannelSeekTest {
     assertThat(late.reason()).isEqualTo(Reason.INVALID);
   }
 
-  /** While the channels were asked what they need, old positions were said to be deleted. */
+  /**
+   * Regression test: old positions were reported as deleted while compaction queried the channels.
+   */
   @Test
-  void segmentsThatStayCanBeSoughtWhileTheyAreConsideredForACarryOver() {
+  void seeksSucceedInSegmentsThatAreOnlyConsideredForCompaction() {
     publish(0, 2000);
     var diskKeeper = world.kit.<DiskKeeper.Command>createTestProbe();
-    var asker = world.kit.<PartitionReply>createTestProbe();
+    var replyTo = world.kit.<PartitionReply>createTestProbe();
     var offsets = List.of(new PartitionOffset(0, first));
     var seek = new SeekChannel(C, ALL, offsets, false);
     Runnable backToBack =
         () -> {
-          world.tell(new TopicPartition.CarryOverUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));
-          world.tell(new TopicPartition.Ask(seek, asker.ref()));
+          world.tell(new TopicPartition.CompactUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));
+          world.tell(new TopicPartition.Ask(seek, replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));
-    asker.expectMessageClass(PartitionReply.Answered.class);
+    replyTo.expectMessageClass(PartitionReply.Answered.class);
     diskKeeper.expectMessage(new DiskKeeper.Deleted(1, 0));
   }
 

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -38,7 +38,7 @@ class DeadLetterMemoryTest {
       } finally {
         var unused = memory.recount(taken, 0);
       }
-      topics.expectMessageClass(Topics.CreateTopic.class, PATIENCE);
+      topics.expectMessageClass(Topics.CreateTopic.class, TIMEOUT);
       assertThat(memory.bytes() - before).isGreaterThan(SIZE);
       world.stop();
       Await.until("the memory is released", memory::bytes, bytes -> bytes <= before);

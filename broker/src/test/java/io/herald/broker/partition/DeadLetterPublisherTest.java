@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.DEAD_LETTERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,7 +8,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.pattern.StatusReply;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ChannelSettings;
@@ -25,12 +25,15 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A channel of a real partition buries a message, and the test plays the dead-letter topic. */
+/**
+ * A channel of a real partition dead-letters a message, and the test simulates the dead-letter
+ * topic.
+ */
 class DeadLetterPublisherTest {
   @TempDir private Path directory;
 
   @Test
-  void whatCannotBeStoredIsKeptAndTriedAgainUntilItIs() {
+  void aDeadLetterIsRetainedAndRetriedUntilItIsStored() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
       TestProbe<Topics.Command> topics = world.kit.createTestProbe();
@@ -48,10 +51,10 @@ class DeadLetterPublisherTest {
       assertThat(letter(second).id()).isEqualTo(letter(first).id());
       assertThat(world.stats("c").value(DEAD_LETTERED)).as("not stored yet").isZero();
       second.replyTo().tell(StatusReply.success(new Published(1, false)));
-      world.publish("next"); // the channel goes on all the time
+      world.publish("next"); // the channel keeps delivering throughout
       assertThat(c.consume(1)).containsExactly("next");
       topics.awaitAssert(
-          PATIENCE, () -> assertThat(world.stats("c").value(DEAD_LETTERED)).isEqualTo(1));
+          TIMEOUT, () -> assertThat(world.stats("c").value(DEAD_LETTERED)).isEqualTo(1));
       c.expectNothing();
     }
   }
@@ -74,15 +77,15 @@ class DeadLetterPublisherTest {
     return ChannelSettings.of(Map.of("max-attempts", "1"));
   }
 
-  /** The topic and its channel are made each time, in case somebody has deleted them. */
+  /** The topic and its channel are created each time, in case they have been deleted. */
   private static Topics.Publish expectLetter(TestProbe<Topics.Command> topics) {
-    Topics.CreateTopic create = topics.expectMessageClass(Topics.CreateTopic.class, PATIENCE);
+    Topics.CreateTopic create = topics.expectMessageClass(Topics.CreateTopic.class, TIMEOUT);
     assertThat(create.topic().value()).isEqualTo("orders.c.dead");
     create.replyTo().tell(StatusReply.ack());
-    Topics.Ask ask = topics.expectMessageClass(Topics.Ask.class, PATIENCE);
+    Topics.Ask ask = topics.expectMessageClass(Topics.Ask.class, TIMEOUT);
     assertThat(ask.request()).isEqualTo(new CreateChannel(DeadLetterTopic.REDRIVE, List.of()));
-    ask.replyTo().tell(StatusReply.success(new PartitionAnswers(new TreeMap<>())));
-    return topics.expectMessageClass(Topics.Publish.class, PATIENCE);
+    ask.replyTo().tell(StatusReply.success(new PartitionResults(new TreeMap<>())));
+    return topics.expectMessageClass(Topics.Publish.class, TIMEOUT);
   }
 
   private static DeadLetter letter(Topics.Publish publish) {

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How a partition is described: offsets, sizes, and how far its channels are behind. */
+/** Tests the description of a partition: offsets, sizes and channel lag. */
 class DescribePartitionTest {
   private static final long LONG = 60_000;
   private static final int BODY_BYTES = 66;
@@ -83,7 +83,7 @@ class DescribePartitionTest {
   }
 
   @Test
-  void lagIsWhatIsNotFinishedWhateverItsState() {
+  void lagCountsUnfinishedMessagesInAnyState() {
     Instant before = Instant.ofEpochMilli(System.currentTimeMillis());
     world.open("c");
     publish(100);
@@ -108,7 +108,7 @@ class DescribePartitionTest {
   }
 
   @Test
-  void nothingIsHeldWhateverIsPublishedMeanwhile() {
+  void concurrentPublishesAreNotCountedAsHeld() {
     world.open("c");
     publish(1);
     for (int round = 0; round < 20; round++) {
@@ -120,7 +120,7 @@ class DescribePartitionTest {
   }
 
   @Test
-  void whatIsHeldIsSomethingThatChannelsHaveNotFinished() {
+  void heldMessagesCountAsChannelLag() {
     world.open("c");
     world.apply(new PauseTopic(true));
     publish(3);
@@ -134,7 +134,7 @@ class DescribePartitionTest {
   }
 
   @Test
-  void theSettingsInForceAreTheTopicsAndElseTheNodes() {
+  void topicSettingsOverrideNodeSettings() {
     assertThat(describe().settings())
         .isEqualTo(new AppliedSettings(Duration.ofDays(1).toMillis(), 0, 0, "reject", 0));
     Map<String, String> values =

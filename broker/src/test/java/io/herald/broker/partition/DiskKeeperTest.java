@@ -13,7 +13,7 @@ import io.herald.broker.partition.TopicPartition.OfferFinished;
 import io.herald.broker.stats.DiskStats;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.testkit.Await;
@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** What happens on a disk that is filling up, with a partition that the test plays. */
+/** Tests a disk that is filling up, with a simulated partition. */
 class DiskKeeperTest {
   private static final long MIB = 1L << 20;
 
@@ -39,7 +39,7 @@ class DiskKeeperTest {
 
         @Override
         public long totalBytes() {
-          return 300 * MIB; // 16 MiB are to be free, and 8 of them for progress only
+          return 300 * MIB; // the reserve is 16 MiB, of which 8 are for channel progress only
         }
       };
 
@@ -48,7 +48,7 @@ class DiskKeeperTest {
     ActorTestKit kit = ActorTestKit.create();
     try {
       TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
-      DiskReserve reserve = new DiskReserve(disk, OtherDisks.NONE, 0);
+      DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
       reserve.keptBy(
           kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
       failToDeleteUntil(partition, () -> reserve.refusal() != null);
@@ -60,7 +60,7 @@ class DiskKeeperTest {
   }
 
   @Test
-  void aPartitionWaitsWhileOtherNodesTakeOverButNotForEver() {
+  void aPartitionWaitsForAFailoverButNotForever() {
     ActorTestKit kit = ActorTestKit.create(ManualTime.config());
     try {
       ManualTime time = ManualTime.get(kit.system());
@@ -87,7 +87,7 @@ class DiskKeeperTest {
   }
 
   @Test
-  void asMuchIsDeletedAsTheDiskOfAnotherNodeLacks() {
+  void enoughIsDeletedToRestoreTheReserveOfAnotherNode() {
     ActorTestKit kit = ActorTestKit.create();
     try {
       free.set(200 * MIB);
@@ -112,7 +112,7 @@ class DiskKeeperTest {
   }
 
   @Test
-  void publishesAreRefusedWhileAMajorityNeedsAFullDisk() {
+  void publishesAreRejectedWhileAMajorityNeedsAFullDisk() {
     ActorTestKit kit = ActorTestKit.create(ManualTime.config());
     try {
       ManualTime time = ManualTime.get(kit.system());
@@ -137,7 +137,7 @@ class DiskKeeperTest {
     }
   }
 
-  private static final class OtherDisk implements OtherDisks {
+  private static final class OtherDisk implements PeerDisks {
     private final AtomicLong free;
     private volatile boolean isNeeded;
 
@@ -146,7 +146,7 @@ class DiskKeeperTest {
     }
 
     @Override
-    public boolean takeOverIf(boolean isFull, long reserveBytes) {
+    public boolean failOverIf(boolean isFull, long reserveBytes) {
       return isFull;
     }
 
@@ -213,11 +213,10 @@ class DiskKeeperTest {
 
   private static DeleteFinished offer(
       TestProbe<TopicPartition.Command> partition, List<Segment> finished) {
-    OfferFinished offer =
-        partition.expectMessageClass(OfferFinished.class, PartitionWorld.PATIENCE);
+    OfferFinished offer = partition.expectMessageClass(OfferFinished.class, PartitionWorld.TIMEOUT);
     offer
         .replyTo()
         .tell(new DiskKeeper.Offered(offer.round(), partition.ref(), finished, false, List.of()));
-    return partition.expectMessageClass(DeleteFinished.class, PartitionWorld.PATIENCE);
+    return partition.expectMessageClass(DeleteFinished.class, PartitionWorld.TIMEOUT);
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.lease.PeerDisks;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -34,7 +34,7 @@ class DiskReserveTest {
   }
 
   private static DiskReserve reserve(long total, long free) {
-    return new DiskReserve(new PlayedDisk(total, free), OtherDisks.NONE, 0);
+    return new DiskReserve(new PlayedDisk(total, free), PeerDisks.NONE, 0);
   }
 
   @Test
@@ -43,7 +43,7 @@ class DiskReserveTest {
     assertThat(reserve(300 * MIB, 0).own().reserveBytes()).isEqualTo(16 * MIB);
     assertThat(reserve(10 * GIB, 0).own().reserveBytes()).isEqualTo(512 * MIB);
     assertThat(reserve(3000 * GIB, 0).own().reserveBytes()).isEqualTo(GIB);
-    assertThat(new DiskReserve(new PlayedDisk(GIB, 0), OtherDisks.NONE, 5).own().reserveBytes())
+    assertThat(new DiskReserve(new PlayedDisk(GIB, 0), PeerDisks.NONE, 5).own().reserveBytes())
         .isEqualTo(5);
   }
 
@@ -58,9 +58,9 @@ class DiskReserveTest {
   }
 
   @Test
-  void theDiskIsAskedAgainBeforeTheReserveIsUsedUp() {
+  void freeSpaceIsRecheckedBeforeTheReserveIsUsedUp() {
     PlayedDisk disk = new PlayedDisk(300 * MIB, 300 * MIB);
-    DiskReserve reserve = new DiskReserve(disk, OtherDisks.NONE, 0);
+    DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
     Room room = Room.ENOUGH;
     while (room == Room.ENOUGH) {
       room = reserve.roomFor(MIB);
@@ -72,7 +72,7 @@ class DiskReserveTest {
 
   @Test
   void aStoreWithoutADiskIsNeverFull() {
-    DiskReserve reserve = new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0);
+    DiskReserve reserve = new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0);
     assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
     assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
   }

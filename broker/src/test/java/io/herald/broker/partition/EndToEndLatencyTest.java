@@ -19,7 +19,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a FIN adds to {@code e2e_processing_latency}. */
+/** Tests how a FIN contributes to {@code e2e_processing_latency}. */
 class EndToEndLatencyTest {
   private static final long LONG = 60_000;
 
@@ -103,8 +103,8 @@ class EndToEndLatencyTest {
   /**
    * Reads the rest.
    *
-   * @param due how many messages that are
-   * @param before how many messages have counted already
+   * @param due the number of remaining messages
+   * @param before the number of messages already counted
    */
   private static void expectOnlyTheLastToCount(
       PartitionWorld world, String channel, int due, long before) {
@@ -118,7 +118,7 @@ class EndToEndLatencyTest {
   }
 
   @Test
-  void nothingIsMeasuredUnlessAPercentileIsAskedFor() {
+  void nothingIsMeasuredUnlessAPercentileIsConfigured() {
     try (PartitionWorld world = world()) {
       world.start(false, "c");
       TestConsumer consumer = world.subscribe("c", LONG).ready(10);

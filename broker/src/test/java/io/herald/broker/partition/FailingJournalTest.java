@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
@@ -35,7 +35,7 @@ import io.herald.persistence.topic.TopicEvent.TopicCreated;
 import io.herald.persistence.topic.TopicEvent.TopicPaused;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
@@ -55,7 +55,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import scala.jdk.javaapi.CollectionConverters;
 
-/** Writes that fail, over Akka's in-memory journal, which fails when it is told to. */
+/** Tests failed writes by injecting failures into the Akka in-memory journal. */
 class FailingJournalTest {
   private static final Config CONFIG =
       ConfigFactory.parseString("akka.loglevel = OFF, akka.log-dead-letters = off")
@@ -95,34 +95,34 @@ class FailingJournalTest {
   }
 
   @Test
-  void anAppendThatIsNotStoredIsRefusedAndTheNextSucceeds() {
+  void anAppendThatIsNotStoredIsRejectedAndTheNextSucceeds() {
     PartitionWorld world = world(Limits.WIDE);
     refusesOneAppend(world, () -> journal.failNextPersisted(world.id.segmentPersistenceId(1)));
   }
 
   @Test
-  void anAppendThatIsTooLargeForTheStoreIsRefusedForCertain() {
+  void anAppendThatIsTooLargeForTheStoreIsDefinitelyRejected() {
     PartitionWorld world = world(PersistencePlugins.DEFAULTS.limitedTo(2 << 20), Limits.WIDE);
     world.start(false, "c");
     world.append(0, List.of("x".repeat(2 << 20)));
-    assertThat(world.publisher.expectMessageClass(AppendReply.Rejected.class, PATIENCE).reason())
+    assertThat(world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT).reason())
         .endsWith("but the store accepts at most 2097152 in one write");
     world.publish("x".repeat((2 << 20) - 5_000));
   }
 
   @Test
-  void anAppendThatThePartitionWritesItselfIsRefusedIfItIsNotStored(@TempDir Path directory) {
+  void aDirectlyWrittenAppendIsRejectedIfItIsNotStored(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       refusesOneAppend(world, world::failNextWrite);
     }
   }
 
-  /** The write that closes it arrives just before the next one of the manifest. */
+  /** The write that closes it arrives just before the next manifest write. */
   @Test
   void nothingIsWrittenToASegmentThatAFailedWriteMayStillClose() {
     PartitionWorld world =
         world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra")
-            .ownedBy(new PlayedOwnership(7));
+            .ownedBy(new RevocableOwnership(7));
     world.start(false, "c");
     String manifest = world.id.manifestPersistenceId();
     List<List<Object>> failed = new CopyOnWriteArrayList<>();
@@ -145,7 +145,7 @@ class FailingJournalTest {
         "the partition takes messages again",
         () -> {
           world.append(0, List.of("next"));
-          return world.publisher.receiveMessage(PATIENCE) instanceof AppendReply.Appended;
+          return world.publisher.receiveMessage(TIMEOUT) instanceof AppendReply.Appended;
         });
     assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(1))).hasSize(1);
     assertThat(journal.persistedInStorage(world.id.segmentPersistenceId(2))).hasSize(1);
@@ -154,7 +154,8 @@ class FailingJournalTest {
 
   @Test
   void theFirstSegmentIsOpenedOnceHoweverOftenTheStoreFails() {
-    PartitionWorld world = world(Limits.WIDE, "--store=cassandra").ownedBy(new PlayedOwnership(7));
+    PartitionWorld world =
+        world(Limits.WIDE, "--store=cassandra").ownedBy(new RevocableOwnership(7));
     AtomicInteger writes = new AtomicInteger();
     journal.withPolicy(
         (id, operation) ->
@@ -167,12 +168,15 @@ class FailingJournalTest {
         .hasSize(1);
   }
 
-  /** A pause ends and begins again; the failed write of its end is repeated after the next one. */
+  /**
+   * The topic is unpaused and paused again; the failed write for the unpause is retried after the
+   * next write.
+   */
   @Test
-  void messagesStayHeldWhenAnEarlierReleaseIsRepeated() {
+  void messagesStayHeldWhenAnEarlierReleaseIsRetried() {
     PartitionWorld world = world(Limits.WIDE);
     world.start(true, "c");
-    world.open("other"); // is stored behind all that the start has stored
+    world.open("other"); // stored after all the startup writes
     CompletableFuture<Done> isPausedAgain = new CompletableFuture<>();
     AtomicBoolean hasFailed = new AtomicBoolean();
     journal.withPolicy(
@@ -187,7 +191,7 @@ class FailingJournalTest {
     world.apply(new PauseTopic(true));
     isPausedAgain.complete(Done.getInstance());
     world.open("third");
-    world.open("fourth"); // behind the repetition
+    world.open("fourth"); // after the retry
     world.publish("held");
     world.stop();
     world.start(true, "c");
@@ -196,17 +200,17 @@ class FailingJournalTest {
 
   /** This is why a publisher is told that the outcome is unknown. */
   @Test
-  void whatWasStoredAllTheSameIsRecognizedByItsKey(@TempDir Path directory) {
+  void anAppendStoredDespiteAnErrorIsDeduplicatedByItsKey(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       world.start(false);
       world.open("c");
-      PublishMetadata once = PublishMetadata.UNKNOWN.once(PublishKey.of("order-17"));
+      PublishMetadata once = PublishMetadata.UNKNOWN.once(DedupKey.of("order-17"));
       world.loseNextAnswer();
       long token = world.append(0, List.of("pay"), once);
       world.publisher.expectMessage(
-          PATIENCE, new AppendReply.Unconfirmed(token, "the message log cannot be written"));
+          TIMEOUT, new AppendReply.Unconfirmed(token, "the message log cannot be written"));
       long again = world.append(0, List.of("pay"), once);
-      assertThat(world.expectAppended(again).isRepeat()).isTrue();
+      assertThat(world.expectAppended(again).isDuplicate()).isTrue();
       world.publish("next");
       assertThat(world.subscribe("c", 60_000).ready(9).consume(2)).containsExactly("pay", "next");
     }
@@ -214,7 +218,7 @@ class FailingJournalTest {
 
   /** Otherwise the next start would read the whole segment. */
   @Test
-  void aPartitionThatWritesItselfStoresItsStateNowAndThen(@TempDir Path directory)
+  void aPartitionThatWritesDirectlyTakesPeriodicSnapshots(@TempDir Path directory)
       throws Exception {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       world.start(false);
@@ -231,9 +235,9 @@ class FailingJournalTest {
     }
   }
 
-  /** Publishers that wait for each OK write many events in few bytes. */
+  /** Publishers that wait for each OK write many small events. */
   @Test
-  void withThreeCopiesItDoesSoAfterManySmallEventsAsWell(@TempDir Path directory) {
+  void withReplicationManySmallEventsAlsoTriggerASnapshot(@TempDir Path directory) {
     String[] flags = {
       "--store=replicated",
       "--cluster-seed=127.0.0.1:1",
@@ -263,9 +267,9 @@ class FailingJournalTest {
     }
   }
 
-  /** In a cluster, no client of its own node may ever have asked for the topic. */
+  /** In a cluster, the topic may never have been requested by a client of the partition's node. */
   @Test
-  void theKeeperOfTheDiskFindsAPartitionAsLongAsItRuns(@TempDir Path directory) {
+  void theDiskKeeperFindsEveryRunningPartition(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       world.start(false);
       assertThat(world.shared.directory().localPartitions()).containsExactly(world.partition());
@@ -288,7 +292,7 @@ class FailingJournalTest {
     failNext.run();
     long token = world.append(0, List.of("lost"));
     world.publisher.expectMessage(
-        PATIENCE, new AppendReply.Unconfirmed(token, "the message log cannot be written"));
+        TIMEOUT, new AppendReply.Unconfirmed(token, "the message log cannot be written"));
     world.publish("two");
     TestConsumer.Received one = c.next();
     TestConsumer.Received two = c.next();
@@ -303,9 +307,9 @@ class FailingJournalTest {
     refusesOneAppend(world, () -> journal.rejectNextPersisted(world.id.segmentPersistenceId(1)));
   }
 
-  /** They would wait without a word for as long as Cassandra is away. */
+  /** Otherwise they would hang for as long as Cassandra is unavailable. */
   @Test
-  void publishersAreRefusedWhileTheStoreDoesNotAnswer() {
+  void publishesAreRejectedWhileTheStoreIsUnresponsive() {
     PartitionWorld world = world(Limits.WIDE);
     world.start(false);
     world.publish("before");
@@ -315,22 +319,22 @@ class FailingJournalTest {
             id.equals(segment) ? StorageFailure.create() : ProcessingSuccess.getInstance());
     long unwritten = world.append(0, List.of("lost"));
     world.publisher.expectMessage(
-        PATIENCE, new AppendReply.Unconfirmed(unwritten, "the message log cannot be written"));
+        TIMEOUT, new AppendReply.Unconfirmed(unwritten, "the message log cannot be written"));
     long waiting = world.append(0, List.of("lost, too"));
     world.publisher.expectMessage(
-        PATIENCE, new AppendReply.Rejected(waiting, PartitionLog.UNREADABLE));
+        TIMEOUT, new AppendReply.Rejected(waiting, PartitionLog.UNREADABLE));
     journal.resetPolicy();
     Await.until("it is stored again", () -> isStored(world, "after"));
   }
 
   private static boolean isStored(PartitionWorld world, String body) {
     world.append(0, List.of(body));
-    return world.publisher.expectMessageClass(AppendReply.class, PATIENCE)
+    return world.publisher.expectMessageClass(AppendReply.class, TIMEOUT)
         instanceof AppendReply.Appended;
   }
 
   @Test
-  void aChannelThatIsNotStoredIsRefusedAndCanBeOpenedLater() {
+  void aChannelThatIsNotStoredIsRejectedAndCanBeOpenedLater() {
     PartitionWorld world = world(Limits.WIDE);
     world.start(false);
     world.publish("held");
@@ -346,7 +350,7 @@ class FailingJournalTest {
   }
 
   @Test
-  void whatWaitsForANewSegmentIsStoredEvenIfTheSegmentCannotBeOpened() {
+  void appendsWaitingForTheNextSegmentAreStoredEvenIfItCannotBeOpened() {
     PartitionWorld world = world(new Limits(200, 1 << 20, Duration.ofDays(1), 0));
     world.start(false);
     world.open("c");
@@ -364,21 +368,21 @@ class FailingJournalTest {
   }
 
   @Test
-  void aKeeperSaysWhatIsKeptAndWhatIsNot() {
+  void aKeeperReportsWhichWritesSucceeded() {
     TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(1)));
     ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
-    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
+    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(PATIENCE, new Persisted<>(created));
+    owner.expectMessage(TIMEOUT, new Persisted<>(created));
     journal.failNextPersisted("keeper");
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(PATIENCE, new PersistFailed<>());
-    owner.expectMessage(PATIENCE, new Recovered<>(created));
+    owner.expectMessage(TIMEOUT, new PersistFailed<>());
+    owner.expectMessage(TIMEOUT, new Recovered<>(created));
     keeper.tell(new EventKeeper.Stop<>());
-    owner.expectTerminated(keeper, PATIENCE);
+    owner.expectTerminated(keeper, TIMEOUT);
     keeper(owner);
-    owner.expectMessage(PATIENCE, new Recovered<>(created));
+    owner.expectMessage(TIMEOUT, new Recovered<>(created));
   }
 
   /** The journal's replies to the failed attempt must not hold up the write. */
@@ -397,10 +401,10 @@ class FailingJournalTest {
               }
               return state.apply(event);
             });
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(EventKeeper.Unreadable.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(EventKeeper.Unreadable.class);
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Persisted.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
   }
 
   @Test
@@ -408,13 +412,13 @@ class FailingJournalTest {
     TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
     TopicCreated event = new TopicCreated(7, TopicSpec.of(1));
     ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
-    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
+    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     journal.rejectNextPersisted("keeper");
     keeper.tell(new Persist<>(List.of(event)));
-    owner.expectMessage(PATIENCE, new PersistFailed<>());
+    owner.expectMessage(TIMEOUT, new PersistFailed<>());
     keeper.tell(new Persist<>(List.of(event)));
-    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
-    owner.expectMessage(PATIENCE, new Persisted<>(TopicState.NONE.apply(event)));
+    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
+    owner.expectMessage(TIMEOUT, new Persisted<>(TopicState.NONE.apply(event)));
   }
 
   /** An owner that is slow to react sends its next write just as the replay ends. */
@@ -434,15 +438,15 @@ class FailingJournalTest {
               }
               return state.apply(event);
             }));
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
     journal.failNextNPersisted("keeper", 2);
     keeper.join().tell(write);
-    owner.expectMessage(PATIENCE, new PersistFailed<>());
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
-    owner.expectMessage(PATIENCE, new PersistFailed<>());
+    owner.expectMessage(TIMEOUT, new PersistFailed<>());
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    owner.expectMessage(TIMEOUT, new PersistFailed<>());
     keeper.join().tell(write);
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Recovered.class);
-    assertThat(owner.receiveMessage(PATIENCE)).isInstanceOf(Persisted.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
   }
 
   private ActorRef<EventKeeper.Command<TopicEvent>> keeper(
@@ -459,17 +463,17 @@ class FailingJournalTest {
   }
 
   @Test
-  void anEphemeralKeeperAnswersTheSameAndRemembersNothing() {
+  void anEphemeralKeeperRepliesTheSameWayButStoresNothing() {
     TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(1)));
     ActorRef<EventKeeper.Command<TopicEvent>> keeper =
         kit.spawn(EventKeeper.ephemeral(TopicState.NONE, TopicState::apply, owner.ref()::tell));
-    owner.expectMessage(PATIENCE, new Recovered<>(TopicState.NONE));
+    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(PATIENCE, new Persisted<>(created));
+    owner.expectMessage(TIMEOUT, new Persisted<>(created));
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(PATIENCE, new Persisted<>(created.apply(new TopicPaused(true))));
+    owner.expectMessage(TIMEOUT, new Persisted<>(created.apply(new TopicPaused(true))));
     keeper.tell(new EventKeeper.Stop<>());
-    owner.expectTerminated(keeper, PATIENCE);
+    owner.expectTerminated(keeper, TIMEOUT);
   }
 }

@@ -1,14 +1,14 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.ChannelTrace.State;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribeHistory;
 import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.PeekChannel;
@@ -23,10 +23,10 @@ import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionAnswer;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -40,13 +40,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trace, peek and books of one partition over the embedded store. */
+/** Tests trace, peek and the consistency check on one partition with the embedded store. */
 class InspectPartitionTest {
   private static final ChannelName C = new ChannelName("c");
   private static final long LONG = 60_000;
 
   /**
-   * Batches leave the memory at once, and segments are small: everything is read from the store.
+   * Batches are evicted from the cache immediately and segments are small, so everything is read
+   * from the store.
    */
   private static final Limits NARROW = new Limits(4096, 1, Duration.ofDays(1), 0);
 
@@ -63,7 +64,7 @@ class InspectPartitionTest {
     world.close();
   }
 
-  private <A extends PartitionAnswer> A ask(PartitionRequest request, Class<A> answer) {
+  private <A extends PartitionResult> A ask(PartitionRequest request, Class<A> answer) {
     PartitionReply reply = world.ask(request);
     assertThat(reply).isInstanceOf(PartitionReply.Answered.class);
     return answer.cast(((PartitionReply.Answered) reply).answer());
@@ -100,22 +101,26 @@ class InspectPartitionTest {
     return new String(message.body(), StandardCharsets.US_ASCII);
   }
 
-  private ChannelBooks books() {
-    PartitionBooks all = ask(new CheckBooks(), PartitionBooks.class);
-    ChannelBooks books =
+  private ChannelMessageCounts channelCounts() {
+    PartitionMessageCounts all = ask(new CheckConsistency(), PartitionMessageCounts.class);
+    ChannelMessageCounts channelCounts =
         all.channels().stream().filter(each -> each.channel().equals(C)).findFirst().orElseThrow();
-    assertThat(books.differences()).isEmpty();
-    assertThat(books.finished() + books.ready() + books.inFlight() + books.deferred())
-        .isEqualTo(all.endOffset() - books.fromOffset());
-    return books;
+    assertThat(channelCounts.differences()).isEmpty();
+    assertThat(
+            channelCounts.finished()
+                + channelCounts.ready()
+                + channelCounts.inFlight()
+                + channelCounts.deferred())
+        .isEqualTo(all.endOffset() - channelCounts.fromOffset());
+    return channelCounts;
   }
 
-  /** The books, when everything is flushed. */
-  private ChannelBooks flushedBooks() {
+  /** The counts once everything is flushed. */
+  private ChannelMessageCounts flushedCounts() {
     return Await.until(
         "the cursor is stored",
-        this::books,
-        books -> books.cursor() == ChannelBooks.Cursor.CURRENT);
+        this::channelCounts,
+        channelCounts -> channelCounts.cursor() == ChannelMessageCounts.Cursor.CURRENT);
   }
 
   @Test
@@ -155,10 +160,10 @@ class InspectPartitionTest {
     assertThat(bodies(PeekState.INFLIGHT, 10)).containsExactly("2", "3", "4");
     assertThat(bodies(PeekState.DEFERRED, 10)).containsExactly("1");
     assertThat(bodies(PeekState.READY, 10)).isEmpty();
-    ChannelBooks books = flushedBooks();
-    assertThat(books.finished()).isEqualTo(1);
-    assertThat(books.inFlight()).isEqualTo(3);
-    assertThat(books.deferred()).isEqualTo(1);
+    ChannelMessageCounts channelCounts = flushedCounts();
+    assertThat(channelCounts.finished()).isEqualTo(1);
+    assertThat(channelCounts.inFlight()).isEqualTo(3);
+    assertThat(channelCounts.deferred()).isEqualTo(1);
 
     world.apply(new PauseChannel(C, true));
     consumer.requeue(got.get(2), 0);
@@ -169,11 +174,11 @@ class InspectPartitionTest {
     assertThat(inC(first + 5).state()).isEqualTo(State.UNREAD);
     assertThat(bodies(PeekState.READY, 10)).containsExactly("2", "3", "5");
     assertThat(bodies(PeekState.READY, 2)).containsExactly("2", "3");
-    assertThat(flushedBooks().ready()).isEqualTo(3);
+    assertThat(flushedCounts().ready()).isEqualTo(3);
   }
 
   @Test
-  void theBooksBalanceWhereverAChannelIsMoved() {
+  void theCountsAreConsistentAfterAnySeek() {
     start(Limits.WIDE);
     world.publish("0", "1", "2", "3", "4", "5");
     world.open("first");
@@ -188,20 +193,20 @@ class InspectPartitionTest {
           new SeekChannel(C, 0, List.of(new PartitionOffset(0, first + target)), false);
       assertThat(world.ask(seek)).isInstanceOf(PartitionReply.Answered.class);
       assertThat(inC(first + 9).state()).isEqualTo(target > 9 ? State.FINISHED : State.UNREAD);
-      ChannelBooks books = flushedBooks();
-      assertThat(books.ready()).isEqualTo(10 - target);
-      assertThat(books.inFlight()).isZero();
+      ChannelMessageCounts channelCounts = flushedCounts();
+      assertThat(channelCounts.ready()).isEqualTo(10 - target);
+      assertThat(channelCounts.inFlight()).isZero();
     }
   }
 
   @Test
-  void aPublishForLaterIsDeferredAndShowsWhenItIsDue() {
+  void aDeferredPublishShowsItsDueTime() {
     start(Limits.WIDE);
     world.open("c");
     assertThat(bodies(PeekState.READY, 1)).isEmpty(); // the channel is awake
     long due = System.currentTimeMillis() + LONG;
     world.append(due, List.of("later"));
-    world.publisher.receiveMessage(PATIENCE);
+    world.publisher.receiveMessage(TIMEOUT);
     long offset = history().firstOffset();
     MessageTrace seen = trace(offset);
     assertThat(seen.message().dueMillis()).isGreaterThanOrEqualTo(due);
@@ -215,7 +220,7 @@ class InspectPartitionTest {
     start(Limits.WIDE);
     world.open("c");
     long due = System.currentTimeMillis() + LONG;
-    world.publish("now"); // nobody consumes it, so the others stay unread
+    world.publish("now"); // it is not consumed, so the others stay unread
     world.expectAppended(world.append(due + LONG, List.of("latest")));
     world.expectAppended(world.append(due, List.of("later", "later, too")));
     world.publish("next", "last");
@@ -259,7 +264,7 @@ class InspectPartitionTest {
     List<Received> got = IntStream.range(0, 10).mapToObj(n -> consumer.next()).toList();
     consumer.finish(got.get(3));
     consumer.requeue(got.get(4), LONG);
-    flushedBooks();
+    flushedCounts();
     long first = history().firstOffset();
     for (int n : new int[] {0, 1, 57, 120, 199}) {
       assertThat(text(trace(first + n).message())).isEqualTo("%3d%s".formatted(n, body));
@@ -272,13 +277,13 @@ class InspectPartitionTest {
     assertThat(inC(first + 3).state()).isEqualTo(State.FINISHED);
     assertThat(inC(first + 4).state()).isEqualTo(State.DEFERRED);
     assertThat(bodies(PeekState.READY, 1000)).hasSize(198);
-    ChannelBooks books = flushedBooks();
-    assertThat(books.ready()).isEqualTo(198);
-    assertThat(books.finished()).isEqualTo(1);
+    ChannelMessageCounts channelCounts = flushedCounts();
+    assertThat(channelCounts.ready()).isEqualTo(198);
+    assertThat(channelCounts.finished()).isEqualTo(1);
   }
 
   @Test
-  void aPeekNamesTheMessagesThatTheLogHasLost() {
+  void aPeekReportsTheMessagesThatTheLogHasLost() {
     start(NARROW);
     world.open("c");
     for (int n = 0; n < 100; n++) {
@@ -298,7 +303,7 @@ class InspectPartitionTest {
   }
 
   @Test
-  void aMessageThatWasNeverThereIsNotStored() {
+  void aMessageThatNeverExistedIsNotFound() {
     start(Limits.WIDE);
     world.open("c");
     HistoryRange empty = history();
@@ -317,7 +322,7 @@ class InspectPartitionTest {
   }
 
   @Test
-  void onlyAsMuchOfABodyIsShownAsIsWantedAndNotTooManyBytesInAll() {
+  void bodiesAreTruncatedAndTheTotalSizeIsLimited() {
     start(Limits.WIDE);
     world.open("c");
     String large = "y".repeat(100_000);
@@ -330,13 +335,13 @@ class InspectPartitionTest {
             PeekChannel.all(C, PeekState.READY, 10, Integer.MAX_VALUE, List.of()),
             ChannelPeek.class);
     assertThat(whole.isTruncated()).isTrue();
-    assertThat(whole.entries()).hasSize(3); // the third one passes 256 KiB
+    assertThat(whole.entries()).hasSize(3); // the third one crosses 256 KiB
     assertThat(peek(PeekState.READY, 10).isTruncated()).isFalse();
     assertThat(peek(PeekState.READY, 10).entries()).hasSize(4);
   }
 
   @Test
-  void aListGoesOnBehindWhatHasBeenSeen() {
+  void aListContinuesAfterTheMessagesAlreadySeen() {
     start(Limits.WIDE);
     world.open("c");
     world.publish("0", "1", "2", "3", "4");
@@ -358,11 +363,11 @@ class InspectPartitionTest {
   }
 
   @Test
-  void aChannelThatIsNotThereCannotBeLookedAt() {
+  void aMissingChannelCannotBeInspected() {
     start(Limits.WIDE);
     PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, List.of()));
     assertThat(((PartitionReply.Refused) reply).reason().reason())
         .isEqualTo(Reason.CHANNEL_NOT_FOUND);
-    assertThat(ask(new CheckBooks(), PartitionBooks.class).channels()).isEmpty();
+    assertThat(ask(new CheckConsistency(), PartitionMessageCounts.class).channels()).isEmpty();
   }
 }

@@ -11,7 +11,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A partition of an ordered topic: the next message comes when the one before it is finished. */
+/**
+ * Tests a partition of an ordered topic: a message is delivered only after the previous one is
+ * finished.
+ */
 class OrderedPartitionTest {
   private static final long LONG = 60_000;
 
@@ -31,7 +34,7 @@ class OrderedPartitionTest {
   }
 
   @Test
-  void nobodyGetsTheNextBeforeTheOneBeforeIsFinished() {
+  void noMessageIsDeliveredBeforeThePreviousOneIsFinished() {
     TestConsumer a = world.subscribe("c", LONG).ready(10);
     world.publish("one", "two", "three");
     Received one = a.next();
@@ -41,12 +44,12 @@ class OrderedPartitionTest {
     a.ready(0).finish(one);
     assertThat(b.next().body()).isEqualTo("two");
     b.expectNothing();
-    b.leave(); // and does not say what has become of it
+    b.leave(); // without settling the message
     assertThat(a.ready(1).consume(2)).containsExactly("two", "three");
   }
 
   @Test
-  void aMessageThatTimesOutComesAgainBeforeTheNext() {
+  void aTimedOutMessageIsRedeliveredBeforeTheNext() {
     TestConsumer c = world.subscribe("c", 300).ready(10);
     world.publish("one", "two");
     Received one = c.next();
@@ -58,7 +61,7 @@ class OrderedPartitionTest {
   }
 
   @Test
-  void aDeferredMessageHoldsWhatFollows() {
+  void aDeferredMessageBlocksLaterOnes() {
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     world.append(System.currentTimeMillis() + 500, List.of("later"));
     world.append(0, List.of("now"));
@@ -78,7 +81,7 @@ class OrderedPartitionTest {
   }
 
   @Test
-  void aRequeuedMessageComesAgainBeforeTheNext() {
+  void aRequeuedMessageIsRedeliveredBeforeTheNext() {
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     world.publish("one", "two");
     c.requeue(c.next(), 0);

@@ -9,9 +9,9 @@ import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.delivery.Limits.Parking;
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.inspect.ChannelTrace.State;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekChannel.PeekState;
@@ -44,7 +44,7 @@ class ParkedMessagesTest {
   private static final long DAY = 86_400_000;
   private static final int IN_MEMORY = Parking.DEFAULT.after();
 
-  /** Batches leave the cache at once, and segments are small. */
+  /** Batches are evicted from the cache immediately, and segments are small. */
   private static final Limits NARROW = new Limits(4096, 1, Duration.ofDays(1), 0);
 
   @TempDir private Path directory;
@@ -89,17 +89,20 @@ class ParkedMessagesTest {
     return answer.cast(((PartitionReply.Answered) world.ask(request)).answer());
   }
 
-  private ChannelBooks books() {
-    ChannelBooks books = ask(new CheckBooks(), PartitionBooks.class).channels().get(0);
-    assertThat(books.differences()).isEmpty();
-    return books;
+  private ChannelMessageCounts channelCounts() {
+    ChannelMessageCounts channelCounts =
+        ask(new CheckConsistency(), PartitionMessageCounts.class).channels().get(0);
+    assertThat(channelCounts.differences()).isEmpty();
+    return channelCounts;
   }
 
-  private ChannelBooks storedBooks() {
+  private ChannelMessageCounts storedCounts() {
     return Await.until(
         "the cursor is stored",
-        this::books,
-        books -> books.cursor() == ChannelBooks.Cursor.CURRENT && books.inFlight() == 0);
+        this::channelCounts,
+        channelCounts ->
+            channelCounts.cursor() == ChannelMessageCounts.Cursor.CURRENT
+                && channelCounts.inFlight() == 0);
   }
 
   private State state(long id) {
@@ -113,13 +116,13 @@ class ParkedMessagesTest {
       defer(DAY, List.of("later"));
       expectOrdinaryMessage();
     }
-    var asker = world.kit.<NeededMessages>createTestProbe();
-    consumer.channel().tell(new Channel.TellNeeded(asker.ref()));
-    assertThat(asker.receiveMessage(PartitionWorld.PATIENCE).parked().get(0)).hasSize(1);
+    var replyTo = world.kit.<NeededMessages>createTestProbe();
+    consumer.channel().tell(new Channel.GetNeeded(replyTo.ref()));
+    assertThat(replyTo.receiveMessage(PartitionWorld.TIMEOUT).parked().get(0)).hasSize(1);
   }
 
   @ParameterizedTest
-  @MethodSource("io.herald.broker.partition.CarryOverTest#stores")
+  @MethodSource("io.herald.broker.partition.CompactionTest#stores")
   void theyAreDeliveredFromTheStoreAfterARestart(String flags) {
     start("t", NARROW, flags.split(" "));
     consumer.ready(1000);
@@ -131,7 +134,10 @@ class ParkedMessagesTest {
       PublishMetadata other = PublishMetadata.UNKNOWN.to(new ChannelName("other"));
       world.expectAppended(world.append(due, List.of("foreign"), other));
     }
-    Await.until("they are read", this::books, books -> books.deferred() >= IN_MEMORY + 3);
+    Await.until(
+        "they are read",
+        this::channelCounts,
+        channelCounts -> channelCounts.deferred() >= IN_MEMORY + 3);
     restart();
     Received first = consumer.next();
     assertThat(System.currentTimeMillis()).isGreaterThanOrEqualTo(due);
@@ -140,7 +146,7 @@ class ParkedMessagesTest {
         .containsExactlyInAnyOrderElementsOf(
             bodies.stream().filter(body -> !body.equals(first.body())).toList());
     expectOrdinaryMessage();
-    assertThat(storedBooks().deferred()).isEqualTo(IN_MEMORY + 3);
+    assertThat(storedCounts().deferred()).isEqualTo(IN_MEMORY + 3);
   }
 
   @ParameterizedTest
@@ -173,12 +179,12 @@ class ParkedMessagesTest {
     restart();
     assertThat(state(second)).isEqualTo(State.FINISHED);
     assertThat(state(id)).isEqualTo(State.DEFERRED);
-    assertThat(storedBooks().deferred()).isEqualTo(IN_MEMORY + 2);
+    assertThat(storedCounts().deferred()).isEqualTo(IN_MEMORY + 2);
   }
 
   /** More is published than the limit allows, and each span has a few parked messages. */
   @Test
-  void theyAreCarriedOverWithoutTheMessagesBetweenThem() {
+  void compactionKeepsThemWithoutTheMessagesBetweenThem() {
     start("t", new Limits(1 << 20, 1, Duration.ofDays(1), 2_000_000));
     List<String> ordinary = Collections.nCopies(4000, "y".repeat(10));
     long first = defer(DAY, List.of("parked"));
@@ -187,15 +193,15 @@ class ParkedMessagesTest {
       defer(DAY, List.of("parked"));
       world.expectAppended(world.append(0, ordinary));
       assertThat(consumer.consume(ordinary.size())).isEqualTo(ordinary);
-      storedBooks();
+      storedCounts();
     }
     restart();
     assertThat(state(first)).isEqualTo(State.DEFERRED);
-    assertThat(storedBooks().deferred()).isEqualTo(IN_MEMORY + 21);
+    assertThat(storedCounts().deferred()).isEqualTo(IN_MEMORY + 21);
   }
 
   @Test
-  void aRefusedDelayIsExplained() {
+  void aRejectedDelayIsExplained() {
     start("t", Limits.WIDE, "--max-deferred-per-channel=1");
     world.publish("one", "two");
     Received one = consumer.next();

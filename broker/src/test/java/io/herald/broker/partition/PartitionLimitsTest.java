@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.IN_FLIGHT;
 import static io.herald.broker.stats.Count.STORED_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Small segments, small caches, slow consumers: what a partition does at its limits. */
+/** Tests a partition at its limits, with small segments, small caches and slow consumers. */
 @Isolated("reads the whole log")
 class PartitionLimitsTest {
   private static final long LONG = 60_000;
@@ -45,7 +45,7 @@ class PartitionLimitsTest {
   }
 
   @Test
-  void aChannelThatLagsReadsItsHistoryOverManySegmentsAndARestart() {
+  void aLaggingChannelReadsItsBacklogAcrossManySegmentsAndARestart() {
     Limits small = new Limits(20_000, 8000, Duration.ofDays(1), 0);
     try (PartitionWorld world = PartitionWorld.embedded(directory, "lag", small)) {
       world.start(false);
@@ -90,7 +90,7 @@ class PartitionLimitsTest {
   }
 
   @Test
-  void aFullTopicRefusesAndTakesMoreWhenItsMessagesAreFinished() {
+  void aFullTopicRejectsPublishesUntilItsMessagesAreFinished() {
     try (PartitionWorld world =
         PartitionWorld.embedded(
             directory, "full", new Limits(2000, 1 << 20, Duration.ofDays(1), 20_000))) {
@@ -99,7 +99,7 @@ class PartitionLimitsTest {
       publish(world, 0, 100);
       long token = world.append(0, List.of("too much"));
       AppendReply.Rejected refused =
-          world.publisher.expectMessageClass(AppendReply.Rejected.class, PATIENCE);
+          world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
       assertThat(refused.token()).isEqualTo(token);
       assertThat(refused.reason())
           .matches("topic full is full: partition 0 has \\d+ bytes, its retention-bytes is 20000");
@@ -110,7 +110,7 @@ class PartitionLimitsTest {
   }
 
   @Test
-  void aConsumerThatDoesNotReadIsHeldUntilItHas() {
+  void deliveryToAConsumerIsSuspendedUntilItReads() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "slow", Limits.WIDE)) {
       world.start(false);
       world.open("c");
@@ -128,7 +128,7 @@ class PartitionLimitsTest {
         if (n == got.size()) {
           got.add(c.next());
         }
-        c.finish(got.get(n)); // says that its bytes have been written, too
+        c.finish(got.get(n)); // also reports that its bytes have been written
       }
       assertThat(got).extracting(Received::body).isEqualTo(bodies(0, 2400));
     }
@@ -143,7 +143,7 @@ class PartitionLimitsTest {
       publish(world, 0, 1000);
       TestConsumer c = world.subscribe("c", LONG);
       List<String> got = new ArrayList<>();
-      LoggingTestKit.warn("messages") // which would be many lines for a consumer that is too slow
+      LoggingTestKit.warn("messages") // a slow consumer would otherwise cause many log lines
           .withOccurrences(0)
           .expect(
               world.kit.system(),
@@ -164,7 +164,7 @@ class PartitionLimitsTest {
   }
 
   @Test
-  void aChannelTakesSoManyConsumersAndAnotherWhenOneHasLeft() {
+  void aChannelLimitsItsConsumersAndAcceptsAnotherWhenOneLeaves() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "crowd", Limits.WIDE, "--max-channel-consumers=1")) {
       world.start(false);
@@ -173,7 +173,7 @@ class PartitionLimitsTest {
       TestConsumer second = new TestConsumer(world, "c", LONG);
       world.tell(new TopicPartition.Subscribe(new ChannelName("c"), 0, second.consumer()));
       second.connection.expectMessage(
-          PATIENCE, new SubscribeFailed(0, "consumers for crowd:c exceeds limit of 1"));
+          TIMEOUT, new SubscribeFailed(0, "consumers for crowd:c exceeds limit of 1"));
       first.leave();
       world.publish("one");
       assertThat(world.subscribe("c", LONG).ready(1).consume(1)).containsExactly("one");

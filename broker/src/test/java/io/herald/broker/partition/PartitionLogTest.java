@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.lease.SoleOwner;
@@ -50,9 +50,9 @@ class PartitionLogTest {
                     });
               }));
 
-      List<DeferredSpan> before = known.receiveMessage(PartitionWorld.PATIENCE);
+      List<DeferredSpan> before = known.receiveMessage(PartitionWorld.TIMEOUT);
       assertThat(before).hasSize(2);
-      assertThat(known.receiveMessage(PartitionWorld.PATIENCE)).containsExactly(before.get(1));
+      assertThat(known.receiveMessage(PartitionWorld.TIMEOUT)).containsExactly(before.get(1));
     }
   }
 
@@ -63,7 +63,7 @@ class PartitionLogTest {
         world.shared,
         world.id,
         SoleOwner.INSTANCE,
-        new KeyWindow(0, 0),
+        new DedupWindow(0, 0),
         EventKeeper.replies(context, ManifestReplied::new));
   }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.delivery.KeyWindow;
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
 import io.herald.broker.partition.TopicPartition.Append;
@@ -12,11 +12,11 @@ import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
 import io.herald.persistence.partition.ManifestEvent.SegmentDeleted;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
@@ -28,12 +28,12 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random steps of a whole partition: publishing with and without keys, for all channels or one, at
- * once or for later; writes that fail or only seem to; three channels that, with or without enough
- * memory, park, deliver, requeue, bury, expire, cancel, empty and seek; retention and full topics;
- * and crashes of all of it, with nothing left but bytes, of which a power cut destroys some. At
- * every step nothing may have been lost, delivered early, out of order, twice after it was finished
- * for good, or stored twice under one key.
+ * Runs random steps on a whole partition: publishes with and without keys, for one or all channels,
+ * immediate or deferred; writes that fail or only appear to; three channels that park, deliver,
+ * requeue, dead-letter, expire, cancel, empty and seek, with or without enough memory; retention
+ * and full topics; and crashes that leave only the stored bytes, some of which a power failure
+ * destroys. At every step, no message may be lost, delivered early or out of order, redelivered
+ * after it was durably finished, or stored twice under one key.
  *
  * <p>A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
  */
@@ -42,7 +42,7 @@ class PartitionModelTest {
   private static final int STEPS_PER_RUN = 10_000;
   private static final int FRAME = MessageFrame.HEADER_BYTES + 1;
   private static final int KEYS_USED = 40;
-  private static final int KEYS_MAX = 100_000; // no key is pushed out: only time forgets one
+  private static final int KEYS_MAX = 100_000; // keys are never evicted; they only expire
   private static final long SEGMENT_BYTES = 200L * FRAME;
 
   private final TestInbox<AppendReply> publisher = TestInbox.create();
@@ -53,23 +53,23 @@ class PartitionModelTest {
   private Retention rule;
   private StoredPartition store;
   private AppendQueue queue;
-  private List<PlayedChannel> channels;
+  private List<SimulatedChannel> channels;
   private final Map<Long, Append> unanswered = new LinkedHashMap<>();
-  private final Map<PublishKey, MessageBatch> firsts = new HashMap<>(); // as they are stored
+  private final Map<DedupKey, MessageBatch> firsts = new HashMap<>(); // as they are stored
   private final List<Segment> going = new ArrayList<>();
   private long lastToken;
 
-  // over all runs: that the steps do what they are here for
+  // totals over all runs, to check that the steps exercise each case
   private long repeats;
   private long deliveries;
-  private long buried;
+  private long deadLettered;
   private long expired;
   private long scans;
   private long deleted;
   private long dropped;
 
   @Test
-  void nothingIsLostAndNothingComesThatMustNot() {
+  void nothingIsLostOrWronglyDelivered() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
     for (int steps = 0; steps < STEPS; steps += STEPS_PER_RUN, seed++) {
@@ -80,11 +80,11 @@ class PartitionModelTest {
       }
     }
     System.out.printf(
-        "%,d deliveries, %,d repeated publishes, %,d buried, %,d too old, %,d segments deleted,"
+        "%,d deliveries, %,d repeated publishes, %,d dead-lettered, %,d too old, %,d segments deleted,"
             + " %,d drops%n",
-        deliveries, repeats, buried, expired, deleted, dropped);
+        deliveries, repeats, deadLettered, expired, deleted, dropped);
     if (replayed == null) {
-      assertThat(List.of(repeats, deliveries, buried, expired, deleted, dropped, scans))
+      assertThat(List.of(repeats, deliveries, deadLettered, expired, deleted, dropped, scans))
           .allSatisfy(count -> assertThat(count).isGreaterThan(10));
     }
   }
@@ -104,16 +104,16 @@ class PartitionModelTest {
     channels = new ArrayList<>();
     for (String name : List.of("a", "b", "c")) {
       int attemptsMax = random.nextBoolean() ? 0 : 1 + random.nextInt(4);
-      var settings = new PlayedChannel.Settings(isOrdered, attemptsMax, ttl);
-      channels.add(new PlayedChannel(name, settings, store, random));
+      var settings = new SimulatedChannel.Settings(isOrdered, attemptsMax, ttl);
+      channels.add(new SimulatedChannel(name, settings, store, random));
     }
     for (int step = 0; step < STEPS_PER_RUN; step++) {
       step();
     }
-    for (PlayedChannel channel : channels) {
+    for (SimulatedChannel channel : channels) {
       channel.drain(now);
       deliveries += channel.deliveries;
-      buried += channel.buried;
+      deadLettered += channel.deadLettered;
       expired += channel.expired;
       scans += channel.scans;
     }
@@ -144,7 +144,7 @@ class PartitionModelTest {
     }
   }
 
-  private PlayedChannel anyChannel() {
+  private SimulatedChannel anyChannel() {
     return channels.get(random.nextInt(channels.size()));
   }
 
@@ -153,7 +153,7 @@ class PartitionModelTest {
   private void publish() {
     long bytes = bytes();
     if (rule.isFull(bytes) && !rule.limit().dropsOldest()) {
-      return; // refused
+      return; // rejected
     }
     int count = 1 + random.nextInt(8);
     byte[] frames = new byte[count * FRAME];
@@ -162,7 +162,7 @@ class PartitionModelTest {
     }
     PublishMetadata metadata = PublishMetadata.of("10.0.0.1");
     if (random.nextInt(3) == 0) {
-      metadata = metadata.once(new PublishKey(random.nextInt(KEYS_USED), 7));
+      metadata = metadata.once(new DedupKey(random.nextInt(KEYS_USED), 7));
     }
     if (random.nextInt(15) == 0) {
       metadata = metadata.to(anyChannel().name);
@@ -184,7 +184,7 @@ class PartitionModelTest {
       return;
     }
     int dice = random.nextInt(40);
-    if (dice > 0) { // else it failed and was not written
+    if (dice > 0) { // otherwise it failed and was not written
       store.persist(batch);
       batch.metadata().keys().entries().forEach(entry -> remember(entry.key(), batch));
     }
@@ -194,7 +194,7 @@ class PartitionModelTest {
       if (store.segment().bytes() >= rule.segmentBytesMax(SEGMENT_BYTES)) {
         roll();
       }
-    } else { // or it was written and seemed to fail
+    } else { // it may have been written despite the reported failure
       queue.reject("disk");
       forgetAnswers();
       store.recover();
@@ -202,21 +202,21 @@ class PartitionModelTest {
     }
   }
 
-  /** A key may come again when its time is over, and not before. */
-  private void remember(PublishKey key, MessageBatch batch) {
+  /** A key may be stored again only after it has expired. */
+  private void remember(DedupKey key, MessageBatch batch) {
     MessageBatch first = firsts.put(key, batch);
     assertThat(first == null || first.publishedMillis() < now - windowMillis)
         .as("%s is stored twice", key)
         .isTrue();
   }
 
-  /** OK means: stored now, or under the same key before. */
+  /** OK means that the message was stored now, or earlier under the same key. */
   private void expectAnswers(MessageBatch batch) {
     for (AppendReply reply : publisher.getAllReceived()) {
       AppendReply.Appended appended = (AppendReply.Appended) reply;
       Append append = unanswered.remove(appended.token());
       long offset = MessageId.offset(appended.firstId());
-      if (appended.isRepeat()) {
+      if (appended.isDuplicate()) {
         MessageBatch first = firsts.get(append.metadata().key().orElseThrow());
         assertThat(first.contains(offset)).as("first of %s", append.metadata()).isTrue();
         repeats++;
@@ -239,7 +239,7 @@ class PartitionModelTest {
   }
 
   private void recoverQueue() {
-    queue = new AppendQueue(0, 20 * FRAME, new KeyWindow(windowMillis, KEYS_MAX));
+    queue = new AppendQueue(0, 20 * FRAME, new DedupWindow(windowMillis, KEYS_MAX));
     queue.recovered(store.keys(now), now);
   }
 
@@ -262,10 +262,11 @@ class PartitionModelTest {
   private void clean() {
     ManifestState manifest = store.manifest();
     long open = store.segment().bytes();
-    long finishedTo = channels.stream().mapToLong(PlayedChannel::storedFloor).min().orElseThrow();
+    long finishedTo =
+        channels.stream().mapToLong(SimulatedChannel::storedFloor).min().orElseThrow();
     for (Segment segment :
         rule.expired(manifest, finishedTo, open, RetentionTest.ages(manifest, now))) {
-      for (PlayedChannel channel : channels) {
+      for (SimulatedChannel channel : channels) {
         assertThat(channel.hasStoredAllBelow(segment.endOffset()))
             .as("%s still needs %s", channel.name, segment)
             .isTrue();
@@ -286,7 +287,7 @@ class PartitionModelTest {
     }
   }
 
-  /** Bytes go first, then what the manifest knows of them. */
+  /** Deletes the data first, and then its manifest entry. */
   private void purge() {
     for (Segment segment : List.copyOf(going)) {
       store.purge(segment.baseOffset(), segment.endOffset());
@@ -301,7 +302,7 @@ class PartitionModelTest {
     }
   }
 
-  /** Where a channel can be sent. */
+  /** A valid seek target. */
   private long anyKept() {
     ManifestState manifest = store.manifest();
     long first = store.tail();

@@ -37,8 +37,8 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
-import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -63,9 +63,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 
-/** One partition and its channels over a real store; closing it is a clean stop of the node. */
+/** One partition and its channels on a real store; closing it simulates a clean node shutdown. */
 public final class PartitionWorld implements AutoCloseable {
-  public static final Duration PATIENCE = Duration.ofMinutes(1);
+  public static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   private static final long INCARNATION = 1_800_000_000_000L;
   private static final String JOURNAL = "herald.persistence.embedded-journal";
@@ -88,7 +88,7 @@ public final class PartitionWorld implements AutoCloseable {
   /** Reads from the store skip the batches that begin at these offsets. */
   volatile LongPredicate isLost = offset -> false;
 
-  /** A node's limits, smaller than its settings may be. */
+  /** A node's limits, which can be smaller than its settings allow. */
   public record Limits(
       long segmentBytes, long cacheBytes, Duration retentionAge, long retentionBytes) {
     public static final Limits WIDE = new Limits(1 << 26, 1 << 26, Duration.ofDays(1), 0);
@@ -113,7 +113,7 @@ public final class PartitionWorld implements AutoCloseable {
     return embedded(directory, topic, limits, ConfigFactory.empty(), flags);
   }
 
-  /** The same on an ActorSystem with more configuration. */
+  /** Like the other overload, with additional ActorSystem configuration. */
   public static PartitionWorld embedded(
       Path directory, String topic, Limits limits, Config more, String... flags) {
     Config config =
@@ -166,7 +166,7 @@ public final class PartitionWorld implements AutoCloseable {
             new TopicHeap(
                 new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
             new HeapBudget("cache", limits.cacheBytes()),
-            new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
+            new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
             (log, from, to) -> {
               storeReads.incrementAndGet();
               return history
@@ -175,7 +175,7 @@ public final class PartitionWorld implements AutoCloseable {
                       event ->
                           isLost.test(((MessagesAppended) event.event()).batch().baseOffset()));
             },
-            TopicListener.NOBODY,
+            TopicListener.NO_OP,
             KnownChannels.NONE,
             1,
             0);
@@ -190,7 +190,7 @@ public final class PartitionWorld implements AutoCloseable {
     return this;
   }
 
-  /** The store counts as restored from a backup at this time, from the next start on. */
+  /** Marks the store as restored from a backup at this time, effective from the next start. */
   void restoredAt(long millis) {
     shared =
         new TopicContext(
@@ -227,7 +227,7 @@ public final class PartitionWorld implements AutoCloseable {
                 new TopicOutline(0, names, paused, isOrdered, TopicConfig.NONE),
                 ownership,
                 topic.ref()));
-    topic.expectMessage(PATIENCE, new Topic.PartitionReady(0));
+    topic.expectMessage(TIMEOUT, new Topic.PartitionReady(0));
   }
 
   public ActorRef<TopicPartition.Command> partition() {
@@ -242,29 +242,29 @@ public final class PartitionWorld implements AutoCloseable {
     return TestConsumer.subscribed(kit, partition, channel, timeoutMillis);
   }
 
-  /** The partition's next batch is not stored. */
+  /** Makes the partition's next write fail. */
   void failNextWrite() {
     ((FailingOnce) shared.eventWriter().orElseThrow()).isFailing.set(true);
   }
 
-  /** The partition's next batch is stored, but the disk answers with an error. */
+  /** Makes the partition's next write succeed but return an error. */
   void loseNextAnswer() {
     ((FailingOnce) shared.eventWriter().orElseThrow()).isLosing.set(true);
   }
 
-  /** Deleted logs stay until this completes. */
+  /** Delays the deletion of logs until this completes. */
   void purgeAfter(CompletableFuture<Done> start) {
     purgesFrom = start;
   }
 
-  /** The persistence ids that the embedded store has. */
+  /** The persistence IDs in the embedded store. */
   List<String> storedLogs() throws Exception {
     return PersistenceQuery.get(kit.system())
         .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER)
         .currentPersistenceIds()
         .runWith(Sink.seq(), kit.system())
         .toCompletableFuture()
-        .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** Opens a channel and waits until it is stored. */
@@ -272,23 +272,23 @@ public final class PartitionWorld implements AutoCloseable {
     apply(new CreateChannel(new ChannelName(channel), List.of()));
   }
 
-  /** Asks the partition and waits until it is done. */
+  /** Sends a request to the partition and waits until it completes. */
   public void apply(PartitionRequest request) {
     assertThat(ask(request)).isEqualTo(new PartitionReply.Answered(0, Applied.INSTANCE));
   }
 
-  /** What the partition next asks its topic for. */
+  /** The partition's next request to its topic. */
   TopicRequest expectAskedOfTopic() {
-    return topic.expectMessageClass(Topic.Ask.class, PATIENCE).request();
+    return topic.expectMessageClass(Topic.Ask.class, TIMEOUT).request();
   }
 
-  /** All that the partition has asked its topic for since the last call. */
+  /** The partition's requests to its topic since the last call. */
   List<TopicRequest> askedOfTopic() {
     topic.ref().tell(Topic.Wake.INSTANCE);
     List<TopicRequest> asked = new ArrayList<>();
-    for (var told = topic.receiveMessage(PATIENCE);
+    for (var told = topic.receiveMessage(TIMEOUT);
         told != Topic.Wake.INSTANCE;
-        told = topic.receiveMessage(PATIENCE)) {
+        told = topic.receiveMessage(TIMEOUT)) {
       if (told instanceof Topic.Ask ask) {
         asked.add(ask.request());
       }
@@ -302,20 +302,20 @@ public final class PartitionWorld implements AutoCloseable {
     assertThat(ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
   }
 
-  /** What the partition answers. */
+  /** Sends a request and returns the partition's reply. */
   public PartitionReply ask(PartitionRequest request) {
-    TestProbe<PartitionReply> asker = kit.createTestProbe();
-    tell(new TopicPartition.Ask(request, asker.ref()));
-    return asker.receiveMessage(PATIENCE);
+    TestProbe<PartitionReply> replyTo = kit.createTestProbe();
+    tell(new TopicPartition.Ask(request, replyTo.ref()));
+    return replyTo.receiveMessage(TIMEOUT);
   }
 
   public void expectDone() {
-    admin.expectMessage(PATIENCE, StatusReply.ack());
+    admin.expectMessage(TIMEOUT, StatusReply.ack());
   }
 
   /** Waits until the append is stored. */
   public AppendReply.Appended expectAppended(long token) {
-    AppendReply.Appended reply = publisher.expectMessageClass(AppendReply.Appended.class, PATIENCE);
+    AppendReply.Appended reply = publisher.expectMessageClass(AppendReply.Appended.class, TIMEOUT);
     assertThat(reply.token()).isEqualTo(token);
     return reply;
   }
@@ -328,7 +328,7 @@ public final class PartitionWorld implements AutoCloseable {
     return append(dueMillis, bodies, PublishMetadata.UNKNOWN);
   }
 
-  /** The same, with metadata. */
+  /** Like the other overload, with metadata. */
   public long append(long dueMillis, List<String> bodies, PublishMetadata metadata) {
     int bytes = bodies.stream().mapToInt(String::length).sum();
     byte[] frames = new byte[bodies.size() * MessageFrame.HEADER_BYTES + bytes];
@@ -362,16 +362,16 @@ public final class PartitionWorld implements AutoCloseable {
     return shared.stats().topic(id.topic()).channel(new ChannelName(channel));
   }
 
-  /** What a stopping node does, so that what channels know is stored. */
+  /** Drains the partition as a stopping node does, so that the channels' progress is stored. */
   public void drain() {
     TestProbe<Done> drained = kit.createTestProbe();
     tell(new TopicPartition.Drain(drained.ref()));
-    drained.expectMessage(PATIENCE, Done.getInstance());
+    drained.expectMessage(TIMEOUT, Done.getInstance());
   }
 
-  /** Stops the partition and all it started, as a crash of its node would. */
+  /** Stops the partition and its children, as a crash of its node would. */
   public void stop() {
-    kit.stop(partition, PATIENCE);
+    kit.stop(partition, TIMEOUT);
   }
 
   @Override
@@ -379,7 +379,7 @@ public final class PartitionWorld implements AutoCloseable {
     kit.shutdownTestKit();
   }
 
-  /** A store whose disk fails when it is told to. */
+  /** A store with injectable disk failures. */
   private record FailingOnce(EventWriter store, AtomicBoolean isFailing, AtomicBoolean isLosing)
       implements EventWriter {
     FailingOnce(EventWriter store) {

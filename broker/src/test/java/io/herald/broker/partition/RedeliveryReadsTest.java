@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Messages that are delivered again share reads from the store. */
+/** Redeliveries share reads from the store. */
 class RedeliveryReadsTest {
   private static final long NO_TIMEOUT = 600_000;
   private static final int MESSAGES = 300;

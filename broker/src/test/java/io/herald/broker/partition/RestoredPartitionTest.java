@@ -2,9 +2,9 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
@@ -15,7 +15,7 @@ import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.Sought;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
@@ -37,7 +37,10 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A partition from a backup: its offsets have a gap, which nothing counts as messages. */
+/**
+ * A partition restored from a backup has a gap in its offsets, which must not be counted as
+ * messages.
+ */
 @Isolated("replaces the clock of the process")
 class RestoredPartitionTest {
   private static final Duration RETENTION = Duration.ofDays(3);
@@ -76,15 +79,16 @@ class RestoredPartitionTest {
     return ask(new DescribePartition(), PartitionDescription.class).contents();
   }
 
-  private ChannelBooks counts() {
-    ChannelBooks counts = ask(new CheckBooks(), PartitionBooks.class).channels().get(0);
+  private ChannelMessageCounts counts() {
+    ChannelMessageCounts counts =
+        ask(new CheckConsistency(), PartitionMessageCounts.class).channels().get(0);
     assertThat(counts.differences()).isEmpty();
     return counts;
   }
 
-  private Sought seek(long offset) {
+  private SeekResult seek(long offset) {
     List<PartitionOffset> to = List.of(new PartitionOffset(0, offset));
-    return ask(new SeekChannel(new ChannelName("c"), 0, to, false), Sought.class);
+    return ask(new SeekChannel(new ChannelName("c"), 0, to, false), SeekResult.class);
   }
 
   @ParameterizedTest(name = "{0}, paused: {1}")
@@ -143,7 +147,7 @@ class RestoredPartitionTest {
   }
 
   @Test
-  void theHistoryInAnOldBackupIsKeptForAnotherRetentionPeriod() {
+  void messagesInAnOldBackupAreKeptForAnotherRetentionPeriod() {
     start("embedded", false);
     world.publish("one", "two");
     world.subscribe("c", LONG).ready(9).consume(2);

@@ -22,9 +22,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What goes from a partition, over random steps: publishing, finishing, time, other settings,
- * cleaning, and crashes between its steps. Every message is looked at one by one. A failure prints
- * its seed; {@code -Dherald.model.seed=N} replays it.
+ * Checks which messages a partition deletes, over random steps: publishing, finishing, advancing
+ * time, changing settings, cleaning, and crashes between cleaning steps. Every message is checked
+ * individually. A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
  */
 @Tag("fast")
 class RetentionModelTest {
@@ -32,7 +32,7 @@ class RetentionModelTest {
   private static final int STEPS_PER_RUN = 10_000;
   private static final int CHANNELS = 3;
 
-  /** What one channel has of the messages from 0 on. */
+  /** One channel's state for all messages, starting at offset 0. */
   private static final class NaiveChannel {
     private TreeSet<Long> unfinished = new TreeSet<>();
     private long finished;
@@ -55,10 +55,11 @@ class RetentionModelTest {
   private long tail;
   private long openBytes;
   private long now;
-  private long toldTo; // the channels have been told that messages below were dropped
+  private long
+      toldTo; // the channels have been notified that messages below this offset were dropped
 
   @Test
-  void nothingGoesThatMustStayAndNothingStaysThatMustGo() {
+  void exactlyTheRightMessagesAreDeleted() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
@@ -71,7 +72,10 @@ class RetentionModelTest {
   }
 
   private void run(long seed) {
-    random = new Random(new SplittableRandom(seed).nextLong()); // else neighbours begin alike
+    random =
+        new Random(
+            new SplittableRandom(seed)
+                .nextLong()); // otherwise adjacent seeds start with similar values
     manifest = ManifestState.EMPTY.apply(new PartitionCreated(0)).apply(new SegmentOpened(1, 0));
     channels = new ArrayList<>();
     for (int n = 0; n < CHANNELS; n++) {
@@ -100,7 +104,7 @@ class RetentionModelTest {
     } else {
       clean();
     }
-    checkBooks();
+    checkCounts();
   }
 
   private void changeSettings() {
@@ -118,7 +122,7 @@ class RetentionModelTest {
   private void publish() {
     long before = bytes();
     if (rule.isFull(before) && !rule.limit().dropsOldest()) {
-      return; // refused
+      return; // rejected
     }
     int count = 1 + random.nextInt(10);
     for (int n = 0; n < count; n++) {
@@ -155,7 +159,9 @@ class RetentionModelTest {
     return channels.stream().mapToLong(channel -> channel.floor(tail)).min().orElseThrow();
   }
 
-  /** As the partition does it; it may crash after each step and begins anew with the next one. */
+  /**
+   * Cleans as the partition does; it may crash after any step, and starts over on the next call.
+   */
   private void clean() {
     for (Segment gone :
         rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))) {
@@ -177,7 +183,7 @@ class RetentionModelTest {
         return;
       }
     }
-    toldTo = manifest.droppedTo(); // at once, or by the next start
+    toldTo = manifest.droppedTo(); // immediately, or at the next start
     channels.forEach(channel -> channel.drop(toldTo));
     if (random.nextInt(20) > 0) {
       rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))
@@ -195,7 +201,10 @@ class RetentionModelTest {
     }
   }
 
-  /** Whole segments, unfinished, and none of them could have stayed. */
+  /**
+   * Checks that only whole, unfinished segments were dropped, and that none of them could have been
+   * retained.
+   */
   private void checkDrop(long upTo) {
     assertThat(rule.limit().dropsOldest()).isTrue();
     assertThat(upTo).isGreaterThan(finishedTo()).isLessThanOrEqualTo(tail);
@@ -215,7 +224,7 @@ class RetentionModelTest {
     }
   }
 
-  private void checkBooks() {
+  private void checkCounts() {
     long firstStored = manifest.segments().get(0).baseOffset();
     for (NaiveChannel channel : channels) {
       assertThat(channel.finished + channel.dropped + channel.unfinished.size()).isEqualTo(tail);

@@ -54,7 +54,7 @@ class RetentionTest {
   }
 
   @Test
-  void segmentsGoWhenTheyAreOldEnough() {
+  void segmentsAreDeletedWhenTheyAreOldEnough() {
     Retention age = retention(5, 0, 0);
     assertThat(expired(age, 1000, 14)).isEmpty();
     assertThat(expired(age, 1000, 15)).containsExactly(1L);
@@ -62,7 +62,7 @@ class RetentionTest {
   }
 
   @Test
-  void whatSomebodyHasToReadStaysAndSoDoesTheOpenSegment() {
+  void neededSegmentsAndTheOpenSegmentAreRetained() {
     Retention none = retention(0, 1, 0);
     assertThat(expired(none, 99, 1000)).isEmpty();
     assertThat(expired(none, 100, 1000)).containsExactly(1L);
@@ -70,7 +70,7 @@ class RetentionTest {
   }
 
   @Test
-  void youngSegmentsGoOnlyAsFarAsTheSizeDemands() {
+  void youngSegmentsAreDeletedOnlyToMeetTheSizeLimit() {
     long old = 1_000_000;
     assertThat(expired(retention(old, 1551, 0), 1000, 30)).isEmpty();
     assertThat(expired(retention(old, 1550, 0), 1000, 30)).containsExactly(1L);
@@ -78,20 +78,20 @@ class RetentionTest {
   }
 
   @Test
-  void whatIsFinishedIsInTheWayOfTheLimitToo() {
+  void finishedMessagesAlsoCountTowardsTheLimit() {
     assertThat(expired(retention(1_000_000, 0, 1551), 1000, 30)).isEmpty();
     assertThat(expired(retention(1_000_000, 0, 1550), 1000, 30)).containsExactly(1L);
   }
 
   @Test
-  void aPartitionIsFullAtItsLimitAndWithoutOneNever() {
+  void aPartitionIsFullAtItsLimitAndNeverWithoutOne() {
     assertThat(retention(0, 0, 100).isFull(99)).isFalse();
     assertThat(retention(0, 0, 100).isFull(100)).isTrue();
     assertThat(retention(0, 100, 0).isFull(Long.MAX_VALUE)).isFalse();
   }
 
   @Test
-  void onlyAFullPartitionThatDropsDropsAndNoMoreThanItMust() {
+  void onlyAFullDropOldestPartitionDropsAndNoMoreThanNecessary() {
     assertThat(retention(0, 0, 1).overflow(MANIFEST, 50)).isZero();
     assertThat(dropping(1551).overflow(MANIFEST, 50)).isZero();
     assertThat(dropping(1550).overflow(MANIFEST, 50)).isEqualTo(100);
@@ -101,7 +101,7 @@ class RetentionTest {
   }
 
   @Test
-  void whatWasDroppedGoesAsSoonAsEveryChannelIsBehindIt() {
+  void droppedSegmentsAreDeletedOnceEveryChannelHasPassedThem() {
     ManifestState dropped = MANIFEST.apply(new ManifestEvent.MessagesDropped(100));
     Retention none = retention(1_000_000, 0, 0);
     assertThat(none.expired(dropped, 99, 50, ages(dropped, 30))).isEmpty();
@@ -110,7 +110,7 @@ class RetentionTest {
   }
 
   @Test
-  void segmentsAreSmallEnoughThatSomeCanGo() {
+  void segmentsAreSmallEnoughThatSomeCanBeDeleted() {
     assertThat(retention(0, 0, 0).segmentBytesMax(64)).isEqualTo(64);
     assertThat(retention(0, 100, 0).segmentBytesMax(64)).isEqualTo(25);
     assertThat(retention(0, 100, 80).segmentBytesMax(64)).isEqualTo(20);
@@ -118,7 +118,7 @@ class RetentionTest {
   }
 
   @Test
-  void aLaterLifeOfATopicBeginsBehindTheEarlierOne() {
+  void aLaterIncarnationOfATopicStartsAfterTheEarlierOne() {
     long first = Instant.parse("2026-11-21T00:00:00Z").toEpochMilli();
     assertThat(FirstOffset.of(first + 16) - FirstOffset.of(first)).isEqualTo(4096);
     assertThat(FirstOffset.of(0)).isZero();

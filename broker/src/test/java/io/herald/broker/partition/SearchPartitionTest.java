@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A search through one partition, over small segments of the embedded store. */
+/** Tests searching one partition, with small segments in the embedded store. */
 class SearchPartitionTest {
   private static final MessageFilter ANY = new MessageFilter("", "", "", "");
   private static final long WIDE = 1 << 30;
@@ -76,7 +76,7 @@ class SearchPartitionTest {
   }
 
   @Test
-  void bitsOfASearchTogetherFindWhatIsThereOnce() {
+  void aPagedSearchFindsEveryMatchOnce() {
     long seed = System.nanoTime();
     Random random = new Random(new SplittableRandom(seed).nextLong());
     List<String> bodies = new ArrayList<>();
@@ -154,7 +154,7 @@ class SearchPartitionTest {
   }
 
   @Test
-  void aBoundStopsItAndIsSaid() {
+  void aLimitStopsTheSearchAndIsReported() {
     publish(List.of("one", "two", "three", "four"), 4);
     SearchFound one = search(SeekTarget.BEGINNING, ANY, 1, WIDE);
     assertThat(bodies(one)).containsExactly("one");
@@ -175,7 +175,7 @@ class SearchPartitionTest {
   }
 
   @Test
-  void aTimeWindowHasWhatWasPublishedInIt() {
+  void aTimeWindowContainsTheMessagesPublishedInIt() {
     List<String> bodies = new ArrayList<>();
     for (int n = 0; n < 300; n++) {
       bodies.add("m" + n + "-".repeat(30));
@@ -192,7 +192,7 @@ class SearchPartitionTest {
   }
 
   @Test
-  void jsonFieldsAreReadNotGuessed() {
+  void jsonFieldsAreParsedNotGuessed() {
     String wanted = "{\"a\":[{\"b\":\"x\"}],\"o\":{\"b\":\"v\",\"n\":7}}";
     publish(
         List.of(
@@ -207,7 +207,7 @@ class SearchPartitionTest {
         8);
     assertThat(
             bodies(search(SeekTarget.BEGINNING, new MessageFilter("", "o.b", "v", ""), 10, WIDE)))
-        .hasSize(3) // one is cut off behind the value
+        .hasSize(3) // one is truncated after the value
         .contains(wanted);
     assertThat(
             bodies(search(SeekTarget.BEGINNING, new MessageFilter("", "o.n", "7", ""), 10, WIDE)))

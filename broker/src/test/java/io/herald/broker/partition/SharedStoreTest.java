@@ -17,12 +17,12 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A store that admits other writers: what a former owner still writes is never read. */
+/** In a store that allows other writers, late writes from a former owner are never read. */
 class SharedStoreTest {
   @TempDir private Path directory;
 
   @Test
-  void whatAFormerOwnerWritesBehindTheSealIsNotRead() {
+  void aFormerOwnersWritesAfterTheSealAreNotRead() {
     try (PartitionWorld world = shared()) {
       world.start(false);
       world.publish("one");
@@ -40,9 +40,10 @@ class SharedStoreTest {
     }
   }
 
-  /** Another node's damaged copy may be longer, and would refuse the next events. */
+  /** Another node's damaged replica may be longer, and would reject the next events. */
   @Test
-  void aNewOwnerOfThreeCopiesGoesOnInTheOpenSegmentUnlessAllAreDamaged() throws Exception {
+  void withReplicationTheNextOwnerReusesTheOpenSegmentUnlessAllReplicasAreDamaged()
+      throws Exception {
     String[] flags =
         "--store=replicated --cluster-address=127.0.0.1:4550 --cluster-seed=127.0.0.1:4550 --cluster-seed=127.0.0.1:5550 --cluster-seed=127.0.0.1:6550"
             .split(" ");
@@ -95,7 +96,7 @@ class SharedStoreTest {
         directory, "shared", PartitionWorld.Limits.WIDE, "--store=cassandra");
   }
 
-  /** Appends to a segment as an owner does who does not know yet that he is none any more. */
+  /** Appends to a segment as a former owner that has not yet noticed its loss of ownership. */
   private static void formerOwnerWrites(PartitionWorld world, long segment, String body) {
     TestProbe<TopicPartition.Command> replies = world.kit.createTestProbe();
     ActorRef<LogSegment.Write> former =
@@ -103,7 +104,7 @@ class SharedStoreTest {
             LogSegment.create(
                 world.id.segmentPersistenceId(segment), world.shared.plugins(), replies.ref()));
     TopicPartition.SegmentRecovered recovered =
-        replies.expectMessageClass(TopicPartition.SegmentRecovered.class, PartitionWorld.PATIENCE);
+        replies.expectMessageClass(TopicPartition.SegmentRecovered.class, PartitionWorld.TIMEOUT);
     byte[] bytes = body.getBytes(StandardCharsets.US_ASCII);
     byte[] frames = new byte[MessageFrame.HEADER_BYTES + bytes.length];
     MessageFrame.layOut(frames, 0, bytes, 0, bytes.length);
@@ -114,7 +115,7 @@ class SharedStoreTest {
             List.of(
                 new MessagesAppended(
                     new MessageBatch(offset, 1, frames, 0, frames.length, Deferrals.NONE)))));
-    replies.expectMessageClass(TopicPartition.SegmentWritten.class, PartitionWorld.PATIENCE);
-    world.kit.stop(former, PartitionWorld.PATIENCE);
+    replies.expectMessageClass(TopicPartition.SegmentWritten.class, PartitionWorld.TIMEOUT);
+    world.kit.stop(former, PartitionWorld.TIMEOUT);
   }
 }

@@ -26,7 +26,7 @@ public final class SimulatedClock implements AutoCloseable {
     error = ahead;
   }
 
-  /** Lets true time pass at once; the node reads its clock before and after. */
+  /** Advances the true time instantly; the node reads its clock before and after. */
   public void pass(Duration time) {
     skipped = skipped.plusMillis(2); // the node reads the system clock once a millisecond
     NodeClock.millis();
@@ -34,7 +34,7 @@ public final class SimulatedClock implements AutoCloseable {
     NodeClock.millis();
   }
 
-  /** Starts a new process, which knows only what is in the file. */
+  /** Simulates a new process, whose only state comes from the file. */
   public void restart(Path file) {
     NodeClock.install(newClock());
     NodeClock.resume(file, line -> {});

@@ -18,8 +18,8 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 
 /**
- * What the store has of a partition: its manifest, its segments, their snapshots. All that comes or
- * goes passes through bytes.
+ * A partition's stored state: its manifest, segments and snapshots. Every read and write passes
+ * through serialization.
  */
 final class StoredPartition {
   private static final int SNAPSHOT_EVENTS = 40;
@@ -36,7 +36,7 @@ final class StoredPartition {
   private byte[] segmentSnapshot;
   private String snapshotManifest;
 
-  /** An empty one, whose first message gets offset {@code first}. */
+  /** Creates an empty partition whose first message gets offset {@code first}. */
   StoredPartition(SplittableRandom random, long first, int keysMax, long windowMillis) {
     this.random = random;
     this.keysMax = keysMax;
@@ -68,7 +68,7 @@ final class StoredPartition {
     return before == null || !before.getValue().contains(offset) ? null : before.getValue();
   }
 
-  /** The first offset from this one on whose message is there; else the tail. */
+  /** The first stored offset at or after this one; the tail if there is none. */
   long firstFrom(long offset) {
     Long base = batchWith(offset) == null ? batches.ceilingKey(offset) : Long.valueOf(offset);
     return base == null ? tail() : base;
@@ -83,7 +83,7 @@ final class StoredPartition {
       snapshot();
     }
     int brought = batch.metadata().keys().entries().size();
-    if (brought > 0) { // else the state stays as it was
+    if (brought > 0) { // otherwise the state is unchanged
       assertThat(segment.keys().size())
           .as("what is kept of the segment's keys")
           .isLessThanOrEqualTo(keysMax + brought);
@@ -95,7 +95,7 @@ final class StoredPartition {
         manifest.apply((ManifestEvent) states(states.toBinary(event), states.manifest(event)));
   }
 
-  /** The publish keys that are to be remembered. */
+  /** The deduplication keys to retain. */
   KeyLog keys(long nowMillis) {
     return manifest.keys().and(segment.keys()).newest(keysMax, nowMillis - windowMillis);
   }
@@ -111,12 +111,12 @@ final class StoredPartition {
     newSegment();
   }
 
-  /** The bytes in {@code [from, to)} are no more. */
+  /** Deletes the data in {@code [from, to)}. */
   void purge(long from, long to) {
     batches.subMap(from, to).clear();
   }
 
-  /** As a partition reads it that knows nothing. */
+  /** Recovers the state as a freshly started partition does. */
   void recover() {
     segment = (SegmentState) states(segmentSnapshot, snapshotManifest);
     for (MessagesAppended event : eventsSince) {

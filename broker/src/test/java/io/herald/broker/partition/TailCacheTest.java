@@ -16,7 +16,7 @@ class TailCacheTest {
 
   private final HeapBudget budget = new HeapBudget("cache", 1000 * KB);
 
-  /** A batch that takes this much heap. */
+  /** A batch that uses this much heap. */
   private static MessageBatch batch(long baseOffset, int count, int kilobytes) {
     return sized(baseOffset, count, kilobytes * KB - (int) sized(0, 1, 0).heapBytes());
   }
@@ -62,7 +62,7 @@ class TailCacheTest {
   }
 
   @Test
-  void topicsShareTheBudgetAndGiveBackWhatTheyDrop() {
+  void topicsShareTheBudgetAndReleaseWhatTheyDrop() {
     TailCache other = new TailCache(budget, 1000, false);
     other.add(batch(0, 1, 990));
     TailCache cache = new TailCache(budget, 1000, false);
@@ -95,7 +95,7 @@ class TailCacheTest {
   }
 
   @Test
-  void theOldestMessagesGoOneByOneWhereTheirNumberIsBounded() {
+  void theOldestMessagesAreEvictedIndividuallyAtTheCountLimit() {
     TailCache cache = new TailCache(new HeapBudget("cache", 100_000), 10, true);
     cache.add(framed(0, 6));
     cache.add(framed(6, 4));
@@ -107,7 +107,7 @@ class TailCacheTest {
   }
 
   @Test
-  void theRestOfALongBatchIsChargedForTheArrayThatItKeeps() {
+  void theRestOfALargeBatchIsChargedForTheArrayThatItRetains() {
     for (int count : new int[] {11, 19, 5000}) {
       TailCache cache = new TailCache(budget, 10, true);
       MessageBatch whole = framed(0, count);
@@ -124,7 +124,7 @@ class TailCacheTest {
   }
 
   @Test
-  void shortBatchesAreChargedForTheirObjects() {
+  void smallBatchesAreChargedForTheirObjects() {
     TailCache cache = new TailCache(budget, Long.MAX_VALUE, false);
     for (int offset = 0; offset < 5000; offset++) {
       cache.add(framed(offset, 1));

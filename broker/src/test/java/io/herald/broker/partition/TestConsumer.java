@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -30,7 +30,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A connection that consumes from one channel, by hand. */
+/** A manually driven connection that consumes from one channel. */
 public final class TestConsumer {
   private static final AtomicLong IDS = new AtomicLong();
 
@@ -61,7 +61,7 @@ public final class TestConsumer {
             false);
   }
 
-  /** One that has subscribed, from whatever node. */
+  /** Creates a subscribed consumer, on any node. */
   public static TestConsumer subscribed(
       ActorTestKit kit,
       ActorRef<TopicPartition.Command> partition,
@@ -83,7 +83,7 @@ public final class TestConsumer {
   }
 
   public void expectSubscribed() {
-    channel = connection.expectMessageClass(Subscribed.class, PATIENCE).channel();
+    channel = connection.expectMessageClass(Subscribed.class, TIMEOUT).channel();
   }
 
   public TestConsumer ready(int count) {
@@ -109,7 +109,7 @@ public final class TestConsumer {
     channel.tell(new Channel.Unsubscribe(consumer.id(), false));
   }
 
-  /** Leaves as a consumer whose node stops. */
+  /** Disconnects as a consumer does when its node stops. */
   public void interrupt() {
     channel.tell(new Channel.Unsubscribe(consumer.id(), true));
   }
@@ -117,7 +117,7 @@ public final class TestConsumer {
   /** The next message, whatever it is. */
   public Received next() {
     while (unread.isEmpty()) {
-      read(connection.expectMessageClass(Deliver.class, PATIENCE));
+      read(connection.expectMessageClass(Deliver.class, TIMEOUT));
     }
     return unread.remove();
   }
@@ -140,13 +140,13 @@ public final class TestConsumer {
     }
   }
 
-  /** Forgets what has been delivered until now. */
+  /** Discards the messages delivered so far. */
   public void forget() {
     unread.clear();
     connection.ref().tell(ConnectionMessage.Drain.INSTANCE);
     ConnectionMessage told;
     do {
-      told = connection.receiveMessage(PATIENCE);
+      told = connection.receiveMessage(TIMEOUT);
     } while (told != ConnectionMessage.Drain.INSTANCE);
   }
 
@@ -167,6 +167,6 @@ public final class TestConsumer {
   }
 
   public SettleFailed expectFailure() {
-    return connection.expectMessageClass(SettleFailed.class, PATIENCE);
+    return connection.expectMessageClass(SettleFailed.class, TIMEOUT);
   }
 }

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,7 +11,7 @@ import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.Subscription.Settlement;
-import io.herald.broker.keeper.StoreTrouble;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
@@ -41,7 +41,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Publishing, delivery and administration of one partition over the embedded store. */
+/** Tests publishing, delivery and administration on one partition with the embedded store. */
 class TopicPartitionTest {
   private static final ChannelName C = new ChannelName("c");
   private static final long LONG = 60_000;
@@ -88,7 +88,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void theFirstChannelGetsWhatWasPublishedBeforeItAndLaterOnesBeginAtTheTail() {
+  void theFirstChannelGetsTheBacklogAndLaterOnesStartAtTheTail() {
     world.publish("held");
     world.open("c");
     world.open("d");
@@ -98,7 +98,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aRestartKeepsWhatIsUnfinishedAndForgetsWhatIsFinished() {
+  void aRestartRedeliversOnlyUnfinishedMessages() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(9);
     world.publish("one", "two", "three");
@@ -120,7 +120,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aPausedChannelDeliversNothingAndStaysPausedOverARestart() {
+  void aPausedChannelDeliversNothingAndStaysPausedAcrossARestart() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(9);
     pauseChannel(true);
@@ -156,7 +156,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void emptyingAChannelDropsWhatWaitsAndWhatIsInFlight() {
+  void emptyingAChannelDropsWaitingAndInFlightMessages() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     world.publish("one", "two");
@@ -170,7 +170,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void emptyingATopicDropsWhatItHolds() {
+  void emptyingATopicDropsItsHeldMessages() {
     world.publish("one");
     world.apply(new EmptyTopic());
     world.open("c");
@@ -179,7 +179,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aRequeuedMessageComesAgainAndADelayedOneWhenItIsTime() {
+  void aRequeuedMessageIsRedeliveredAndADelayedOneWhenItIsDue() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     world.publish("one");
@@ -195,7 +195,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aMessageThatTimesOutComesAgainAndIsNoLongerHeld() {
+  void aTimedOutMessageIsRedeliveredAndIsNoLongerHeld() {
     world.open("c");
     TestConsumer slow = world.subscribe("c", 1500).ready(1);
     world.publish("one");
@@ -215,7 +215,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void whatAConsumerHeldGoesToOthersWhenItLeaves() {
+  void inFlightMessagesGoToOtherConsumersWhenTheirConsumerLeaves() {
     world.open("c");
     TestConsumer first = world.subscribe("c", LONG).ready(1);
     world.publish("one");
@@ -225,7 +225,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aDeferredPublishWaitsEvenOverARestart() {
+  void aDeferredPublishWaitsEvenAcrossARestart() {
     world.open("c");
     long due = System.currentTimeMillis() + 2500;
     long token = world.append(due, List.of("later"));
@@ -240,21 +240,21 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aDeletedChannelDisconnectsItsConsumersAndItsSuccessorBeginsAnew() {
+  void aDeletedChannelDisconnectsItsConsumersAndItsSuccessorStartsFresh() {
     world.open("c");
     world.open("other");
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     world.publish("one");
     c.next();
     world.apply(new DeleteChannel(C));
-    assertThat(c.connection.receiveMessage(PATIENCE)).isEqualTo(Disconnect.INSTANCE);
+    assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     world.open("c");
     world.publish("two");
     assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("two");
   }
 
   @Test
-  void whatThePartitionHasNotHeardOfIsPutRightByWhatTheTopicHas() {
+  void aPartitionCatchesUpOnMissedTopicChanges() {
     world.open("c");
     world.open("passing#ephemeral");
     TestConsumer c = world.subscribe("c", LONG).ready(1);
@@ -265,7 +265,7 @@ class TopicPartitionTest {
     world.tell(
         new TopicPartition.Agree(
             new TopicOutline(1, Set.of(new ChannelName("d")), true, false, TopicConfig.NONE)));
-    assertThat(c.connection.receiveMessage(PATIENCE)).isEqualTo(Disconnect.INSTANCE);
+    assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     TestConsumer d = world.subscribe("d", LONG).ready(9);
     world.publish("two");
     d.expectNothing();
@@ -274,13 +274,15 @@ class TopicPartitionTest {
             new TopicOutline(1, Set.of(C, new ChannelName("d")), false, false, TopicConfig.NONE)));
     assertThat(d.consume(1)).containsExactly("two");
     assertThat(passing.consume(1)).containsExactly("two");
-    assertThat(world.subscribe("c", LONG).ready(9).consume(1)) // without what c had before
+    assertThat(world.subscribe("c", LONG).ready(9).consume(1)) // without c's earlier backlog
         .containsExactly("two");
   }
 
-  /** It was on its way while the partition moved, and asked the topic for a newer one. */
+  /**
+   * The outline was in flight while the partition moved and requested a newer one from the topic.
+   */
   @Test
-  void anOutlineFromBeforeAChannelWasCreatedTakesNothingFromIt() {
+  void aStaleOutlineDoesNotAffectANewerChannel() {
     world.publish("one");
     TopicConfig config = TopicConfig.NONE;
     world.tell(new TopicPartition.Agree(new TopicOutline(2, Set.of(C), false, false, config)));
@@ -292,7 +294,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aChannelThatIsWantedAgainWhileItIsBeingDeletedOpensAnew() {
+  void aChannelRecreatedDuringItsDeletionOpensFresh() {
     world.open("c");
     for (int time = 0; time < 20; time++) {
       for (Set<ChannelName> wanted : List.of(Set.<ChannelName>of(), Set.of(C))) {
@@ -304,7 +306,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aChannelThatIsWantedAgainWhileItIsBeingDeletedBeginsWhereItWasWanted() {
+  void aChannelRecreatedDuringItsDeletionStartsWhereItWasRequested() {
     CompletableFuture<Done> purged = new CompletableFuture<>();
     world.purgeAfter(purged);
     world.open("c");
@@ -323,7 +325,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void whoAdministersAChannelThatIsNotThereIsToldSo() {
+  void administeringAMissingChannelFails() {
     expectNotFound(new PauseChannel(C, true));
     expectNotFound(new EmptyChannel(C));
     expectNotFound(new DeleteChannel(C));
@@ -335,25 +337,25 @@ class TopicPartitionTest {
   }
 
   @Test
-  void whoSubscribesToADeletedChannelHearsThatThisIsFinal() {
+  void subscribingToADeletedChannelFailsPermanently() {
     TestConsumer late = new TestConsumer(world, "c", LONG);
     world.tell(new TopicPartition.Subscribe(C, 0, late.consumer()));
-    assertThat(late.connection.receiveMessage(PATIENCE))
+    assertThat(late.connection.receiveMessage(TIMEOUT))
         .isEqualTo(new SubscribeFailed(0, "to deleted topic/channel", true));
   }
 
   @Test
-  void aDeletedTopicTurnsPublishersAwayAndLeavesNothingBehind() {
+  void aDeletedTopicRejectsPublishersAndLeavesNoData() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     world.publish("one");
     c.next();
     TestProbe<Done> deleted = world.kit.createTestProbe();
     world.tell(new TopicPartition.Delete(deleted.ref()));
-    assertThat(c.connection.receiveMessage(PATIENCE)).isEqualTo(Disconnect.INSTANCE);
-    deleted.expectMessage(PATIENCE, Done.getInstance());
+    assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
     long token = world.append(0, List.of("late"));
-    world.publisher.expectMessage(PATIENCE, new AppendReply.TopicGone(token));
+    world.publisher.expectMessage(TIMEOUT, new AppendReply.TopicGone(token));
     world.stop();
     world.start(false);
     world.open("c");
@@ -363,78 +365,78 @@ class TopicPartitionTest {
 
   /** The deletion arrives while the new channel is being stored. */
   @Test
-  void aTopicCanBeDeletedWhileItGetsAChannel() {
+  void aTopicCanBeDeletedWhileAChannelIsBeingCreated() {
     TestProbe<PartitionReply> creator = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
     world.tell(new TopicPartition.Ask(new CreateChannel(C, List.of()), creator.ref()));
     world.tell(new TopicPartition.Delete(deleted.ref()));
     world.tell(new TopicPartition.Ask(new PauseTopic(true), creator.ref()));
-    assertThat(List.of(creator.receiveMessage(PATIENCE), creator.receiveMessage(PATIENCE)))
+    assertThat(List.of(creator.receiveMessage(TIMEOUT), creator.receiveMessage(TIMEOUT)))
         .hasAtLeastOneElementOfType(PartitionReply.Refused.class)
         .contains(new PartitionReply.Answered(0, Applied.INSTANCE));
-    deleted.expectMessage(PATIENCE, Done.getInstance());
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
   }
 
   /** The deletion arrives while the channel stores that it is empty. */
   @Test
-  void whoAsksAChannelThatIsBeingDeletedIsAnswered() {
+  void aRequestToAChannelThatIsBeingDeletedGetsAReply() {
     world.open("c");
-    TestProbe<PartitionReply> asker = world.kit.createTestProbe();
+    TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new EmptyChannel(C), asker.ref()));
-    world.tell(new TopicPartition.Ask(new EmptyTopic(), asker.ref()));
+    world.tell(new TopicPartition.Ask(new EmptyChannel(C), replyTo.ref()));
+    world.tell(new TopicPartition.Ask(new EmptyTopic(), replyTo.ref()));
     world.tell(new TopicPartition.Delete(deleted.ref()));
     for (int n = 0; n < 2; n++) { // either may have been quicker than the deletion
-      assertThat(asker.receiveMessage(PATIENCE))
+      assertThat(replyTo.receiveMessage(TIMEOUT))
           .isInstanceOfAny(PartitionReply.Refused.class, PartitionReply.Answered.class);
     }
-    deleted.expectMessage(PATIENCE, Done.getInstance());
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
   }
 
   @Test
-  void aTopicIsDeletedOnlyWhenItsDataIsEvenIfTheStoreFailsAtFirst() throws Exception {
+  void deletingATopicWaitsUntilItsDataIsDeletedEvenIfTheStoreFailsAtFirst() throws Exception {
     world.open("c");
     world.publish("one");
-    long failures = StoreTrouble.count();
+    long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
     TestProbe<Done> deleted = world.kit.createTestProbe();
     world.tell(new TopicPartition.Delete(deleted.ref()));
-    Await.until("a deletion has failed", () -> StoreTrouble.count() > failures);
+    Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
-    deleted.expectMessage(PATIENCE, Done.getInstance());
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
     assertThat(world.storedLogs()).isEmpty();
   }
 
   @Test
-  void aChannelThatIsCreatedAgainDoesNotContinueADeletedOneThatTheStoreKept() {
+  void aRecreatedChannelDoesNotResumeFromALeftoverCursor() {
     long first = MessageId.offset(world.expectAppended(world.append(0, List.of("one"))).firstId());
     CreateChannel fromFirst = new CreateChannel(C, List.of(new PartitionOffset(0, first)));
     world.apply(fromFirst);
     assertThat(world.subscribe("c", LONG).ready(1).consume(1)).containsExactly("one");
     world.drain();
-    long failures = StoreTrouble.count();
+    long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
-    TestProbe<PartitionReply> asker = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), asker.ref()));
-    Await.until("a deletion has failed", () -> StoreTrouble.count() > failures);
+    TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
+    world.tell(new TopicPartition.Ask(new DeleteChannel(C), replyTo.ref()));
+    Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
-    asker.receiveMessage(PATIENCE);
+    replyTo.receiveMessage(TIMEOUT);
     world.apply(fromFirst);
     assertThat(world.subscribe("c", LONG).ready(1).consume(1)).containsExactly("one");
   }
 
   @Test
-  void aChannelThatIsCreatedAgainDoesNotContinueOneWhoseDeletionWasInterrupted() {
+  void aRecreatedChannelDoesNotResumeAfterAnInterruptedDeletion() {
     long first = MessageId.offset(world.expectAppended(world.append(0, List.of("one"))).firstId());
     CreateChannel fromFirst = new CreateChannel(C, List.of(new PartitionOffset(0, first)));
     world.apply(fromFirst);
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     assertThat(c.consume(1)).containsExactly("one");
     world.drain();
-    world.purgeAfter(new CompletableFuture<>()); // the node ends before the cursor is deleted
-    TestProbe<PartitionReply> asker = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), asker.ref()));
-    assertThat(c.connection.receiveMessage(PATIENCE)).isEqualTo(Disconnect.INSTANCE);
+    world.purgeAfter(new CompletableFuture<>()); // the node stops before the cursor is deleted
+    TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
+    world.tell(new TopicPartition.Ask(new DeleteChannel(C), replyTo.ref()));
+    assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     world.stop();
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
     world.start(false);
@@ -443,17 +445,17 @@ class TopicPartitionTest {
   }
 
   @Test
-  void anAppendThatComesBetweenHandOverAndEndIsTurnedAway() {
+  void anAppendBetweenHandOffAndStopIsRedirected() {
     world.open("c");
     TestProbe<Done> left = world.kit.createTestProbe();
-    world.tell(new TopicPartition.HandOver(left.ref()));
-    left.expectMessage(PATIENCE, Done.getInstance());
+    world.tell(new TopicPartition.HandOff(left.ref()));
+    left.expectMessage(TIMEOUT, Done.getInstance());
     long token = world.append(0, List.of("late"));
     TestConsumer late = new TestConsumer(world, "c", LONG);
     world.tell(new TopicPartition.Subscribe(C, 0, late.consumer()));
-    assertThat(late.connection.receiveMessage(PATIENCE)).isInstanceOf(SubscribeFailed.class);
+    assertThat(late.connection.receiveMessage(TIMEOUT)).isInstanceOf(SubscribeFailed.class);
     world.stop();
-    world.publisher.expectMessage(PATIENCE, new AppendReply.TopicGone(token));
+    world.publisher.expectMessage(TIMEOUT, new AppendReply.TopicGone(token));
   }
 
   @Test
@@ -468,15 +470,15 @@ class TopicPartitionTest {
   }
 
   @Test
-  void anUnknownChannelRefusesItsConsumer() {
-    TestConsumer nobody = new TestConsumer(world, "none", LONG);
-    world.tell(new TopicPartition.Subscribe(new ChannelName("none"), 0, nobody.consumer()));
-    ConnectionMessage refusal = nobody.connection.receiveMessage(PATIENCE);
+  void anUnknownChannelRejectsItsConsumer() {
+    TestConsumer stray = new TestConsumer(world, "none", LONG);
+    world.tell(new TopicPartition.Subscribe(new ChannelName("none"), 0, stray.consumer()));
+    ConnectionMessage refusal = stray.connection.receiveMessage(TIMEOUT);
     assertThat(refusal).isInstanceOf(SubscribeFailed.class);
   }
 
   @Test
-  void anEphemeralChannelGoesWithItsLastConsumer() {
+  void anEphemeralChannelIsDeletedWithItsLastConsumer() {
     world.open("keeps");
     world.open("tmp#ephemeral");
     TestConsumer first = world.subscribe("tmp#ephemeral", LONG).ready(9);
@@ -489,7 +491,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void deferredMessagesAreNoDepthWhetherAnybodyHasReadThemOrNot() {
+  void deferredMessagesDoNotCountAsDepthWhetherReadOrUnread() {
     long later = System.currentTimeMillis() + LONG;
     long soon = System.currentTimeMillis() + 700;
     world.expectAppended(world.append(later, List.of("held at the topic")));

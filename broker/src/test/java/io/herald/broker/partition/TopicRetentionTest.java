@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.DROPPED;
 import static io.herald.broker.stats.Count.STORED_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** What a topic's own settings keep, refuse and drop, over the embedded store. */
+/** Tests how a topic's settings retain, reject and drop messages, with the embedded store. */
 @Isolated("reads the whole log")
 class TopicRetentionTest {
   private static final ChannelName C = new ChannelName("c");
@@ -97,7 +97,7 @@ class TopicRetentionTest {
     Await.until("the topic is no longer full", () -> storedBytes(), seen -> seen < 20_000);
   }
 
-  /** Of the segments' files. */
+  /** The total size of the segment files. */
   private long fileBytes() {
     try (Stream<Path> files = Files.walk(directory.resolve("journal"))) {
       return files
@@ -117,27 +117,27 @@ class TopicRetentionTest {
     }
   }
 
-  private PartitionBooks books() {
-    PartitionReply reply = world.ask(new CheckBooks());
-    return (PartitionBooks) ((PartitionReply.Answered) reply).answer();
+  private PartitionMessageCounts checkedCounts() {
+    PartitionReply reply = world.ask(new CheckConsistency());
+    return (PartitionMessageCounts) ((PartitionReply.Answered) reply).answer();
   }
 
-  private ChannelBooks booksOfC() {
-    PartitionBooks all = books();
-    ChannelBooks books = all.channels().get(0);
-    assertThat(books.differences()).isEmpty();
+  private ChannelMessageCounts countsOfC() {
+    PartitionMessageCounts all = checkedCounts();
+    ChannelMessageCounts checkedCounts = all.channels().get(0);
+    assertThat(checkedCounts.differences()).isEmpty();
     assertThat(
-            books.finished()
-                + books.dropped()
-                + books.ready()
-                + books.inFlight()
-                + books.deferred())
-        .isEqualTo(all.endOffset() - books.fromOffset());
-    return books;
+            checkedCounts.finished()
+                + checkedCounts.dropped()
+                + checkedCounts.ready()
+                + checkedCounts.inFlight()
+                + checkedCounts.deferred())
+        .isEqualTo(all.endOffset() - checkedCounts.fromOffset());
+    return checkedCounts;
   }
 
   @Test
-  void whatOutlivesItsTtlAtATopicWithoutChannelsGoes() {
+  void messagesExpireInATopicWithoutChannels() {
     publish(0, 200);
     long before = storedBytes();
     configure("ttl", "1ms", "retention-age", "1ms");
@@ -150,9 +150,12 @@ class TopicRetentionTest {
     assertThat(late.consume(1)).first().asString().startsWith("200");
   }
 
-  /** One in fifty messages is unfinished: segments of 17 would stay for them, and all behind. */
+  /**
+   * One in fifty messages is unfinished, which would pin their 17-message segments and all later
+   * ones.
+   */
   @Test
-  void theLittleThatIsUnfinishedInOldSegmentsIsCarriedOver() {
+  void oldSegmentsWithFewUnfinishedMessagesAreCompacted() {
     world.open("c");
     TestConsumer consumer = world.subscribe("c", LONG).ready(2500);
     List<String> unfinished = new ArrayList<>();
@@ -169,20 +172,20 @@ class TopicRetentionTest {
       }
     }
     consumer.leave();
-    // Messages whose FIN is not stored yet would be carried over, too, and stay with the others.
+    // Messages whose FIN is not stored yet would also survive compaction, and stay with the others.
     Await.until(
         "every FIN is stored",
-        () -> booksOfC(),
+        () -> countsOfC(),
         seen ->
             seen.finished() == 400 - unfinished.size()
-                && seen.cursor() == ChannelBooks.Cursor.CURRENT);
+                && seen.cursor() == ChannelMessageCounts.Cursor.CURRENT);
     configure("retention-age", "1ms");
     Await.until("old segments are gone", () -> fileBytes(), seen -> seen < 6_000 + 9 * 400);
-    assertThat(booksOfC().deferred()).isEqualTo(1);
+    assertThat(countsOfC().deferred()).isEqualTo(1);
 
     world.stop();
     world.start(false, "c");
-    assertThat(booksOfC().ready()).isEqualTo(unfinished.size());
+    assertThat(countsOfC().ready()).isEqualTo(unfinished.size());
     TestConsumer next = world.subscribe("c", LONG).ready(100);
     assertThat(next.consume(unfinished.size())).containsExactlyInAnyOrderElementsOf(unfinished);
     next.expectNothing();
@@ -201,7 +204,7 @@ class TopicRetentionTest {
   }
 
   @Test
-  void aChangedAgeHoldsFromTheNextLookOnAndFilesShrink() {
+  void aChangedRetentionAgeAppliesAtTheNextCheckAndFilesShrink() {
     world.open("c");
     publish(0, 200);
     TestConsumer c = world.subscribe("c", LONG).ready(100);
@@ -214,12 +217,12 @@ class TopicRetentionTest {
     configure();
     publish(200, 300);
     assertThat(c.consume(100)).hasSize(100);
-    publish(300, 310); // written, and looked at once more
+    publish(300, 310); // written, and checked once more
     assertThat(storedBytes()).isGreaterThan(100 * MESSAGE_BYTES);
   }
 
   @Test
-  void finishedHistoryIsKeptUpToItsBytesAndUnfinishedBeyond() {
+  void finishedMessagesAreKeptUpToTheSizeLimitAndUnfinishedOnesBeyondIt() {
     world.open("c");
     configure("retention-bytes", "20000");
     publish(0, 200);
@@ -231,7 +234,7 @@ class TopicRetentionTest {
   }
 
   @Test
-  void aTinyRetentionSizeDoesNotMakeASegmentOfEveryPublish() {
+  void aTinyRetentionSizeDoesNotCreateASegmentPerPublish() {
     world.open("c");
     configure("retention-bytes", "1");
     for (int n = 0; n < 100; n++) {
@@ -246,24 +249,24 @@ class TopicRetentionTest {
   }
 
   @Test
-  void aFullTopicRefusesWithItsNameItsLimitAndItsBytes() {
+  void aFullTopicReportsItsNameLimitAndSize() {
     world.open("c");
     publish(0, 100);
     configure("limit-bytes", "20000");
     long token = world.append(0, List.of("too much"));
     AppendReply.Rejected refused =
-        world.publisher.expectMessageClass(AppendReply.Rejected.class, PATIENCE);
+        world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
     assertThat(refused.token()).isEqualTo(token);
     assertThat(refused.reason())
         .matches("topic orders is full: partition 0 has \\d+ bytes, its limit-bytes is 20000");
     configure("limit-bytes", "1000000");
     publish(100, 101);
     assertThat(world.subscribe("c", LONG).ready(10).consume(101)).hasSize(101);
-    assertThat(booksOfC().dropped()).isZero();
+    assertThat(countsOfC().dropped()).isZero();
   }
 
   @Test
-  void aFullTopicDropsItsOldestAndEveryChannelGoesOnBehindThem() {
+  void aFullTopicDropsItsOldestMessagesAndEveryChannelSkipsThem() {
     world.open("c");
     world.open("quick");
     TestConsumer quick = world.subscribe("quick", LONG).ready(100);
@@ -280,44 +283,44 @@ class TopicRetentionTest {
     awaitLastDrop();
     Await.until("old files are deleted", () -> fileBytes() < 30_000);
     c.ready(0);
-    assertThat(booksOfC().dropped()).as("the channel has heard of it").isPositive();
+    assertThat(countsOfC().dropped()).as("the channel has heard of it").isPositive();
     c.forget();
     for (Received gone : List.of(first, third)) {
       c.finish(gone);
       assertThat(c.expectFailure().failures().get(0).code()).isEqualTo(ErrorCode.E_FIN_FAILED);
     }
-    ChannelBooks books = booksOfC();
-    assertThat(books.dropped()).isEqualTo(world.stats("c").value(DROPPED));
-    assertThat(books.deferred()).as("its segment is gone").isZero();
+    ChannelMessageCounts checkedCounts = countsOfC();
+    assertThat(checkedCounts.dropped()).isEqualTo(world.stats("c").value(DROPPED));
+    assertThat(checkedCounts.deferred()).as("its segment is gone").isZero();
 
     TestConsumer heir = world.subscribe("c", LONG).ready(500);
     c.leave();
-    long left = 300 - books.dropped();
+    long left = 300 - checkedCounts.dropped();
     List<String> rest = heir.consume((int) left);
     assertThat(rest).doesNotHaveDuplicates().contains("299" + BODY);
     assertThat(rest).doesNotContain(first.body(), second.body(), third.body());
-    assertThat(booksOfC().finished()).isEqualTo(left);
+    assertThat(countsOfC().finished()).isEqualTo(left);
     heir.expectNothing();
   }
 
   @Test
-  void whatWasDroppedStaysDroppedAndCountedAfterARestart() {
+  void droppedMessagesStayDroppedAndCountedAfterARestart() {
     world.open("c");
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
     awaitLastDrop();
-    long dropped = booksOfC().dropped();
+    long dropped = countsOfC().dropped();
     assertThat(dropped).isPositive();
-    long first = books().firstOffset();
+    long first = checkedCounts().firstOffset();
     world.drain();
     world.stop();
     world.start(false, "c");
-    assertThat(books().firstOffset()).isEqualTo(first);
+    assertThat(checkedCounts().firstOffset()).isEqualTo(first);
     Await.until(
         "the cursor is recovered",
-        () -> booksOfC().cursor(),
-        seen -> seen == ChannelBooks.Cursor.CURRENT);
-    assertThat(booksOfC().dropped()).isEqualTo(dropped);
+        () -> countsOfC().cursor(),
+        seen -> seen == ChannelMessageCounts.Cursor.CURRENT);
+    assertThat(countsOfC().dropped()).isEqualTo(dropped);
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     assertThat(c.next().offset()).isEqualTo(first);
   }
@@ -328,26 +331,26 @@ class TopicRetentionTest {
     publish(0, 300);
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     world.append(0, List.of("one more"));
-    world.publisher.receiveMessage(PATIENCE);
-    world.stop(); // wherever it is in its three steps
+    world.publisher.receiveMessage(TIMEOUT);
+    world.stop(); // at any point in the three steps
     world.start(false, "c");
     Await.until(
         "the cursor is stored",
-        () -> booksOfC().cursor(),
-        seen -> seen == ChannelBooks.Cursor.CURRENT);
-    PartitionBooks all = books();
-    ChannelBooks books = booksOfC();
-    assertThat(books.dropped()).isEqualTo(all.firstOffset() - books.fromOffset());
-    assertThat(books.ready()).isEqualTo(all.endOffset() - all.firstOffset());
+        () -> countsOfC().cursor(),
+        seen -> seen == ChannelMessageCounts.Cursor.CURRENT);
+    PartitionMessageCounts all = checkedCounts();
+    ChannelMessageCounts checkedCounts = countsOfC();
+    assertThat(checkedCounts.dropped()).isEqualTo(all.firstOffset() - checkedCounts.fromOffset());
+    assertThat(checkedCounts.ready()).isEqualTo(all.endOffset() - all.firstOffset());
   }
 
   @Test
-  void nobodyIsSentBackToWhatIsGone() {
+  void aSeekToDroppedMessagesIsRejected() {
     world.open("c");
-    long first = books().firstOffset();
+    long first = checkedCounts().firstOffset();
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
-    Await.until("messages are dropped", () -> books().firstOffset(), seen -> seen > first);
+    Await.until("messages are dropped", () -> checkedCounts().firstOffset(), seen -> seen > first);
     SeekChannel seek = new SeekChannel(C, 0, List.of(new PartitionOffset(0, first)), false);
     PartitionReply.Refused refused = (PartitionReply.Refused) world.ask(seek);
     assertThat(refused.reason().reason()).isEqualTo(Reason.INVALID);
@@ -355,15 +358,15 @@ class TopicRetentionTest {
   }
 
   @Test
-  void whatIsHeldForAFirstChannelGoesToo() {
+  void messagesHeldForAFirstChannelAreAlsoDropped() {
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
     awaitLastDrop();
-    long first = books().firstOffset();
+    long first = checkedCounts().firstOffset();
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     assertThat(c.next().offset()).isEqualTo(first);
-    assertThat(booksOfC().dropped()).as("they were nobody's").isZero();
+    assertThat(countsOfC().dropped()).as("they belonged to no channel").isZero();
   }
 
   @Test
@@ -374,15 +377,15 @@ class TopicRetentionTest {
     publish(0, 300);
     awaitLastDrop();
     world.apply(new PauseTopic(false));
-    long first = books().firstOffset();
+    long first = checkedCounts().firstOffset();
     TestConsumer c = world.subscribe("c", LONG).ready(10);
     assertThat(c.next().offset()).isEqualTo(first);
-    ChannelBooks books = booksOfC();
-    assertThat(books.dropped()).isEqualTo(first - books.fromOffset());
+    ChannelMessageCounts checkedCounts = countsOfC();
+    assertThat(checkedCounts.dropped()).isEqualTo(first - checkedCounts.fromOffset());
   }
 
   @Test
-  void whatIsLostIsLoggedInTheNameOfTheChannelsClass() {
+  void lostMessagesAreLoggedByTheChannelLogger() {
     world.open("c");
     boolean isLost =
         LoggingTestKit.warn("the topic is full; dropped")
@@ -393,7 +396,8 @@ class TopicRetentionTest {
                 () -> {
                   publish(0, 200);
                   configure("limit-bytes", "20000", "when-full", "drop-oldest");
-                  Await.until("messages are dropped", () -> booksOfC().dropped(), seen -> seen > 0);
+                  Await.until(
+                      "messages are dropped", () -> countsOfC().dropped(), seen -> seen > 0);
                   return true;
                 });
     assertThat(isLost).isTrue();

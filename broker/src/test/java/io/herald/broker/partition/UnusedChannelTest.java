@@ -37,7 +37,7 @@ class UnusedChannelTest {
     return ChannelSettings.of(stored);
   }
 
-  /** Does what the rule says, as the topic would. */
+  /** Applies the next step, as the topic would. */
   private Step step(boolean hasConsumer, long now) {
     Step step = channel.next(settings(), hasConsumer, now, age -> true);
     if (step == Step.MARK) {
@@ -49,7 +49,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void aChannelGoesAfterItsTimeWithoutAConsumer() {
+  void aChannelIsDeletedAfterItsTimeoutWithoutAConsumer() {
     assertThat(step(true, START)).isEqualTo(Step.NONE);
     assertThat(step(false, START + DAY)).isEqualTo(Step.MARK);
     assertThat(step(false, START + 8 * DAY - 1)).isEqualTo(Step.NONE);
@@ -57,7 +57,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void aConsumerBeginsTheTimeAgainEvenIfNobodySawIt() {
+  void aConsumerResetsTheTimeoutEvenBetweenChecks() {
     step(false, START);
     channel.used(START + 6 * DAY);
     assertThat(step(false, START + 7 * DAY)).isEqualTo(Step.UNMARK);
@@ -67,7 +67,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void theTimeGoesOnOverRestartsButConsumersMayReturnFirst() {
+  void theTimeoutContinuesAcrossRestartsButConsumersMayReturnFirst() {
     step(false, START);
     long restart = START + 20 * DAY;
     channel = new UnusedChannel(restart);
@@ -77,7 +77,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void withoutTheSettingAChannelStaysAndIsForgotten() {
+  void withoutTheSettingAChannelStaysAndIsUnmarked() {
     step(false, START);
     stored.remove("expire-unused");
     assertThat(step(false, START + 100 * DAY)).isEqualTo(Step.UNMARK);
@@ -85,7 +85,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void thePartitionAsksItsTopicToDoIt(@TempDir Path directory) {
+  void thePartitionSendsTheChangesToItsTopic(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       world.start(false, "c");
       TestConsumer consumer = world.subscribe("c", 60_000);
@@ -110,7 +110,7 @@ class UnusedChannelTest {
   }
 
   @Test
-  void itIsNamedOneDayBefore() {
+  void aWarningIsGivenOneDayBefore() {
     assertThat(UnusedChannel.expiresSoonAt(settings(), START)).isZero();
     step(false, START);
     assertThat(UnusedChannel.expiresSoonAt(settings(), START + 6 * DAY - 1)).isZero();

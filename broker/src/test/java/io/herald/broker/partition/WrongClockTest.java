@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
@@ -13,7 +13,7 @@ import io.herald.config.NodeClock;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
@@ -35,10 +35,10 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A partition with everything that depends on time, under a system clock that is wrong. */
+/** Tests all time-dependent behavior of a partition under an incorrect system clock. */
 @Isolated("replaces the clock of the process")
 class WrongClockTest {
-  private static final Duration AGE = Duration.ofHours(5); // of retention, ttl and expire-unused
+  private static final Duration AGE = Duration.ofHours(5); // for retention, TTL and expire-unused
   private static final Duration YEAR = Duration.ofDays(365);
   private static final ChannelName UNUSED = new ChannelName("unused");
   private static final long LONG = Duration.ofDays(1).toMillis();
@@ -57,7 +57,7 @@ class WrongClockTest {
             directory.resolve("data"),
             "orders",
             new Limits(1, 1 << 20, AGE, 0), // a segment for each message
-            "--publish-key-window=1h");
+            "--dedup-window=1h");
     unusedSince = NodeClock.instant();
     startPartition();
   }
@@ -92,7 +92,7 @@ class WrongClockTest {
     startPartition();
   }
 
-  /** Lets time pass, and the partition act on it. */
+  /** Advances time and lets the partition react. */
   private void pass(Duration time) {
     clock.pass(time);
     world.housekeep();
@@ -103,8 +103,8 @@ class WrongClockTest {
   }
 
   private boolean isRepeat(String key) {
-    PublishMetadata once = PublishMetadata.UNKNOWN.once(PublishKey.of(key));
-    return world.expectAppended(world.append(0, List.of(key), once)).isRepeat();
+    PublishMetadata once = PublishMetadata.UNKNOWN.once(DedupKey.of(key));
+    return world.expectAppended(world.append(0, List.of(key), once)).isDuplicate();
   }
 
   @ParameterizedTest(name = "{0} days off for {1} s, from a restart on: {2}")
@@ -117,7 +117,7 @@ class WrongClockTest {
     "365, 120, false",
     "365, 120, true"
   })
-  void nothingIsDeletedAndNothingStopsForGood(int days, int seconds, boolean isRestarted) {
+  void nothingIsDeletedAndNothingStopsPermanently(int days, int seconds, boolean isRestarted) {
     pass(Duration.ofHours(2));
     assertThat(isRepeat("before")).isFalse();
     if (isRestarted) {
@@ -192,7 +192,7 @@ class WrongClockTest {
     startPartition();
     pass(Duration.ofMinutes(2));
     world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
-    restart(Duration.ZERO); // in doubt, so the file stays stale
+    restart(Duration.ZERO); // the clock is not trusted, so the file stays stale
     assertOnlyNewMessagesAreDelivered();
   }
 
@@ -235,7 +235,7 @@ class WrongClockTest {
     consumers.forEach(consumer -> consumer.ready(1).next());
     clock.error(Duration.ZERO);
     pass(Duration.ofMinutes(2));
-    consumers.forEach(each -> each.connection.expectMessageClass(ChannelMoved.class, PATIENCE));
+    consumers.forEach(each -> each.connection.expectMessageClass(ChannelMoved.class, TIMEOUT));
     for (String name : names) {
       assertThat(world.subscribe(name, LONG).ready(1).consume(1)).containsExactly("in flight");
     }

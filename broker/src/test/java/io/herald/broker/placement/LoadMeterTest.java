@@ -26,7 +26,7 @@ class LoadMeterTest {
       new LoadMeter(stats, shards, IDLE, Duration.ofSeconds(5), () -> now);
 
   @Test
-  void neighboursOnTheRingArePartitionsOfOneTopic() {
+  void aTopicsPartitionsAreAdjacentOnTheRing() {
     for (int partition = 0; partition < 128; partition++) {
       assertThat(shards.of(ORDERS, partition)).isEqualTo((first + partition) % 128);
     }
@@ -34,11 +34,11 @@ class LoadMeterTest {
   }
 
   @Test
-  void whatIsPublishedAndFinishedCountsBySecond() {
+  void publishedAndFinishedMessagesAreCountedPerSecond() {
     Counts busy = stats.partition(ORDERS, 0);
     stats.partition(ORDERS, 1);
     Counts channel = stats.topic(ORDERS).channel(new ChannelName("archive")).partition(0);
-    channel.set(DEPTH, 70); // was there before
+    channel.set(DEPTH, 70); // pre-existing backlog
     after(5);
     assertThat(meter.shardLoads()).as("nothing to compare with").isEmpty();
 
@@ -58,7 +58,7 @@ class LoadMeterTest {
   }
 
   @Test
-  void itLooksNoMoreOftenThanItShould() {
+  void measurementsAreRateLimited() {
     Counts part = stats.partition(ORDERS, 0);
     after(5);
     meter.shardLoads();
@@ -70,7 +70,7 @@ class LoadMeterTest {
   }
 
   @Test
-  void aPartitionThatLeavesAndComesBackBeginsAnew() {
+  void aPartitionThatLeavesAndReturnsStartsFromZero() {
     stats.partition(ORDERS, 0).add(MESSAGES, 1000);
     after(5);
     meter.shardLoads();

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A cluster whose nodes come and go and whose loads change; in between all stays as it is until
- * nothing moves any more. {@code -Dherald.model.seed=N} plays one again.
+ * A cluster whose nodes join and leave and whose loads change. After each change, the model runs
+ * until no more shards move. {@code -Dherald.model.seed=N} replays a run.
  */
 @Tag("fast")
 class PlacementModelTest {
@@ -35,7 +35,7 @@ class PlacementModelTest {
   private PlacementRule rule;
   private Map<String, Set<Integer>> nodes;
   private Map<Integer, Double> loads;
-  private Map<Integer, Integer> movedInRound; // when a shard moved last
+  private Map<Integer, Integer> movedInRound; // when a shard last moved
   private int rounds;
   private int joined;
   private int settlingMoves;
@@ -141,7 +141,7 @@ class PlacementModelTest {
     }
   }
 
-  /** One round with everything that holds for each of its moves. */
+  /** Runs one round and checks the invariants for each move. */
   private List<Move> round() {
     rounds++;
     List<Move> moves = rule.round(nodes, this::load);
@@ -167,8 +167,8 @@ class PlacementModelTest {
   }
 
   /**
-   * As loads stay what they are, it ends. No placement comes again, because each move makes the sum
-   * of squares smaller; a shard may be back where it was, with others in another place, but rarely.
+   * Placement converges under constant load. No placement repeats, because each move reduces the
+   * sum of squares. In rare cases, a shard returns to its old node after others have moved.
    */
   private void settle() {
     Set<String> left = new HashSet<>();
@@ -214,7 +214,7 @@ class PlacementModelTest {
         .orElseThrow();
   }
 
-  /** Two nodes are as even as can be, unless the one with more has only large shards. */
+  /** Checks that any two nodes are balanced, unless the busier one has only large shards. */
   private void expectEven() {
     double least = nodes.keySet().stream().mapToDouble(this::load).min().orElseThrow();
     for (Set<Integer> shards : nodes.values()) {

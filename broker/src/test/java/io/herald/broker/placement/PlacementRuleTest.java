@@ -25,9 +25,9 @@ class PlacementRuleTest {
   private final Map<Integer, Double> loads = new HashMap<>();
 
   @Test
-  void neighboursGoToDifferentNodesWhenLoadsAreEven() {
+  void adjacentShardsGoToDifferentNodesWhenLoadsAreEven() {
     nodes("a", "b", "c");
-    for (int topic : List.of(5, 90, 40, 7)) { // the last one's shards are partly there already
+    for (int topic : List.of(5, 90, 40, 7)) { // some of the last topic's shards are already placed
       Set<String> taken = new HashSet<>();
       for (int shard = topic; shard < topic + 3; shard++) {
         taken.add(nodeOf(shard));
@@ -46,7 +46,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void idleShardsAreSpreadByTheirNumber() {
+  void idleShardsAreSpreadByCount() {
     nodes("a", "b");
     for (int shard = 0; shard < 10; shard++) {
       has("a", shard, IDLE);
@@ -56,7 +56,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void oneMoreIdleShardIsNoReasonToMove() {
+  void oneExtraIdleShardDoesNotCauseAMove() {
     has("a", 1, IDLE);
     has("a", 2, IDLE);
     has("b", 3, IDLE);
@@ -77,7 +77,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void hotShardsPart() {
+  void hotShardsAreSeparated() {
     has("a", 1, 1000);
     has("a", 2, 1100);
     has("b", 3, IDLE);
@@ -99,7 +99,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void whatIsTooSmallToMatterMovesOnlyToWhoHasFewer() {
+  void aNegligibleShardMovesOnlyToANodeWithFewerShards() {
     has("a", 0, 100_000);
     for (int shard = 1; shard < 20; shard++) {
       has(shard < 10 ? "a" : "b", shard, IDLE);
@@ -112,7 +112,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void noMoreMovesThanAllowedInOneRoundTheLargestFirst() {
+  void movesPerRoundAreLimitedAndTheLargestComeFirst() {
     for (int shard = 0; shard < 40; shard++) {
       has("a", shard, 100 + shard);
     }
@@ -122,12 +122,13 @@ class PlacementRuleTest {
   }
 
   @Test
-  void whatHasMovedRests() {
+  void aMovedShardHasACooldown() {
     has("a", 1, 1000);
     has("a", 2, 900);
     nodes("b");
     Move first = round().get(0);
-    loads.put(first.shard(), 5000.0); // it draws load after it, as publishers follow partitions
+    loads.put(
+        first.shard(), 5000.0); // the load moves with it, because publishers follow partitions
     has("b", 3, 2000);
     has("c", 4, 10);
     List<Move> next = round();
@@ -138,7 +139,7 @@ class PlacementRuleTest {
   }
 
   @Test
-  void aNodeByItselfKeepsEverything() {
+  void aSingleNodeKeepsEverything() {
     has("a", 1, 1000);
     assertThat(round()).isEmpty();
     assertThat(rule.place(2, nodes, this::load)).isEqualTo("a");

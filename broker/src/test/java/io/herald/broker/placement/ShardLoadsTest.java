@@ -27,9 +27,9 @@ class ShardLoadsTest {
   }
 
   @Test
-  void whatMovesKeepsItsLoadAndWhatIsSilentForLongIsEmpty() {
+  void aMovingShardKeepsItsLoadAndALongUnreportedOneIsIdle() {
     loads.observe(Set.of(1), Map.of(1, 1000.0));
-    loads.observe(Set.of(), Map.of()); // on its way
+    loads.observe(Set.of(), Map.of()); // while it is moving
     for (int round = 0; round < 3; round++) {
       loads.observe(Set.of(1), Map.of());
       assertThat(loads.of(1)).isEqualTo(1000);
@@ -41,7 +41,7 @@ class ShardLoadsTest {
   }
 
   @Test
-  void ofAnUnknownShardTheMeanIsExpected() {
+  void anUnknownShardIsAssumedToHaveTheMeanLoad() {
     assertThat(loads.of(7)).isEqualTo(IDLE);
     loads.adopt(Map.of(1, 100.0, 2, 300.0));
     assertThat(loads.of(7)).isEqualTo(200);
@@ -50,7 +50,7 @@ class ShardLoadsTest {
   }
 
   @Test
-  void aReportReadsBackAndAForeignOneIsNone() {
+  void aReportSurvivesARoundTripAndAnIncompatibleOneIsIgnored() {
     Map<Integer, Double> report = Map.of(3, 1200.0, 127, 10.0);
     assertThat(ShardReport.write(report)).isEqualTo("3=1200 127=10");
     assertThat(ShardReport.read("3=1200 127=10")).isEqualTo(report);

@@ -26,7 +26,7 @@ class SeekRuleTest {
     return positions;
   }
 
-  /** History from 100 (second 10) and from 500 (second 20) on. */
+  /** Retained messages start at offset 100 (second 10) and offset 500 (second 20). */
   private static SortedMap<Integer, Position> at(long offset, long other) {
     return positions(
         new Position(offset, Optional.empty(), 100, second(10), 200),
@@ -47,18 +47,18 @@ class SeekRuleTest {
   }
 
   @Test
-  void everyPartitionGoesWhereItFoundTheTarget() {
+  void everyPartitionSeeksToItsResolvedOffset() {
     assertThat(SeekRule.check(SeekTarget.BEGINNING, at(100, 500)))
         .isEqualTo(List.of(new PartitionOffset(0, 100), new PartitionOffset(1, 500)));
   }
 
   @Test
-  void anOffsetMustBeInTheHistoryOfEachPartitionOrAtItsEnd() {
+  void anOffsetMustBeInTheRetainedRangeOfEachPartitionOrAtItsEnd() {
     assertThat(SeekRule.check(SeekTarget.offset(100), at(100, 600))).hasSize(2);
     expectInvalid(
         SeekTarget.offset(99),
         at(99, 500),
-        "offset 99 is before history, which starts at partition 0: offset 100"
+        "offset 99 is before the retained range, which starts at partition 0: offset 100"
             + " (1970-01-01T00:00:10Z), partition 1: offset 500 (1970-01-01T00:00:20Z)");
     expectInvalid(
         SeekTarget.offset(601),
@@ -71,18 +71,18 @@ class SeekRuleTest {
   }
 
   @Test
-  void aTimeIsBeforeHistoryOnlyIfItIsForAllPartitions() {
+  void aTimeIsOutOfRangeOnlyIfItIsForAllPartitions() {
     SeekTarget later = SeekTarget.time(Instant.ofEpochSecond(15));
     assertThat(SeekRule.check(later, at(150, 500))).hasSize(2);
     expectInvalid(
         SeekTarget.time(Instant.ofEpochSecond(9)),
         at(100, 500),
-        "timestamp 1970-01-01T00:00:09Z is before history, which starts at partition 0: offset 100"
+        "timestamp 1970-01-01T00:00:09Z is before the retained range, which starts at partition 0: offset 100"
             + " (1970-01-01T00:00:10Z), partition 1: offset 500 (1970-01-01T00:00:20Z)");
   }
 
   @Test
-  void aTopicWithoutMessagesHasNoTimeBeforeItsHistory() {
+  void noTimeIsOutOfRangeForATopicWithoutMessages() {
     SortedMap<Integer, Position> empty =
         positions(new Position(100, Optional.empty(), 100, Optional.empty(), 100));
     assertThat(SeekRule.check(SeekTarget.time(Instant.EPOCH), empty))
@@ -90,7 +90,7 @@ class SeekRuleTest {
   }
 
   @Test
-  void aMessageMustBeInItsPartitionAndTheOthersGoByItsTime() {
+  void aMessageMustExistInItsPartitionAndTheOthersSeekToItsTime() {
     assertThat(SeekRule.check(SeekTarget.message(0, 150, 5 * SECOND), at(150, 500))).hasSize(2);
     expectInvalid(
         SeekTarget.message(1, 700, 5 * SECOND),

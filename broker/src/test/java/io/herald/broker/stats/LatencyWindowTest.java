@@ -21,7 +21,7 @@ class LatencyWindowTest {
   }
 
   @Test
-  void percentilesAreExactToOnePercent() {
+  void percentilesAreAccurateToOnePercent() {
     for (int millis = 1; millis <= 1000; millis++) {
       window.add(millis * 1_000_000L, 1, 0);
     }
@@ -40,7 +40,7 @@ class LatencyWindowTest {
   }
 
   @Test
-  void theChannelsOfATopicAreSummedUp() {
+  void aTopicsChannelsAreAggregated() {
     LatencyWindow other = window();
     window.add(100_000_000, 1, 0);
     other.add(200_000_000, 1, 0);

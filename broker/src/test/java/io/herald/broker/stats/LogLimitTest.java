@@ -9,14 +9,14 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class LogLimitTest {
   @Test
-  void someLinesPassInEachIntervalAndTheOthersAreCounted() {
+  void linesAreLimitedPerIntervalAndTheRestAreCounted() {
     LogLimit limit = new LogLimit(2, Duration.ofNanos(10));
-    assertThat(limit.ending(-5)).isEmpty();
-    assertThat(limit.ending(-5)).isEmpty();
-    assertThat(limit.ending(-5)).isNull();
-    assertThat(limit.ending(4)).isNull();
-    assertThat(limit.ending(5)).isEqualTo(" (2 similar failures suppressed)");
-    assertThat(limit.ending(14)).isEmpty();
-    assertThat(limit.ending(14)).isNull();
+    assertThat(limit.suffix(-5)).isEmpty();
+    assertThat(limit.suffix(-5)).isEmpty();
+    assertThat(limit.suffix(-5)).isNull();
+    assertThat(limit.suffix(4)).isNull();
+    assertThat(limit.suffix(5)).isEqualTo(" (2 similar failures suppressed)");
+    assertThat(limit.suffix(14)).isEmpty();
+    assertThat(limit.suffix(14)).isNull();
   }
 }

@@ -33,7 +33,7 @@ class PartitionedStatsTest {
   }
 
   @Test
-  void aTopicGoesWithItsLastPartition() {
+  void aTopicIsRemovedWithItsLastPartition() {
     stats.partition(ORDERS, 0).set(MESSAGES, 3);
     stats.partition(ORDERS, 1).set(MESSAGES, 4);
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
@@ -47,7 +47,7 @@ class PartitionedStatsTest {
   }
 
   @Test
-  void aChannelThatOnePartitionDeletesKeepsWhatTheOthersCount() {
+  void deletingAChannelInOnePartitionKeepsTheOtherPartitionsCounts() {
     TopicStats topic = stats.topic(ORDERS);
     topic.open(BILLING, 0);
     topic.open(BILLING, 1);
@@ -63,7 +63,7 @@ class PartitionedStatsTest {
   }
 
   @Test
-  void aPartitionThatComesBackBeginsAnew() {
+  void aReturningPartitionStartsFromZero() {
     stats.partition(ORDERS, 0).set(DEPTH, 3);
     stats.partition(ORDERS, 1).set(DEPTH, 4);
     stats.removePartition(ORDERS, 0);
@@ -75,7 +75,7 @@ class PartitionedStatsTest {
   void aClientOfSeveralPartitionsIsOneClient() {
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
     ClientStats first = channel.add(7, 0, client("a:1"));
-    ClientStats second = channel.add(7, 1, client("a:1")); // as it comes from another node
+    ClientStats second = channel.add(7, 1, client("a:1")); // as if from another node
     assertThat(second).isSameAs(first);
     first.partition(0).set(READY, 10);
     second.partition(1).set(READY, 20);
@@ -91,7 +91,7 @@ class PartitionedStatsTest {
   }
 
   @Test
-  void clientsOfAPartitionThatLeavesAreGoneFromIt() {
+  void clientsAreRemovedFromAPartitionThatLeaves() {
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
     stats.partition(ORDERS, 0);
     stats.partition(ORDERS, 1);

@@ -27,7 +27,7 @@ class RecentDurationsTest {
   /** From a millisecond to a month. */
   @ParameterizedTest
   @ValueSource(longs = {1, 3, 7, 8, 1000, 65_536, 3_600_000, 30L * 24 * 3_600_000})
-  void aDurationIsExactToAQuarter(long millis) {
+  void aDurationIsAccurateTo25Percent(long millis) {
     durations.add(millis * MILLI, 1000, 0);
     assertThat(nanos())
         .allSatisfy(found -> assertThat(found).isCloseTo(millis * MILLI, withinPercentage(25)));
@@ -45,8 +45,8 @@ class RecentDurationsTest {
   }
 
   @Test
-  void theOldAreForgotten() {
-    long start = -3 * MINUTE; // the monotonic clock may begin anywhere
+  void oldDurationsAreEvicted() {
+    long start = -3 * MINUTE; // the monotonic clock may start at any value
     durations.add(900 * MILLI, 10, start);
     durations.add(2 * MILLI, 10, start + 6 * MINUTE);
     assertThat(durations.read(start + 7 * MINUTE).count()).isEqualTo(20);
@@ -55,7 +55,7 @@ class RecentDurationsTest {
   }
 
   @Test
-  void whatIsTooShortOrTooLongCountsAsTheNextBucket() {
+  void outOfRangeDurationsGoToTheNearestBucket() {
     durations.add(-5, 1, 0);
     durations.add(Long.MAX_VALUE, 1, 0);
     assertThat(nanos().get(0)).isEqualTo(1000);

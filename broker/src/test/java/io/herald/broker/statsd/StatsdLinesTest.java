@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Names, order and types are those of nsqd's statsd.go; counters are differences. */
+/** Names, order and types match nsqd's statsd.go. Counters are deltas. */
 @Tag("fast")
 class StatsdLinesTest {
   private static final TopicName ORDERS = new TopicName("orders");
@@ -30,7 +30,7 @@ class StatsdLinesTest {
   private final StatsdLines lines = new StatsdLines("nsq.host_4151.", false);
 
   @Test
-  void aNodesCountersAreToldInNsqdsNamesAndOrder() {
+  void countersUseNsqdsNamesAndOrder() {
     fill(stats);
 
     assertThat(text(lines.next(stats, memory(0, 11, 12, 0, 13, 14, 15, 16, 17))))
@@ -90,7 +90,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void countersAreWhatWasAddedSinceTheRoundBeforeAndGaugesAreNot() {
+  void countersAreDeltasAndGaugesAreAbsolute() {
     fill(stats);
     lines.next(stats, memoryAfter(17));
 
@@ -112,7 +112,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void aTopicCreatedAgainCountsFromZeroWhateverItsNumber() {
+  void aRecreatedTopicCountsFromZeroRegardlessOfItsValue() {
     for (long messages : new long[] {1, 5, 50}) {
       stats.remove(ORDERS);
       fill(stats);
@@ -130,7 +130,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void aTopicCreatedAgainAfterARoundWithoutItCountsFromZero() {
+  void aTopicRecreatedAfterARoundWithoutItCountsFromZero() {
     fill(stats);
     lines.next(stats);
     stats.remove(ORDERS);
@@ -141,7 +141,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void aChannelCreatedAgainCountsFromZero() {
+  void aRecreatedChannelCountsFromZero() {
     fill(stats);
     lines.next(stats);
     stats.topic(ORDERS).close(BILLING, 0);
@@ -154,7 +154,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void aPartitionThatLeavesTheNodeIsNoRestart() {
+  void aPartitionThatLeavesTheNodeIsNotACounterReset() {
     stats.partition(ORDERS, 0).set(MESSAGES, 100);
     stats.partition(ORDERS, 1).set(MESSAGES, 50);
     lines.next(stats);
@@ -165,7 +165,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void aCounterThatFellWasRestarted() {
+  void aDecreasedCounterIsTreatedAsReset() {
     fill(stats);
     lines.next(stats);
     stats.topic(ORDERS).channel(BILLING).partition(0).set(REQUEUED, 4);
@@ -175,7 +175,7 @@ class StatsdLinesTest {
   }
 
   @Test
-  void ephemeralTopicsAndChannelsCanBeLeftOut() {
+  void ephemeralTopicsAndChannelsCanBeExcluded() {
     stats.topic(new TopicName("t#ephemeral")).channel(BILLING);
     stats.topic(ORDERS).channel(new ChannelName("c#ephemeral"));
 

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Lines travel whole, as many to a packet as its size allows to the byte. */
+/** Lines are never split, and each packet holds as many as fit. */
 @Tag("fast")
 class StatsdPacketsTest {
   @Test
@@ -21,7 +21,7 @@ class StatsdPacketsTest {
   }
 
   @Test
-  void aLineLongerThanAPacketGoesAloneAndWhole() {
+  void anOversizedLineIsSentAloneAndUnsplit() {
     assertThat(packets(List.of("a", "long line", "b", "c"), 5))
         .containsExactly("a\n", "long line\n", "b\nc\n");
     assertThat(packets(List.of("a", "b"), 1)).containsExactly("a\n", "b\n");
@@ -34,7 +34,7 @@ class StatsdPacketsTest {
   }
 
   @Test
-  void nothingIsNoPacket() {
+  void noLinesProduceNoPacket() {
     assertThat(packets(List.of(), 508)).isEmpty();
   }
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** The push against real sockets: rounds, spreading, what goes wrong, and its end. */
+/** Pushing over real sockets: rounds, pacing, failures and shutdown. */
 class StatsdPushTest {
   private static final Duration SHORT = Duration.ofMillis(100);
   private static final int DEADLINE_MILLIS = 20_000;
@@ -66,7 +66,7 @@ class StatsdPushTest {
   }
 
   @Test
-  void everyRoundTellsWhatWasAdded() throws Exception {
+  void everyRoundReportsTheIncrease() throws Exception {
     try (DatagramSocket daemon = bound(0)) {
       push(daemon.getLocalPort(), SHORT, 1000);
       String first = receive(daemon);
@@ -79,7 +79,7 @@ class StatsdPushTest {
   }
 
   @Test
-  void packetsOfARoundAreSpreadAndTheRestGoesOutAtTheEnd() throws Exception {
+  void packetsArePacedAndTheRestAreSentOnClose() throws Exception {
     Duration interval = Duration.ofSeconds(1).plus(SHORT);
     long start = System.nanoTime();
     try (DatagramSocket daemon = bound(0)) {
@@ -97,7 +97,7 @@ class StatsdPushTest {
   }
 
   @Test
-  void anUnreachableDaemonIsOneLineForARoundAndTheNextRoundTriesAgain() throws Exception {
+  void anUnreachableDaemonIsLoggedOncePerRoundAndRetried() throws Exception {
     int port;
     try (DatagramSocket free = bound(0)) {
       port = free.getLocalPort();
@@ -113,7 +113,7 @@ class StatsdPushTest {
   }
 
   @Test
-  void anUnknownHostIsOneLineForARoundAndTheNextRoundTriesAgain() throws Exception {
+  void anUnknownHostIsLoggedOncePerRoundAndRetried() throws Exception {
     StatsdSettings settings =
         new StatsdSettings("no-such-host.invalid:8125", "nsq.%s", SHORT, true, 508, false);
     push = StatsdPush.start(settings, "127.0.0.1", 4151, stats);
@@ -124,7 +124,7 @@ class StatsdPushTest {
   }
 
   @Test
-  void anAddressThatIsNoneStopsTheStart() {
+  void anInvalidAddressFailsStartup() {
     StatsdSettings settings = new StatsdSettings("localhost:99999", "", SHORT, true, 508, false);
     assertThatThrownBy(() -> StatsdPush.start(settings, "h", 1, stats))
         .isInstanceOf(IllegalStateException.class)

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CertificateSubjectTest {
   @ParameterizedTest
   @ValueSource(strings = {"client", "a client, with a comma", "CN=other"})
-  void theCommonNameOfACertificateIsTheWholeOne(String name) {
+  void theCommonNameIsReturnedInFull(String name) {
     var own = TestCertificates.create("CA").issue(name, KeyKind.EC_P256).chain().get(0);
     assertThat(CertificateSubject.commonName(own.getSubjectX500Principal())).contains(name);
   }
@@ -24,17 +24,17 @@ class CertificateSubjectTest {
   @CsvSource(
       delimiter = '|',
       value = {"O=Acme,CN=one | one", "CN=last,CN=first | last", "CN=a+OU=b,O=Acme | a"})
-  void ofSeveralTheLastInTheCertificateCounts(String subject, String name) {
+  void theLastOfSeveralCommonNamesIsUsed(String subject, String name) {
     assertThat(CertificateSubject.commonName(new X500Principal(subject))).contains(name);
   }
 
   @Test
-  void whoHasNoCommonNameHasNone() {
+  void aSubjectWithoutACommonNameYieldsNone() {
     assertThat(CertificateSubject.commonName(new X500Principal("O=Acme"))).isEmpty();
   }
 
   @Test
-  void spellingDoesNotCountInWholeNames() {
+  void distinguishedNamesAreComparedInCanonicalForm() {
     assertThat(CertificateSubject.distinguishedName("cn=Orders, o=ACME"))
         .isEqualTo(CertificateSubject.distinguishedName(new X500Principal("CN=orders,O=Acme")));
   }

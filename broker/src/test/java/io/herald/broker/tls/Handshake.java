@@ -6,7 +6,7 @@ import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 
-/** Two ends of TLS that talk through two buffers; no socket is needed to shake hands. */
+/** Performs a TLS handshake between two engines through buffers, without a socket. */
 final class Handshake {
   private static final int STEPS_MAX = 200;
 
@@ -15,7 +15,7 @@ final class Handshake {
 
   private Handshake() {}
 
-  /** Shakes hands; returns what the client sees. */
+  /** Performs the handshake and returns the client's session. */
   static SSLSession between(SSLEngine client, SSLEngine server) throws SSLException {
     client.setUseClientMode(true);
     Handshake handshake = new Handshake();

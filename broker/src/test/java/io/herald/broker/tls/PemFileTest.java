@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** PEM files as openssl and others write them. */
+/** PEM files as OpenSSL and other tools write them. */
 class PemFileTest {
   private static final TestCertificates CA = TestCertificates.create("a CA");
 
@@ -29,7 +29,7 @@ class PemFileTest {
     "EC_P256, SEC1",
     "EC_P256, SEC1_WITH_PARAMETERS"
   })
-  void everyFormOfKeyMakesAContext(KeyKind kind, KeyFormat format) throws Exception {
+  void everyKeyFormatCanBeLoaded(KeyKind kind, KeyFormat format) throws Exception {
     TestIdentity node = CA.issue("node", kind);
     node.writeCertificate(file("cert.pem"));
     node.writeKey(file("key.pem"), format);
@@ -54,7 +54,7 @@ class PemFileTest {
   }
 
   @Test
-  void theKeyOfAnotherCertificateIsRefused() {
+  void aMismatchedKeyIsRejected() {
     CA.issue("node", KeyKind.EC_P256).writeTo(directory);
     CA.issue("other", KeyKind.EC_P256).writeKey(file("other.pem"), KeyFormat.PKCS8);
     CA.issue("rsa", KeyKind.RSA_2048).writeKey(file("rsa.pem"), KeyFormat.PKCS1);
@@ -66,7 +66,7 @@ class PemFileTest {
   }
 
   @Test
-  void whatIsMissingOrBrokenIsNamed() throws IOException {
+  void missingOrMalformedFilesAreReported() throws IOException {
     CA.issue("node", KeyKind.EC_P256).writeTo(directory);
     String certificate = Files.readString(file("cert.pem"));
     Files.writeString(file("empty.pem"), "");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
-/** nsqd's settings of TLS, seen from a client; certificates are made here. */
+/** nsqd's TLS settings as a client sees them. The test generates its certificates. */
 class ServerTlsTest {
   private static final TestCertificates CA = TestCertificates.create("our CA");
   private static final TestCertificates OTHER_CA = TestCertificates.create("another CA");
@@ -45,7 +45,7 @@ class ServerTlsTest {
   }
 
   @Test
-  void versions12And13AreSpokenAndOlderOnesAreNot() throws Exception {
+  void tls12And13AreSupportedAndOlderVersionsAreNot() throws Exception {
     try (ServerTls tls = start()) {
       assertThat(connect(tls, CA.clientContext(), "TLSv1.2").getProtocol()).isEqualTo("TLSv1.2");
       assertThat(connect(tls, CA.clientContext(), "TLSv1.3").getProtocol()).isEqualTo("TLSv1.3");
@@ -58,31 +58,31 @@ class ServerTlsTest {
   }
 
   @Test
-  void withoutAPolicyNoCertificateIsAskedFor() throws Exception {
+  void withoutAPolicyNoCertificateIsRequested() throws Exception {
     try (ServerTls tls = start()) {
       assertThat(connect(tls, CA.clientContext(), "TLSv1.3")).isNotNull();
     }
   }
 
   @Test
-  void requireTakesAnyCertificateButWantsOne() throws Exception {
+  void requireNeedsACertificateButAcceptsAny() throws Exception {
     try (ServerTls tls = start("--tls-client-auth-policy=require")) {
-      TestIdentity stranger = OTHER_CA.issue("stranger", KeyKind.EC_P256);
-      assertThat(connect(tls, CA.clientContext(stranger), "TLSv1.2")).isNotNull();
+      TestIdentity untrusted = OTHER_CA.issue("untrusted", KeyKind.EC_P256);
+      assertThat(connect(tls, CA.clientContext(untrusted), "TLSv1.2")).isNotNull();
       assertThatThrownBy(() -> connect(tls, CA.clientContext(), "TLSv1.2"))
           .isInstanceOf(SSLException.class);
     }
   }
 
   @Test
-  void requireVerifyTakesCertificatesOfItsAuthorityOnly() throws Exception {
+  void requireVerifyAcceptsOnlyCertificatesFromItsCa() throws Exception {
     String ca = "--tls-root-ca-file=" + directory.resolve("ca.pem");
     try (ServerTls tls = start("--tls-client-auth-policy=require-verify", ca)) {
       TestIdentity friend = CA.issue("friend", KeyKind.RSA_2048);
-      TestIdentity stranger = OTHER_CA.issue("friend", KeyKind.EC_P256);
+      TestIdentity untrusted = OTHER_CA.issue("friend", KeyKind.EC_P256);
       TestIdentity late = CA.issueExpired("friend", KeyKind.EC_P256);
       assertThat(connect(tls, CA.clientContext(friend), "TLSv1.3")).isNotNull();
-      for (TestIdentity wrong : List.of(stranger, late)) {
+      for (TestIdentity wrong : List.of(untrusted, late)) {
         assertThatThrownBy(() -> connect(tls, CA.clientContext(wrong), "TLSv1.2"))
             .isInstanceOf(SSLException.class);
       }
@@ -112,7 +112,7 @@ class ServerTlsTest {
   }
 
   @Test
-  void anExpiredCertificateIsTold() throws Exception {
+  void anExpiredCertificateIsLogged() throws Exception {
     CA.issueExpired("node", KeyKind.EC_P256).writeTo(directory);
     AtomicReference<ServerTls> tls = new AtomicReference<>();
     logged("cert.pem expired at ", () -> tls.getAndSet(start()));
@@ -120,7 +120,7 @@ class ServerTlsTest {
   }
 
   @Test
-  void filesThatCannotBeUsedStopTheStart() {
+  void invalidFilesFailStartup() {
     assertThatThrownBy(() -> start("--tls-cert=/nowhere/cert.pem"))
         .isInstanceOf(TlsFileException.class)
         .hasMessage("/nowhere/cert.pem: cannot be read");
@@ -130,7 +130,9 @@ class ServerTlsTest {
     Object run() throws Exception;
   }
 
-  /** Does something and waits until the reload says so; half-written files may come first. */
+  /**
+   * Runs an action and waits for the reload to log this text. Half-written files may be seen first.
+   */
   private static void logged(String text, Action action) throws Exception {
     CountDownLatch seen = new CountDownLatch(1);
     ListAppender<ILoggingEvent> lines =

@@ -14,7 +14,7 @@ public final class AnnouncedTopics implements TopicListener {
     return topics;
   }
 
-  /** As topic/channel. */
+  /** Formatted as topic/channel. */
   public Set<String> channels() {
     return channels;
   }

@@ -1,6 +1,6 @@
 package io.herald.broker.topic;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
@@ -9,15 +9,15 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.Subscriber;
-import io.herald.broker.inspect.CheckBooks;
-import io.herald.broker.inspect.CheckBooks.ChannelBooks;
-import io.herald.broker.inspect.CheckBooks.PartitionBooks;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
@@ -46,10 +46,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Every operation on a topic and its channels, in random bursts that do not wait for answers, with
- * real topics, partitions, channels and store. {@link TopicsModelTest} simulates these instead.
- * Every caller gets an answer, nothing crashes, and all partitions agree afterwards. {@code
- * -Dherald.model.seed=N} repeats the operations, but not the scheduling of threads.
+ * Runs every operation on a topic and its channels, in random bursts that do not wait for replies,
+ * with real topics, partitions, channels and store. {@link TopicsModelTest} simulates these
+ * instead. Every caller gets a reply, nothing crashes, and all partitions agree afterwards. {@code
+ * -Dherald.model.seed=N} repeats the operations, but not the thread scheduling.
  */
 class ConcurrentOperationsTest {
   private static final int BURSTS = Volume.of(150, 5_000);
@@ -83,11 +83,11 @@ class ConcurrentOperationsTest {
 
   @BeforeEach
   void start(@TempDir Path directory) {
-    // Tiny segments, so that operations also meet segments that are being sealed.
+    // Tiny segments, so that operations also hit segments that are being sealed.
     world =
         PartitionWorld.embedded(
             directory, "unused", new Limits(64, 1 << 20, Duration.ofDays(1), 0));
-    world.kit.spawn(LostLetters.create());
+    world.kit.spawn(UndeliveredResponder.create());
     topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
   }
 
@@ -101,8 +101,8 @@ class ConcurrentOperationsTest {
     create();
     var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 8, to.narrow()));
     var deleted = send(to -> new Topics.DeleteTopic(TOPIC, to.narrow()));
-    assertThat(expanded.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
-    assertThat(deleted.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
+    assertThat(expanded.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
+    assertThat(deleted.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
     assertThat(check()).hasSize(1);
   }
 
@@ -111,13 +111,13 @@ class ConcurrentOperationsTest {
     create();
     var larger = send(to -> new Topics.ExpandTopic(TOPIC, 4, to.narrow()));
     var smaller = send(to -> new Topics.ExpandTopic(TOPIC, 2, to.narrow()));
-    assertThat(larger.receiveMessage(PATIENCE)).isEqualTo(StatusReply.ack());
-    assertThat(smaller.receiveMessage(PATIENCE).toString()).contains("cannot shrink");
+    assertThat(larger.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
+    assertThat(smaller.receiveMessage(TIMEOUT).toString()).contains("cannot shrink");
     assertThat(check()).hasSize(4);
   }
 
   @Test
-  void everyCallerIsAnsweredAndTheTopicStaysUsable() {
+  void everyCallerGetsAReplyAndTheTopicStaysUsable() {
     long seed = Long.getLong("herald.model.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     for (int burst = 0; burst < BURSTS; burst++) {
@@ -144,9 +144,9 @@ class ConcurrentOperationsTest {
       callers.add(send(to -> command(Operation.DELETE, random, ends, to)));
     }
     for (TestProbe<Object> caller : callers) {
-      // Callers that a topic forgets are told of a timeout after 50 s.
-      String answer = caller.receiveMessage(PATIENCE).toString();
-      assertThat(answer).doesNotContain("failed", "internal error", "did not answer", "in time");
+      // A caller that the topic never replies to gets a timeout after 50 s.
+      String answer = caller.receiveMessage(TIMEOUT).toString();
+      assertThat(answer).doesNotContain("failed", "internal error", "did not respond", "in time");
     }
     check();
     callers.forEach(TestProbe::stop); // consumers leave while the next burst begins
@@ -211,14 +211,14 @@ class ConcurrentOperationsTest {
     world.expectDone();
   }
 
-  private PartitionAnswers ask(TopicRequest request) {
-    TestProbe<StatusReply<PartitionAnswers>> caller = world.kit.createTestProbe();
-    StatusReply<PartitionAnswers> reply =
+  private PartitionResults ask(TopicRequest request) {
+    TestProbe<StatusReply<PartitionResults>> caller = world.kit.createTestProbe();
+    StatusReply<PartitionResults> reply =
         Await.until(
             "no ephemeral channel closes during the request",
             () -> {
               topics.tell(new Topics.Ask(TOPIC, request, caller.ref()));
-              return caller.receiveMessage(PATIENCE);
+              return caller.receiveMessage(TIMEOUT);
             },
             StatusReply::isSuccess);
     caller.stop();
@@ -235,15 +235,15 @@ class ConcurrentOperationsTest {
         .toList();
   }
 
-  /** The topic can be used, and its partitions have the same durable channels. */
+  /** Checks that the topic is usable and that its partitions have the same durable channels. */
   private List<List<ChannelName>> check() {
     create();
     List<List<ChannelName>> channels =
-        ask(new CheckBooks()).as(PartitionBooks.class).values().stream()
+        ask(new CheckConsistency()).as(PartitionMessageCounts.class).values().stream()
             .map(
                 partition ->
                     partition.channels().stream()
-                        .map(ChannelBooks::channel)
+                        .map(ChannelMessageCounts::channel)
                         .filter(name -> !name.isEphemeral())
                         .toList())
             .toList();

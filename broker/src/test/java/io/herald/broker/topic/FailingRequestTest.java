@@ -1,6 +1,6 @@
 package io.herald.broker.topic;
 
-import static io.herald.broker.partition.PartitionWorld.PATIENCE;
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
@@ -8,16 +8,16 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.partition.PartitionWorld;
-import io.herald.broker.request.Asker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelRequest;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAnswers;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.TopicRequest;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A bug in the middle of a request costs its caller an error, and at most one topic a restart. */
+/** A bug in request handling returns an error to the caller and restarts at most one topic. */
 class FailingRequestTest {
   private static final TopicName ORDERS = new TopicName("orders");
   private static final TopicName OTHERS = new TopicName("others");
@@ -52,12 +52,12 @@ class FailingRequestTest {
     }
 
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {}
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {}
   }
 
   private record InPartition(boolean isChange) implements PartitionRequest {
     @Override
-    public void handle(PartitionAccess partition, Asker asker) {
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       throw new IllegalStateException("a bug in the partition");
     }
   }
@@ -69,7 +69,7 @@ class FailingRequestTest {
     }
 
     @Override
-    public void handle(ChannelAccess channel, Asker asker) {
+    public void handle(ChannelAccess channel, ReplyTarget replyTo) {
       throw new IllegalStateException("a bug in the channel");
     }
   }
@@ -77,7 +77,7 @@ class FailingRequestTest {
   @BeforeEach
   void start() {
     world = PartitionWorld.embedded(directory, "unused", PartitionWorld.Limits.WIDE);
-    world.kit.spawn(LostLetters.create());
+    world.kit.spawn(UndeliveredResponder.create());
     topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
   }
 
@@ -86,10 +86,10 @@ class FailingRequestTest {
     world.close();
   }
 
-  private <A> StatusReply<A> ask(Function<ActorRef<StatusReply<A>>, Topics.Command> question) {
+  private <A> StatusReply<A> ask(Function<ActorRef<StatusReply<A>>, Topics.Command> toCommand) {
     TestProbe<StatusReply<A>> caller = world.kit.createTestProbe();
-    topics.tell(question.apply(caller.ref()));
-    return caller.receiveMessage(PATIENCE.dividedBy(2)); // before the time limit for answers
+    topics.tell(toCommand.apply(caller.ref()));
+    return caller.receiveMessage(TIMEOUT.dividedBy(2)); // before the reply timeout
   }
 
   private void publish(TopicName topic) {
@@ -99,19 +99,19 @@ class FailingRequestTest {
   }
 
   private Reason refusal(TopicRequest broken) {
-    StatusReply<PartitionAnswers> reply = ask(to -> new Topics.Ask(ORDERS, broken, to));
+    StatusReply<PartitionResults> reply = ask(to -> new Topics.Ask(ORDERS, broken, to));
     assertThat(reply.getError()).hasMessageContaining("see the log");
     return ((BrokerException) reply.getError()).reason();
   }
 
   @Test
-  void theCallerGetsAnErrorAndTheTopicsGoOn() {
+  void theCallerGetsAnErrorAndTheTopicsStayAvailable() {
     for (TopicName topic : List.of(ORDERS, OTHERS)) {
       StatusReply<Done> created =
           ask(to -> new Topics.CreateTopic(topic, TopicSpec.UNSPECIFIED, to));
       assertThat(created.isSuccess()).isTrue();
     }
-    StatusReply<PartitionAnswers> opened =
+    StatusReply<PartitionResults> opened =
         ask(to -> new Topics.Ask(ORDERS, new CreateChannel(ARCHIVE, List.of()), to));
     assertThat(opened.isSuccess()).isTrue();
     for (boolean isChange : new boolean[] {false, true}) {
@@ -122,10 +122,10 @@ class FailingRequestTest {
             .as("%s", broken)
             .isEqualTo(isChange ? Reason.OUTCOME_UNKNOWN : Reason.NOT_AVAILABLE);
         publish(OTHERS);
-        if (isChange) { // the topic starts again from what is stored
+        if (isChange) { // the topic restarts from its stored state
           Await.until(
               "restart after " + broken,
-              PATIENCE,
+              TIMEOUT,
               () -> world.shared.directory().find(ORDERS),
               topic -> topic != before);
         }

@@ -10,7 +10,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.name.TopicName;
 import java.util.HashSet;
 import java.util.List;
@@ -50,7 +50,7 @@ class OpenTopicTest {
   }
 
   @Test
-  void whatHasAKeyGoesToOnePartitionWhereverThatIs() {
+  void aKeyedPublishGoesToOnePartitionOnAnyNode() {
     OpenTopic topic = topic(false, partition(0, false), partition(1, true), partition(2, true));
     OpenTopic less = topic(false, partition(1, true));
     for (int n = 0; n < 100; n++) {
@@ -75,11 +75,11 @@ class OpenTopicTest {
   }
 
   @Test
-  void aPublishKeySaysWhereToUnlessThereIsAPartitionKey() {
+  void aDedupKeySelectsThePartitionUnlessThereIsAPartitionKey() {
     TopicSpec spec = new TopicSpec(3, false);
     Set<Integer> used = new HashSet<>();
     for (int n = 0; n < 100; n++) {
-      Optional<PublishKey> once = Optional.of(PublishKey.of("order-" + n));
+      Optional<DedupKey> once = Optional.of(DedupKey.of("order-" + n));
       PublishOptions onlyOnce = new PublishOptions("", once);
       int index = PartitionChoice.forRequest(spec, onlyOnce, ANY);
       used.add(index);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,8 +17,8 @@ class PartitionChoiceTest {
   private static final TopicSpec PLAIN = new TopicSpec(3, false);
   private static final TopicSpec ORDERED = new TopicSpec(3, true);
 
-  private static PublishOptions options(String partitionKey, String publishKey) {
-    Optional<PublishKey> once = Optional.ofNullable(publishKey).map(PublishKey::of);
+  private static PublishOptions options(String partitionKey, String dedupKey) {
+    Optional<DedupKey> once = Optional.ofNullable(dedupKey).map(DedupKey::of);
     return new PublishOptions(partitionKey == null ? "" : partitionKey, once);
   }
 
@@ -38,12 +38,12 @@ class PartitionChoiceTest {
   })
   void overAConnection(
       String partitionKey,
-      String publishKey,
+      String dedupKey,
       String clientId,
       long connection,
       String plain,
       int ordered) {
-    PublishOptions options = options(partitionKey, publishKey);
+    PublishOptions options = options(partitionKey, dedupKey);
     String client = clientId == null ? "" : clientId;
     assertThat(PartitionChoice.forConnection(PLAIN, options, client, connection))
         .isEqualTo(index(plain));
@@ -63,16 +63,16 @@ class PartitionChoiceTest {
     "  3,  ,  , -1, 0",
     "  3, a,  ,  1, 1",
   })
-  void overHttp(int wanted, String partitionKey, String publishKey, String plain, int ordered) {
-    PublishOptions options = options(partitionKey, publishKey);
+  void overHttp(int wanted, String partitionKey, String dedupKey, String plain, int ordered) {
+    PublishOptions options = options(partitionKey, dedupKey);
     assertThat(PartitionChoice.forRequest(PLAIN, options, wanted)).isEqualTo(index(plain));
     assertThat(PartitionChoice.forRequest(ORDERED, options, wanted)).isEqualTo(ordered);
   }
 
-  /** A letter stands for the partition of that publish key. */
+  /** A letter stands for the partition of that deduplication key. */
   private static int index(String expected) {
     return Character.isLetter(expected.charAt(0))
-        ? (int) Math.floorMod(PublishKey.of(expected).low(), 3L)
+        ? (int) Math.floorMod(DedupKey.of(expected).low(), 3L)
         : Integer.parseInt(expected);
   }
 }

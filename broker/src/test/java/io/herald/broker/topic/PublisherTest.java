@@ -40,7 +40,7 @@ class PublisherTest {
   }
 
   @Test
-  void anOpenPartitionGetsTheMessagesAtOnceAndItsAnswersFindTheirRequests() {
+  void anOpenPartitionGetsMessagesImmediatelyAndRepliesMatchTheirRequests() {
     open();
     CompletableFuture<Published> first = publish("a");
     CompletableFuture<Published> second = publish("b");
@@ -56,7 +56,7 @@ class PublisherTest {
   }
 
   @Test
-  void aRefusalHasThePartitionsReason() {
+  void aRejectionCarriesThePartitionsReason() {
     open();
     CompletableFuture<Published> refused = publish("a");
     Append append = partition.expectMessageClass(Append.class);
@@ -68,7 +68,7 @@ class PublisherTest {
   }
 
   @Test
-  void whatMayBeStoredIsNotCalledRefused() {
+  void anUnknownOutcomeIsNotReportedAsRejected() {
     open();
     CompletableFuture<Published> unknown = publish("a");
     Append append = partition.expectMessageClass(Append.class);
@@ -82,7 +82,7 @@ class PublisherTest {
   }
 
   @Test
-  void whatThePartitionTurnsAwayTakesTheDetour() {
+  void aPublishThatThePartitionRedirectsGoesThroughTopics() {
     open();
     CompletableFuture<Published> published = publish("a");
     Append append = partition.expectMessageClass(Append.class);
@@ -92,7 +92,7 @@ class PublisherTest {
   }
 
   @Test
-  void aTopicThatIsNotOpenAndANodeThatStopsAreLeftToTopics() {
+  void topicsHandlesPublishesWhileATopicIsNotOpenOrTheNodeIsStopping() {
     assertThat(outcome(publish("a"))).isEqualTo(BY_DETOUR);
     open();
     directory.drain();

@@ -36,7 +36,7 @@ class TopicHeapTest {
   }
 
   @Test
-  void topicsAndChannelsAreCreatedUntilTheirMemoryIsTaken() {
+  void topicsAndChannelsAreCreatedUntilTheirBudgetIsExhausted() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
     int created = 0;
     while (create(heap, "topic" + created)) {
@@ -52,7 +52,7 @@ class TopicHeapTest {
   }
 
   @Test
-  void aNodeWhoseTopicsDoNotFitIntoItsMemorySaysWhatToDo() {
+  void aNodeWhoseTopicsDoNotFitInMemoryExplainsTheFix() {
     PartitionId partition = new PartitionId(new TopicName("orders"), 1, 0);
     List<String> stored =
         List.of(
@@ -69,7 +69,7 @@ class TopicHeapTest {
                 + " MiB; start it with HERALD_HEAP=898m");
   }
 
-  /** They are opened one after the other, and clients create topics meanwhile. */
+  /** They are opened one at a time, while clients create other topics. */
   @Test
   void storedTopicsCountBeforeTheyAreOpen() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
@@ -80,7 +80,7 @@ class TopicHeapTest {
   }
 
   @Test
-  void topicsThatAreCreatedAtTheSameTimeCountBeforeTheyRunAndOnlyOnce() {
+  void concurrentlyCreatedTopicsCountOnceEvenBeforeTheyRun() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
     assertThat(heap.take(ANY, 60 * PARTITION_BYTES, now)).isTrue();
     assertThat(heap.take(new TopicName("other"), 60 * PARTITION_BYTES, now)).isFalse();
@@ -95,7 +95,7 @@ class TopicHeapTest {
   }
 
   @Test
-  void aSharedStoreLeavesRoomForThePartitionsOfAFailedNode() {
+  void aSharedStoreLeavesCapacityForThePartitionsOfAFailedNode() {
     TopicHeap heap = new TopicHeap(stats, budget, true);
     int created = 0;
     while (create(heap, "topic" + created)) {

@@ -34,7 +34,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.OtherDisks;
+import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
@@ -65,19 +65,19 @@ import scala.concurrent.ExecutionContext;
 import scala.concurrent.duration.FiniteDuration;
 
 /**
- * Random orders of creating, deleting, publishing, subscribing and asking, while topics open, close
- * and fail. Every caller gets one answer, and it is true. The test plays the topics; everything
- * runs in its thread. A failure prints its seed; {@code -Dherald.model.seed=N} replays it, {@code
- * -Dfaults.profile=long} makes a million steps.
+ * Runs random sequences of creates, deletes, publishes, subscriptions and requests while topics
+ * open, close and fail. Every caller gets exactly one reply, which must be correct. The test
+ * simulates the topics; everything runs in its thread. A failure prints its seed; {@code
+ * -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class TopicsModelTest {
   private static final int STEPS = Volume.of(30_000, 1_000_000);
-  private static final int STEPS_PER_RUN = 60; // then all callers must be answered
+  private static final int STEPS_PER_RUN = 60; // by then, all callers must have a reply
   private static final List<TopicName> NAMES = List.of(new TopicName("a"), new TopicName("b"));
 
   private static ActorTestKit kit;
 
-  private record Question(String kind, TopicName topic, TestInbox<Object> answers) {}
+  private record PendingCall(String kind, TopicName topic, TestInbox<Object> answers) {}
 
   private enum Stored {
     NO,
@@ -90,19 +90,19 @@ class TopicsModelTest {
   private TopicDirectory directory;
   private ActorRef<Topics.Command> topics;
   private final Map<TopicName, Stored> store = new HashMap<>();
-  private final List<PlayedTopic> running = new ArrayList<>();
-  private final List<Runnable> late = new ArrayList<>(); // answers of partitions on their way
-  private final List<Question> unanswered = new ArrayList<>();
-  private final List<Question> answered = new ArrayList<>();
+  private final List<SimulatedTopic> running = new ArrayList<>();
+  private final List<Runnable> late = new ArrayList<>(); // in-flight replies from partitions
+  private final List<PendingCall> unanswered = new ArrayList<>();
+  private final List<PendingCall> answered = new ArrayList<>();
   private final Set<TopicName> opened = new HashSet<>(); // during this step
   private final Set<TopicName> closed = new HashSet<>();
-  private boolean hasBug; // one that the test has played during this step
+  private boolean hasBug; // whether the test injected a bug during this step
   private final StringBuilder steps = new StringBuilder();
 
   @BeforeAll
   static void start() {
-    kit = ActorTestKit.create("topics", PlayedTime.CONFIG.withFallback(ConfigFactory.load()));
-    kit.spawn(LostLetters.create());
+    kit = ActorTestKit.create("topics", ManualScheduler.CONFIG.withFallback(ConfigFactory.load()));
+    kit.spawn(UndeliveredResponder.create());
     logger().setLevel(Level.OFF); // thousands of topics fail
   }
 
@@ -117,7 +117,7 @@ class TopicsModelTest {
   }
 
   @Test
-  void everyCallerGetsOneTrueAnswer() {
+  void everyCallerGetsExactlyOneCorrectReply() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
@@ -130,7 +130,10 @@ class TopicsModelTest {
   }
 
   private void run(long seed) {
-    random = new Random(new SplittableRandom(seed).nextLong()); // else neighbours begin alike
+    random =
+        new Random(
+            new SplittableRandom(seed)
+                .nextLong()); // otherwise adjacent seeds start with similar values
     isShared = random.nextBoolean();
     directory = new TopicDirectory();
     store.clear();
@@ -142,7 +145,7 @@ class TopicsModelTest {
       if (random.nextInt(5) < 2) {
         ask(NAMES.get(random.nextInt(NAMES.size())));
       } else if (random.nextInt(10) == 0) {
-        PlayedTime.pass(100);
+        ManualScheduler.pass(100);
       } else if (!late.isEmpty() && random.nextInt(3) == 0) {
         steps.append(" a partition answers,");
         late.remove(0).run();
@@ -167,13 +170,13 @@ class TopicsModelTest {
       late.clear();
       check();
       begin();
-      PlayedTime.pass(1000);
+      ManualScheduler.pass(1000);
       check();
     }
     assertThat(unanswered).as("callers without an answer").isEmpty();
-    assertThat(answered).allMatch(question -> !question.answers().hasMessages(), "answered twice");
+    assertThat(answered).allMatch(call -> !call.answers().hasMessages(), "answered twice");
     for (TopicName name : NAMES) {
-      List<PlayedTopic> all = running.stream().filter(each -> each.name.equals(name)).toList();
+      List<SimulatedTopic> all = running.stream().filter(each -> each.name.equals(name)).toList();
       assertThat(all).as("actors of topic %s", name).hasSizeLessThan(2);
       if (!isDraining) {
         assertThat(directory.find(name) != null)
@@ -210,12 +213,11 @@ class TopicsModelTest {
     }
   }
 
-  private void ask(
-      String kind, TopicName name, Function<ActorRef<Object>, Topics.Command> question) {
+  private void ask(String kind, TopicName name, Function<ActorRef<Object>, Topics.Command> call) {
     steps.append(' ').append(kind).append(' ').append(name).append(',');
     TestInbox<Object> answers = TestInbox.create();
-    unanswered.add(new Question(kind, name, answers));
-    topics.tell(question.apply(answers.getRef()));
+    unanswered.add(new PendingCall(kind, name, answers));
+    topics.tell(call.apply(answers.getRef()));
   }
 
   private static Subscriber subscriber(ActorRef<ConnectionMessage> connection) {
@@ -231,19 +233,19 @@ class TopicsModelTest {
     NAMES.stream().filter(name -> directory.find(name) != null).forEach(opened::add);
   }
 
-  /** Looks at the answers that this step has brought. */
+  /** Checks the replies produced by this step. */
   private void check() {
-    for (Question question : List.copyOf(unanswered)) {
-      if (question.answers().hasMessages()) {
-        Object answer = question.answers().receiveMessage();
-        unanswered.remove(question);
-        answered.add(question);
+    for (PendingCall call : List.copyOf(unanswered)) {
+      if (call.answers().hasMessages()) {
+        Object answer = call.answers().receiveMessage();
+        unanswered.remove(call);
+        answered.add(call);
         assertThat(hasBug || !answer.toString().contains("internal error")).as("no bug").isTrue();
         boolean isDone = answer instanceof StatusReply<?> reply && reply.isSuccess();
-        if (isDone && question.kind().equals("delete")) {
-          assertThat(closed).as("deleted topics").contains(question.topic());
-        } else if (isDone && question.kind().equals("create")) {
-          assertThat(opened).as("topics that were open").contains(question.topic());
+        if (isDone && call.kind().equals("delete")) {
+          assertThat(closed).as("deleted topics").contains(call.topic());
+        } else if (isDone && call.kind().equals("create")) {
+          assertThat(opened).as("topics that were open").contains(call.topic());
         }
       }
     }
@@ -258,13 +260,13 @@ class TopicsModelTest {
       hasBug = true;
       throw new IllegalStateException("a bug at the start of topic " + name);
     }
-    PlayedTopic played = new PlayedTopic(name, mayCreate);
+    SimulatedTopic played = new SimulatedTopic(name, mayCreate);
     running.add(played);
     return Behaviors.<Object>setup(played::start).narrow();
   }
 
-  /** A topic with its partition. It does nothing before the test says so. */
-  private final class PlayedTopic {
+  /** A simulated topic with its partition. It acts only when the test tells it to. */
+  private final class SimulatedTopic {
     private static final String END = "end";
 
     final TopicName name;
@@ -274,7 +276,7 @@ class TopicsModelTest {
     boolean isOpen;
     boolean isDeleting;
 
-    PlayedTopic(TopicName name, boolean mayCreate) {
+    SimulatedTopic(TopicName name, boolean mayCreate) {
       this.name = name;
       this.mayCreate = mayCreate;
     }
@@ -384,16 +386,19 @@ class TopicsModelTest {
         new TopicHeap(
             new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
         new HeapBudget("cache", 1 << 20),
-        new DiskReserve(DiskSpace.UNLIMITED, OtherDisks.NONE, 0),
+        new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
         null,
-        TopicListener.NOBODY,
+        TopicListener.NO_OP,
         KnownChannels.NONE,
         1,
         0);
   }
 
-  /** Runs timers when the test says so. Everything else runs at once, in the test's thread. */
-  public static final class PlayedTime extends AbstractScheduler {
+  /**
+   * Runs timers only when the test tells it to. Everything else runs immediately, in the test's
+   * thread.
+   */
+  public static final class ManualScheduler extends AbstractScheduler {
     private static final Config CONFIG =
         ConfigFactory.parseString(
             """
@@ -401,7 +406,7 @@ akka.scheduler.implementation = "%s"
 akka.actor.default-dispatcher.type = "akka.testkit.CallingThreadDispatcherConfigurator"
 akka.actor.internal-dispatcher.type = "akka.testkit.CallingThreadDispatcherConfigurator"
 """
-                .formatted(PlayedTime.class.getName()));
+                .formatted(ManualScheduler.class.getName()));
 
     private static final PriorityQueue<Timer> TIMERS =
         new PriorityQueue<>(Comparator.comparingLong(Timer::at).thenComparingLong(Timer::number));
@@ -420,8 +425,8 @@ akka.actor.internal-dispatcher.type = "akka.testkit.CallingThreadDispatcherConfi
       }
     }
 
-    /** Akka creates it by its name. */
-    public PlayedTime(Config config, LoggingAdapter log, ThreadFactory threads) {}
+    /** Akka instantiates this class by name. */
+    public ManualScheduler(Config config, LoggingAdapter log, ThreadFactory threads) {}
 
     static void pass(long millis) {
       long end = now + millis;
@@ -441,7 +446,7 @@ akka.actor.internal-dispatcher.type = "akka.testkit.CallingThreadDispatcherConfi
     }
 
     @Override
-    @SuppressWarnings("deprecation") // Akka still demands it
+    @SuppressWarnings("deprecation") // Akka still requires it
     public Cancellable schedule(
         FiniteDuration delay, FiniteDuration interval, Runnable task, ExecutionContext any) {
       throw new UnsupportedOperationException("no actor of this test repeats at a fixed rate");

@@ -17,12 +17,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Snappy and deflate around a connection: what goes in comes out, in bounded pieces. */
+/** Snappy and deflate on a connection: data survives a round trip and arrives in bounded pieces. */
 class CompressionTest {
   private static final int PIECE_BYTES_MAX = 64 * 1024;
   private static final int ROUNDS = 200;
 
-  /** A client that sends what the server would send: the layer of one is read by the other. */
+  /** A client that uses the server's layer, so that each side can read the other's output. */
   private final EmbeddedChannel client = new EmbeddedChannel();
 
   private final EmbeddedChannel server = new EmbeddedChannel();
@@ -30,7 +30,7 @@ class CompressionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"snappy", "deflate"})
-  void whatGoesInComesOutHoweverItIsCut(String layer) {
+  void dataSurvivesARoundTripHoweverItIsSplit(String layer) {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("CompressionTest: -Dseed=" + seed);
     Random random = new Random(seed);
@@ -54,7 +54,7 @@ class CompressionTest {
   }
 
   @Test
-  void aBombIsExpandedPieceByPieceAsItIsAskedFor() {
+  void aCompressionBombIsExpandedPieceByPieceOnDemand() {
     new DeflateLayer(6).addTo(server.pipeline().addLast("end", receiver), "end");
     server.config().setAutoRead(false);
     byte[] bomb = bomb(200 << 20);
@@ -93,7 +93,7 @@ class CompressionTest {
   }
 
   @Test
-  void aSnappyChunkThatCannotBeIsNotWaitedFor() {
+  void anOversizedSnappyChunkIsRejectedImmediately() {
     new SnappyLayer().addTo(server.pipeline().addLast("end", receiver), "end");
     server.config().setAutoRead(false);
     server.read();
@@ -107,7 +107,7 @@ class CompressionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"snappy", "deflate"})
-  void corruptInputFailsOrIsSeenAsItIsAndNeverHangs(String layer) {
+  void corruptInputFailsOrPassesThroughButNeverHangs(String layer) {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("CompressionTest: -Dseed=" + seed);
     Random random = new Random(seed);
@@ -133,7 +133,7 @@ class CompressionTest {
   }
 
   @Test
-  void theEndOfInputComesBehindAllThatWaits() {
+  void endOfInputFollowsAllBufferedData() {
     new DeflateLayer(6).addTo(server.pipeline().addLast("end", receiver), "end");
     server.config().setAutoRead(false);
     int size = 3 * PIECE_BYTES_MAX;
@@ -204,14 +204,14 @@ class CompressionTest {
     }
   }
 
-  /** Takes what comes and asks for more only when it is told to. */
+  /** Collects input and requests more only on demand. */
   private static final class Receiver extends ChannelDuplexHandler {
     final ByteArrayOutputStream received = new ByteArrayOutputStream();
     int largest;
     boolean ended;
     Throwable failure;
 
-    /** As the bridge to the stream does. */
+    /** Behaves like the bridge to the stream. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
       failure = cause;

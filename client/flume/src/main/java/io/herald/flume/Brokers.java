@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.flume.Context;
 
-/** Where the brokers are, and how to talk to them, as an agent's file says for a source or sink. */
+/** The broker addresses and client settings of a source or sink, from the agent's configuration. */
 record Brokers(List<String> lookups, List<String> addresses, ClientSettings settings) {
   private static final String LOCAL_LOOKUP = "127.0.0.1:4161";
   private static final Pattern SEPARATOR = Pattern.compile("[,\\s]+");

@@ -1,9 +1,9 @@
 package io.herald.flume;
 
+import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
-import io.herald.client.RefusedException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,13 +27,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes an agent's events. They stay in Flume's channel until every event of a batch is
+ * A Flume sink that publishes events. Events stay in the Flume channel until the whole batch is
  * confirmed.
  */
 public final class NsqSink extends AbstractSink implements Configurable, BatchSizeSupported {
   private static final Logger LOG = LoggerFactory.getLogger(NsqSink.class);
 
-  /** Events in one of Flume's transactions, as for its own sinks. */
+  /** Events per Flume transaction; the same default as in Flume's built-in sinks. */
   private static final int BATCH_SIZE = 100;
 
   private static final CompletableFuture<?> DONE = CompletableFuture.completedFuture(null);
@@ -41,17 +41,20 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
   private Brokers brokers;
   private String topic;
   private int batchSize;
-  private boolean dropsRefused;
+  private boolean dropsRejected;
   private SinkCounter counter;
   private Producer producer;
 
   /**
-   * The events that the last batch stored although it failed. Flume offers the same events again,
-   * and only the others need to be sent.
+   * Events that were stored before the last batch failed. Flume retries the whole batch, but only
+   * the remaining events need to be sent.
    */
   private List<Content> stored = new ArrayList<>();
 
-  /** An event as it is published. Of two with the same content, either may count as stored. */
+  /**
+   * An event as published. Events with equal content are interchangeable when tracking which were
+   * stored.
+   */
   private record Content(String topic, Map<String, String> headers, ByteBuffer body) {}
 
   private record Sent(Content content, CompletableFuture<?> answer) {}
@@ -61,7 +64,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     Configurables.ensureRequiredNonNull(context, "topic");
     topic = context.getString("topic");
     batchSize = Math.max(1, context.getInteger("batchSize", BATCH_SIZE));
-    dropsRefused = context.getBoolean("dropRefused", false);
+    dropsRejected = context.getBoolean("dropRejected", false);
     brokers = Brokers.of(context, ClientSettings.DEFAULTS);
     counter = new SinkCounter(getName());
   }
@@ -85,7 +88,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
 
   @Override
   public synchronized void stop() {
-    if (producer != null) { // a start can fail, because of a wrong setting for example
+    if (producer != null) { // null if startup failed, e.g. on an invalid setting
       producer.close();
     }
     counter.stop();
@@ -108,7 +111,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
       return events.isEmpty() ? Status.BACKOFF : Status.READY;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new EventDeliveryException("The sink stops", e);
+      throw new EventDeliveryException("The sink is stopping", e);
     } finally {
       if (!isDone) {
         transaction.rollback();
@@ -125,7 +128,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
         break;
       }
       if (event.getBody().length == 0) {
-        LOG.debug("left out an event without a body: NSQ has no empty messages");
+        LOG.debug("skipping an event with an empty body: NSQ does not allow empty messages");
       } else {
         events.add(event);
       }
@@ -133,7 +136,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     return events;
   }
 
-  /** Returns when all are stored. */
+  /** Blocks until all events are stored. */
   private void publish(List<Event> events) throws EventDeliveryException, InterruptedException {
     List<Sent> batch = new ArrayList<>(events.size());
     for (Event event : events) {
@@ -150,15 +153,18 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
         stored.add(each.content);
       } catch (ExecutionException e) {
         counter.incrementEventWriteFail();
-        failure = isLeftOut(each.content, e.getCause()) ? failure : e.getCause();
+        failure = isDropped(each.content, e.getCause()) ? failure : e.getCause();
       }
     }
     if (failure != null) {
-      throw new EventDeliveryException("Flume's channel keeps the events: " + failure, failure);
+      throw new EventDeliveryException(
+          "Publishing failed; the events stay in the Flume channel: " + failure, failure);
     }
   }
 
-  /** An event without a time gets the present one. */
+  /**
+   * The topic for an event. Uses the current time if the event has no timestamp.
+   */
   private String topicOf(Event event) {
     Map<String, String> headers = event.getHeaders();
     boolean hasTime = headers.getOrDefault("timestamp", "").matches("[0-9]{1,18}");
@@ -184,16 +190,16 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     }
   }
 
-  private boolean isLeftOut(Content content, Throwable reason) {
-    if (!RefusedException.isFinal(reason)) {
+  private boolean isDropped(Content content, Throwable reason) {
+    if (!BrokerRejectedException.isPermanent(reason)) {
       return false;
     }
     LOG.error(
-        "{}: an event of {} bytes can never be stored, and {}: {}",
+        "{}: an event of {} bytes was permanently rejected; {}: {}",
         content.topic,
         content.body.remaining(),
-        dropsRefused ? "is left out" : "stops this sink until dropRefused = true",
+        dropsRejected ? "dropping it" : "the sink is blocked until you set dropRejected = true",
         reason.getMessage());
-    return dropsRefused;
+    return dropsRejected;
   }
 }

@@ -24,25 +24,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Consumes a channel into an agent. A message is finished when Flume's channels have accepted it;
- * while they are full, it waits in flight. After an agent is killed, its unfinished messages are
- * redelivered.
+ * A Flume source that consumes an NSQ channel. A message is finished once the Flume channels have
+ * accepted it, and stays in flight while they are full. If the agent is killed, its unfinished
+ * messages are redelivered.
  */
 public final class NsqSource extends AbstractEventDrivenSource implements BatchSizeSupported {
   private static final Logger LOG = LoggerFactory.getLogger(NsqSource.class);
 
-  /** Messages in one of Flume's transactions, as for its own sources. */
+  /** Messages per Flume transaction; the same default as in Flume's built-in sources. */
   private static final int BATCH_SIZE = 100;
 
   private static final long PAUSE_MILLIS = 500;
 
   /**
-   * Names the headers that say where an event comes from. A sink does not publish them, because the
-   * next source would take them for the publisher's.
+   * The header that lists the origin headers added by this source. The sink strips them, because
+   * the next source would mistake them for the publisher's headers.
    */
   static final String ADDED = "nsqSource";
 
-  /** No message may be given up because an agent was killed five times. */
+  /**
+   * The default client settings. They set no attempt limit, because agent crashes must not cause
+   * a message to be dead-lettered.
+   */
   private static final ClientSettings DEFAULTS =
       ClientSettings.DEFAULTS.with(MAX_IN_FLIGHT, 2 * BATCH_SIZE);
 
@@ -83,7 +86,7 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
 
   @Override
   protected void doStop() {
-    if (consumer != null) { // a start can fail, because of a wrong setting for example
+    if (consumer != null) { // null if startup failed, e.g. on an invalid setting
       isStopping.countDown();
       consumer.close();
     }
@@ -101,7 +104,10 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     }
   }
 
-  /** Waits until there is room, or this stops. */
+  /**
+   * Puts a batch into the Flume channel, blocking until the channel has capacity or the source
+   * stops.
+   */
   private boolean isPut(List<Message> batch) throws InterruptedException {
     counter.addToEventReceivedCount(batch.size());
     for (boolean isFirst = true; isStopping.getCount() > 0; isFirst = false) {
@@ -112,7 +118,11 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
       } catch (ChannelException e) {
         counter.incrementChannelWriteFail();
         if (isFirst) {
-          LOG.warn("{}/{} waits until Flume's channel takes more: {}", topic, channel, reason(e));
+          LOG.warn(
+              "{}/{}: waiting for the Flume channel to accept more events: {}",
+              topic,
+              channel,
+              reason(e));
         }
         isStopping.await(PAUSE_MILLIS, TimeUnit.MILLISECONDS);
       }
@@ -120,7 +130,9 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     return false;
   }
 
-  /** Flume wraps the channel's exception. */
+  /**
+   * The error message of the channel's own exception, which Flume may have wrapped.
+   */
   private static String reason(ChannelException e) {
     return e.getCause() instanceof ChannelException cause ? cause.getMessage() : e.getMessage();
   }
@@ -137,7 +149,7 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     return events;
   }
 
-  /** Keeps a header that the publisher has chosen. Returns the name if there was none. */
+  /** Adds a header unless the publisher already set it. Returns its name if it was added. */
   private static String add(Map<String, String> headers, String name, String value) {
     return headers.putIfAbsent(name, value) == null ? name + " " : "";
   }

@@ -1,5 +1,5 @@
 /**
- * Herald's client in Apache Flume: {@link io.herald.flume.NsqSource} consumes a channel, {@link
+ * Apache Flume integration: {@link io.herald.flume.NsqSource} consumes a channel, and {@link
  * io.herald.flume.NsqSink} publishes.
  */
 package io.herald.flume;

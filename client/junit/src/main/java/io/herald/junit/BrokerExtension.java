@@ -7,15 +7,18 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
-/** Gives the broker to the classes that have {@link NsqBroker}. */
+/** Provides the broker to test classes annotated with {@link NsqBroker}. */
 final class BrokerExtension implements BeforeAllCallback, AfterEachCallback, ParameterResolver {
-  /** Before Spring makes the application's context. */
+  /** Runs before Spring creates the application context. */
   @Override
   public void beforeAll(ExtensionContext context) {
     System.setProperty("nsq.lookup", TestBroker.shared().lookup());
   }
 
-  /** Afterwards, because an application may publish while it starts, which is before a test. */
+  /**
+   * Cleans up after each test rather than before, because an application may publish during
+   * startup.
+   */
   @Override
   public void afterEach(ExtensionContext context) throws IOException {
     TestBroker.shared().clear();

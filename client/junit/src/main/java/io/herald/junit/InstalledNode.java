@@ -25,9 +25,9 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
 /**
- * The jars of a node, which are in this library's own jar, where Java can run them. They stay there
- * for the next tests, together with an archive of their classes, with which a node starts in half
- * the time. What has not been used for a month is deleted.
+ * The node's jars, extracted from this library's jar so that the JVM can run them. They are cached
+ * for later test runs, along with a class data sharing archive that halves the startup time.
+ * Entries unused for a month are deleted.
  */
 final class InstalledNode {
   private static final String PACKED = "node";
@@ -65,7 +65,7 @@ final class InstalledNode {
           Files.copy(jar, copy.resolve(jar.getFileName().toString()));
         }
         Files.move(copy, directory, StandardCopyOption.ATOMIC_MOVE);
-      } catch (IOException e) { // other tests were quicker, or the disk is full
+      } catch (IOException e) { // another test run got there first, or the disk is full
         delete(copy);
         if (!Files.exists(directory)) {
           throw e;
@@ -76,7 +76,7 @@ final class InstalledNode {
     return new InstalledNode(directory);
   }
 
-  /** A directory that only this user can write to, because programs run from it. */
+  /** A directory that only the current user can write to, because code is executed from it. */
   private static Path cache() throws IOException {
     Path home = Path.of(System.getProperty("user.home"), ".cache", "herald");
     try {
@@ -88,14 +88,17 @@ final class InstalledNode {
         return Files.createDirectory(temporary);
       } catch (FileAlreadyExistsException e) {
         if (!isOurs(temporary)) {
-          throw new IOException(temporary + " belongs to somebody else", e);
+          throw new IOException(temporary + " is owned by another user", e);
         }
         return temporary;
       }
     }
   }
 
-  /** Compares with a new file, because Java may know no name of the user in a container. */
+  /**
+   * Whether the current user owns the directory. Compares the owner with that of a new file,
+   * because the user may have no name in a container.
+   */
   private static boolean isOurs(Path directory) throws IOException {
     Path own = Files.createTempFile("herald", "");
     try {
@@ -117,7 +120,7 @@ final class InstalledNode {
     for (Path jar : jars(packed)) {
       String name = jar.getFileName().toString();
       all.update(name.getBytes(UTF_8));
-      if (name.startsWith("herald-")) { // the others have a version in their name
+      if (name.startsWith("herald-")) { // other jars have a version in their name
         all.update(Files.readAllBytes(jar));
       }
     }
@@ -130,11 +133,12 @@ final class InstalledNode {
       for (Path node : nodes.toList()) {
         try {
           if (Files.getLastModifiedTime(node).toInstant().isBefore(oldest)) {
-            // First another name: if this is interrupted, no test uses the remains.
+            // Rename first, so that no test uses a partly deleted directory if this is interrupted.
             delete(Files.move(node, node.resolveSibling("old-" + node.getFileName())));
           }
         } catch (IOException | UncheckedIOException e) {
-          // Other tests delete it, too, or still use it, which Windows does not allow.
+          // Another test run is deleting it, or is still using it, which blocks deletion on
+          // Windows.
         }
       }
     }
@@ -154,13 +158,18 @@ final class InstalledNode {
         .collect(Collectors.joining(File.pathSeparator));
   }
 
-  /** The first node with this version of Java makes the archive when it ends. */
+  /**
+   * The JVM option that uses the class archive. The first node that runs on this Java version
+   * creates the archive on exit.
+   */
   String archiveOption() {
     Path archive = directory.resolve("classes-" + Runtime.version() + ".jsa");
     return (isWhole(archive) ? "-XX:SharedArchiveFile=" : "-XX:ArchiveClassesAtExit=") + archive;
   }
 
-  /** Java writes the beginning last. */
+  /**
+   * Whether the archive is complete. The JVM writes its header last.
+   */
   private static boolean isWhole(Path archive) {
     try (InputStream in = Files.newInputStream(archive)) {
       return in.read() > 0;

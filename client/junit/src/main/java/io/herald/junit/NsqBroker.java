@@ -9,8 +9,8 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * The tests of this class have a broker. Methods and constructors can take it as a {@link
- * TestBroker}:
+ * Starts a broker for the annotated test class. Methods and constructors can declare a {@link
+ * TestBroker} parameter:
  *
  * <pre>{@code
  * @NsqBroker
@@ -22,8 +22,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * }
  * }</pre>
  *
- * <p>All test classes of a run share it. After each test, all topics are emptied. The system
- * property {@code nsq.lookup} has its address, so Herald's starter for Spring Boot finds it.
+ * <p>All test classes in a run share the broker, and all topics are emptied after each test. The
+ * system property {@code nsq.lookup} is set to its address, so the Spring Boot starter finds it
+ * automatically.
  */
 @Documented
 @Inherited

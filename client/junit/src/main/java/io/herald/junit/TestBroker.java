@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A Herald node on free ports of this machine, whose data is deleted when the tests end. */
+/** A Herald node on free local ports. Its data is deleted when the tests finish. */
 public final class TestBroker {
   private static final Pattern TOPIC = Pattern.compile("\"([^\"]+)\"");
 
@@ -26,8 +26,9 @@ public final class TestBroker {
   }
 
   /**
-   * The broker of all tests in this JVM. It ends by itself when the JVM has ended: Spring stops an
-   * application only then, which would otherwise try to reconnect and log that its broker is down.
+   * Returns the broker shared by all tests in this JVM. It exits only after the JVM does, because
+   * Spring stops applications at JVM shutdown; they would otherwise try to reconnect and log that
+   * the broker is down.
    */
   static synchronized TestBroker shared() {
     if (shared == null) {
@@ -36,7 +37,7 @@ public final class TestBroker {
     return shared;
   }
 
-  /** Starts a node in a process of its own, which ends with this one. */
+  /** Starts a node in a child process that exits when this process does. */
   private static TestBroker start() {
     try {
       Process process = new ProcessBuilder(command(InstalledNode.find())).start();
@@ -46,7 +47,7 @@ public final class TestBroker {
       BufferedReader out = process.inputReader(UTF_8);
       String screen = out.readLine();
       if (screen == null) {
-        throw new IOException("the broker did not start; its standard error says why");
+        throw new IOException("the broker did not start; see its standard error for the cause");
       }
       return new TestBroker(screen);
     } catch (IOException e) {
@@ -60,7 +61,7 @@ public final class TestBroker {
         "-Xms256m",
         "-Xmx256m",
         "-XX:+UseSerialGC",
-        "-XX:TieredStopAtLevel=1", // as quick as possible to start
+        "-XX:TieredStopAtLevel=1", // fastest startup
         "-XX:+IgnoreUnrecognizedVMOptions",
         "-XX:+UseTransparentHugePages",
         "-XX:+UnlockDiagnosticVMOptions",
@@ -75,22 +76,24 @@ public final class TestBroker {
         "--log-level=warn");
   }
 
-  /** A node always logs who has changed something, which are the tests. */
+  /**
+   * Forwards standard error without INFO lines, which only record the changes that the tests make.
+   */
   private static void pass(BufferedReader errors) {
     errors.lines().filter(line -> !line.contains(" INFO: ")).forEach(System.err::println);
   }
 
-  /** Where clients publish and consume: host:port, in place of nsqd's port 4150. */
+  /** The TCP address (host:port) for publishing and consuming, equivalent to nsqd's port 4150. */
   public String tcp() {
     return address("tcp_address");
   }
 
-  /** Its HTTP API: host:port, in place of nsqd's port 4151. */
+  /** The HTTP API address (host:port), equivalent to nsqd's port 4151. */
   public String http() {
     return address("http_address");
   }
 
-  /** Its lookup: host:port, in place of nsqlookupd's port 4161. */
+  /** The lookup address (host:port), equivalent to nsqlookupd's port 4161. */
   public String lookup() {
     return address("lookup_http_address");
   }
@@ -104,7 +107,8 @@ public final class TestBroker {
   }
 
   /**
-   * Drops all messages. Topics and channels stay, because an application may have declared them.
+   * Deletes all messages. Topics and channels remain, because the application may have declared
+   * them.
    */
   public void clear() throws IOException {
     String answer = ask("GET", "http://" + lookup() + "/topics");

@@ -1,5 +1,5 @@
 /**
- * A broker for the tests of applications: {@link io.herald.junit.NsqBroker} starts one, and {@link
- * io.herald.junit.TestBroker} tells where it is.
+ * A broker for application tests: {@link io.herald.junit.NsqBroker} starts it, and {@link
+ * io.herald.junit.TestBroker} provides its addresses.
  */
 package io.herald.junit;

@@ -10,13 +10,16 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Timeout;
 
-/** As an application's test uses it. */
+/** Uses the extension as an application's test would. */
 @NsqBroker
 @Timeout(60)
 class NsqBrokerTest {
-  /** The message of the first run is never finished, and would come first in the second one. */
+  /**
+   * The first run never finishes its message, which would otherwise be delivered first in the
+   * second run.
+   */
   @RepeatedTest(2)
-  void eachTestBeginsWithoutMessages(TestBroker broker) throws Exception {
+  void eachTestStartsWithoutMessages(TestBroker broker) throws Exception {
     String body = Long.toString(System.nanoTime());
     try (Producer producer = Producer.to(broker.tcp())) {
       producer.publish("orders", body.getBytes(UTF_8));

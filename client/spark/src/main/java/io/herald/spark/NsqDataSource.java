@@ -23,7 +23,7 @@ import org.apache.spark.sql.types.StructType;
 import org.apache.spark.sql.util.CaseInsensitiveStringMap;
 
 /**
- * The data source {@code nsq}: reads what Herald has stored, by offset, and publishes.
+ * The {@code nsq} data source for Spark. Reads retained messages by offset, and publishes rows.
  *
  * <pre>{@code
  * spark.read().format("nsq").option("topic", "orders").load();
@@ -55,7 +55,7 @@ public final class NsqDataSource implements TableProvider, DataSourceRegister {
     return new Topic();
   }
 
-  /** What a query reads from and writes to; its options say which topic. */
+  /** The table that a query reads or writes; the query options select the topic. */
   private static final class Topic implements SupportsRead, SupportsWrite {
     @Override
     public String name() {
@@ -63,7 +63,7 @@ public final class NsqDataSource implements TableProvider, DataSourceRegister {
     }
 
     @Override
-    @SuppressWarnings("deprecation") // Spark 3.5 has only this
+    @SuppressWarnings("deprecation") // the only variant in Spark 3.5
     public StructType schema() {
       return SCHEMA;
     }

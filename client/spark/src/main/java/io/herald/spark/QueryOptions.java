@@ -1,13 +1,13 @@
 package io.herald.spark;
 
 import io.herald.client.ClientSettings;
-import io.herald.client.TopicHistory;
+import io.herald.client.TopicReader;
 import java.io.Serializable;
 import java.util.HashMap;
 import java.util.Map;
 import org.apache.spark.sql.util.CaseInsensitiveStringMap;
 
-/** The options of a query, which also go to the machines that do the work. */
+/** The options of a query, which are also sent to the executors. */
 record QueryOptions(Map<String, String> byName) implements Serializable {
   private static final long serialVersionUID = 1L;
   private static final String SETTING = "settings.";
@@ -16,7 +16,7 @@ record QueryOptions(Map<String, String> byName) implements Serializable {
     this(new HashMap<>(options)); // names in lower case
   }
 
-  /** A text; {@code name} in lower case. */
+  /** Returns a string option; {@code name} must be lowercase. */
   String get(String name, String otherwise) {
     return byName.getOrDefault(name, otherwise);
   }
@@ -24,7 +24,7 @@ record QueryOptions(Map<String, String> byName) implements Serializable {
   long number(String name, long otherwise) {
     String text = get(name, "" + otherwise);
     if (!text.matches("[1-9][0-9]{0,17}")) {
-      throw new IllegalArgumentException(name + "=" + text + ": must be a number from 1");
+      throw new IllegalArgumentException(name + "=" + text + ": must be a positive integer");
     }
     return Long.parseLong(text);
   }
@@ -32,7 +32,7 @@ record QueryOptions(Map<String, String> byName) implements Serializable {
   String topic() {
     String topic = get("topic", "");
     if (topic.isEmpty()) {
-      throw new IllegalArgumentException("option topic: missing");
+      throw new IllegalArgumentException("the topic option is required");
     }
     return topic;
   }
@@ -51,7 +51,7 @@ record QueryOptions(Map<String, String> byName) implements Serializable {
     return !get("failondataloss", "true").equalsIgnoreCase("false");
   }
 
-  TopicHistory history() {
-    return new TopicHistory(get("node", "127.0.0.1:4151"), topic(), settings());
+  TopicReader history() {
+    return new TopicReader(get("node", "127.0.0.1:4151"), topic(), settings());
   }
 }

@@ -1,9 +1,9 @@
 package io.herald.spark;
 
-import io.herald.client.TopicHistory;
-import io.herald.client.TopicHistory.Partition;
-import io.herald.client.TopicHistory.Reading;
-import io.herald.client.TopicHistory.Stored;
+import io.herald.client.TopicReader;
+import io.herald.client.TopicReader.Cursor;
+import io.herald.client.TopicReader.Partition;
+import io.herald.client.TopicReader.Stored;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -23,7 +23,7 @@ import org.apache.spark.sql.connector.read.streaming.MicroBatchStream;
 import org.apache.spark.sql.types.StructType;
 import org.apache.spark.unsafe.types.UTF8String;
 
-/** Reads from {@code from} to {@code to}, or goes on reading. */
+/** Reads from {@code from} to {@code to}, or continuously as a stream. */
 final class TopicScan implements Scan, Batch {
   private final QueryOptions options;
 
@@ -48,7 +48,7 @@ final class TopicScan implements Scan, Batch {
 
   @Override
   public InputPartition[] planInputPartitions() {
-    TopicHistory history = options.history();
+    TopicReader history = options.history();
     List<InputPartition> ranges = new ArrayList<>();
     try {
       for (Partition each : history.partitions()) {
@@ -68,16 +68,19 @@ final class TopicScan implements Scan, Batch {
     return new Readers(options);
   }
 
-  /** What one task reads: offsets from {@code from} to before {@code to}. */
+  /** The offsets that one task reads: {@code from} inclusive, {@code to} exclusive. */
   record Range(int partition, long from, long to) implements InputPartition {
     private static final long serialVersionUID = 1L;
     private static final long ROWS = 1_000_000;
 
-    /** More tasks than this may be due to a gap in the offsets, as a restore leaves it. */
+    /**
+     * The task count above which the scan checks for an offset gap, such as one left by a
+     * restore.
+     */
     private static final long TASKS_UNCHECKED = 1_000;
 
     static List<Range> split(
-        TopicHistory history, int partition, long from, long to, QueryOptions options) {
+        TopicReader history, int partition, long from, long to, QueryOptions options) {
       long rows = options.number("rowspertask", ROWS);
       List<Range> ranges = new ArrayList<>();
       for (long at = from; at < to; ) {
@@ -91,8 +94,8 @@ final class TopicScan implements Scan, Batch {
       return ranges;
     }
 
-    /** The offset of the first message at or after {@code offset}, or the end. */
-    static long nextStored(TopicHistory history, int partition, long offset) {
+    /** The offset of the first message at or after {@code offset}, or the end offset. */
+    static long nextStored(TopicReader history, int partition, long offset) {
       try {
         return Math.max(offset, history.offset(partition, "offset:" + offset));
       } catch (IOException e) {
@@ -101,7 +104,7 @@ final class TopicScan implements Scan, Batch {
     }
   }
 
-  /** Creates the readers where the tasks run. */
+  /** Creates readers on the executors. */
   record Readers(QueryOptions options) implements PartitionReaderFactory {
     private static final long serialVersionUID = 1L;
 
@@ -114,9 +117,9 @@ final class TopicScan implements Scan, Batch {
   private static final class Reader implements PartitionReader<InternalRow> {
     private final UTF8String topic;
     private final int partition;
-    private final Reading reading;
+    private final Cursor reading;
     private final boolean isLossFatal;
-    private Stored message; // the one that next() has found
+    private Stored message; // set by next()
 
     Reader(QueryOptions options, Range range) {
       topic = UTF8String.fromString(options.topic());
@@ -130,9 +133,9 @@ final class TopicScan implements Scan, Batch {
       Optional<Stored> next = reading.next();
       if (isLossFatal && reading.isIncomplete()) {
         throw new IOException(
-            "retention has deleted messages of %s, partition %d, before they were read. "
+            "retention deleted messages from %s, partition %d, before they were read. "
                     .formatted(topic, partition)
-                + "The option failOnDataLoss=false goes on without them");
+                + "Set failOnDataLoss=false to skip them");
       }
       message = next.orElse(null);
       return next.isPresent();

@@ -3,8 +3,8 @@ package io.herald.spark;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.herald.client.TopicHistory;
-import io.herald.client.TopicHistory.Partition;
+import io.herald.client.TopicReader;
+import io.herald.client.TopicReader.Partition;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -23,15 +23,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads on from where the last batch ended. Spark's checkpoint has the offsets, so that each
- * message is in one batch, also if that is repeated.
+ * Resumes reading where the last batch ended. Offsets are stored in the Spark checkpoint, so each
+ * message belongs to exactly one batch, even if that batch is retried.
  */
 final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow {
   private static final Logger LOG = LoggerFactory.getLogger(TopicStream.class);
   private static final JsonMapper JSON = JsonMapper.builder().build();
 
   private final QueryOptions options;
-  private final TopicHistory history;
+  private final TopicReader history;
   private SortedMap<Integer, Long> last; // where to stop; null = never
 
   TopicStream(QueryOptions options) {
@@ -62,7 +62,7 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
     try {
       return new Offsets(JSON.readValue(json, new TypeReference<TreeMap<Integer, Long>>() {}));
     } catch (JsonProcessingException e) {
-      throw new IllegalArgumentException("no offsets of the data source nsq: " + json, e);
+      throw new IllegalArgumentException("invalid offsets for the nsq data source: " + json, e);
     }
   }
 
@@ -126,7 +126,7 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
       long start = start(each, starts);
       long stop = start + waiting.get(each.index());
       long end = start + ends.get(each.index());
-      if (end < stop) { // a gap in the offsets, as a restore leaves it, must not take many batches
+      if (end < stop) { // skip an offset gap, e.g. after a restore, in one batch
         end = Math.min(stop, TopicScan.Range.nextStored(history, each.index(), end));
       }
       ends.put(each.index(), end);
@@ -135,8 +135,8 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
   }
 
   /**
-   * How many rows of each partition to read now: all together as many as allowed. A share that one
-   * partition cannot fill goes to the others.
+   * Divides the row limit among the partitions. If a partition cannot fill its share, the others
+   * get the remainder.
    */
   static SortedMap<Integer, Long> shares(Map<Integer, Long> waiting, long rows) {
     List<Map.Entry<Integer, Long>> shortestFirst = new ArrayList<>(waiting.entrySet());
@@ -151,9 +151,7 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
     return shares;
   }
 
-  /**
-   * The offset at which to continue: deleted messages are skipped, and the topic may have grown.
-   */
+  /** The offset to resume from, allowing for deleted messages and new partitions. */
   private static long start(Partition partition, Map<Integer, Long> starts) {
     return Math.max(
         partition.firstOffset(), starts.getOrDefault(partition.index(), partition.firstOffset()));
@@ -170,9 +168,9 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
       long read = starts.getOrDefault(each.index(), start);
       if (read < Math.min(start, end) && options.isLossFatal()) {
         throw new IllegalStateException(
-            "partition %d of %s begins at offset %d, but the query has read it to %d only; retention"
+            "partition %d of %s starts at offset %d, but the query has only read up to %d;"
                     .formatted(each.index(), options.topic(), start, read)
-                + " has deleted what is between. The option failOnDataLoss=false goes on without it");
+                + " retention deleted the messages in between. Set failOnDataLoss=false to skip them");
       }
       ranges.addAll(TopicScan.Range.split(history, each.index(), start, end, options));
     }
@@ -184,7 +182,10 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
     return new TopicScan.Readers(options);
   }
 
-  /** With an NSQ channel, shows the query's progress there; the next batch corrects a failure. */
+  /**
+   * Records the query's progress in the NSQ channel, if one is set. If this fails, the next batch
+   * catches up.
+   */
   @Override
   public void commit(Offset done) {
     String channel = options.get("channel", "");
@@ -193,7 +194,7 @@ final class TopicStream implements MicroBatchStream, SupportsTriggerAvailableNow
           .byPartition.forEach(
               (partition, offset) -> {
                 try {
-                  history.mark(channel, partition, offset);
+                  history.commitOffset(channel, partition, offset);
                 } catch (IOException e) {
                   LOG.warn(
                       "cannot move channel {} to offset {}: {}", channel, offset, e.getMessage());

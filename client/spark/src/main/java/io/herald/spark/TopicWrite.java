@@ -36,8 +36,8 @@ import org.apache.spark.sql.types.StringType;
 import org.apache.spark.sql.types.StructType;
 
 /**
- * Publishes rows. Each has a key from its task and its content, so that Herald stores it once even
- * if a task or a batch is repeated, in whatever order the rows come then.
+ * Publishes rows. Each row gets a deduplication key derived from its task and content, so Herald
+ * stores it once even if a task or batch is retried with the rows in a different order.
  */
 final class TopicWrite implements Write, BatchWrite, StreamingWrite {
   private final Writers writers;
@@ -79,7 +79,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
 
   @Override
   public boolean useCommitCoordinator() {
-    return false; // two tries of a task publish the same keys
+    return false; // both attempts of a task publish the same keys
   }
 
   @Override
@@ -95,7 +95,8 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
   public void abort(long epoch, WriterCommitMessage[] tasks) {}
 
   /**
-   * Where a row has its value and, if at all, its topic, partition key and headers; -1 = nowhere.
+   * The column indexes of the value and of the optional topic, partition key and headers; -1 =
+   * absent.
    */
   private record Columns(int value, boolean isBinary, int topic, int key, int headers)
       implements Serializable {
@@ -104,11 +105,12 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
     static Columns of(StructType schema) {
       int value = index(schema, "value");
       if (value < 0 || !(isText(schema, value) || isBinary(schema, value))) {
-        throw new IllegalArgumentException("rows need a column value of type string or binary");
+        throw new IllegalArgumentException(
+            "rows must have a value column of type string or binary");
       }
       for (String name : List.of("topic", "key")) {
         if (index(schema, name) >= 0 && !isText(schema, index(schema, name))) {
-          throw new IllegalArgumentException("the column " + name + " must be a string");
+          throw new IllegalArgumentException("the " + name + " column must be a string");
         }
       }
       int headers = index(schema, "headers");
@@ -116,7 +118,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
           && !(schema.apply(headers).dataType() instanceof MapType map
               && map.keyType() instanceof StringType
               && map.valueType() instanceof StringType)) {
-        throw new IllegalArgumentException("the column headers must be a map of strings");
+        throw new IllegalArgumentException("the headers column must be a map of strings");
       }
       return new Columns(
           value, isBinary(schema, value), index(schema, "topic"), index(schema, "key"), headers);
@@ -139,7 +141,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
     }
 
     Publication publication(InternalRow row, String topic) {
-      byte[] body = new byte[0]; // refused
+      byte[] body = new byte[0]; // will be rejected
       if (!row.isNullAt(value)) {
         body = isBinary ? row.getBinary(value) : row.getUTF8String(value).getBytes();
       }
@@ -160,7 +162,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
     }
   }
 
-  /** Creates the writers where the tasks run. */
+  /** Creates writers on the executors. */
   private record Writers(QueryOptions options, String query, Columns columns)
       implements DataWriterFactory, StreamingDataWriterFactory {
     private static final long serialVersionUID = 1L;
@@ -182,7 +184,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
 
   private static final class Writer implements DataWriter<InternalRow> {
     private final Columns columns;
-    private final String topic; // empty = each row has its own
+    private final String topic; // empty = taken from each row
     private final String keyPrefix;
     private final Producer producer;
     private final ArrayDeque<CompletableFuture<?>> unanswered = new ArrayDeque<>();
@@ -206,24 +208,24 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
       Publication message = columns.publication(row, topic);
       String digest = digest(message);
       int equal = equalRows.merge(digest, 1, Integer::sum);
-      unanswered.add(producer.send(message.withPublishKey(keyPrefix + digest + "-" + equal)));
+      unanswered.add(producer.send(message.withDedupKey(keyPrefix + digest + "-" + equal)));
       while (!unanswered.isEmpty() && unanswered.peek().isDone()) {
         await(unanswered.remove());
       }
     }
 
-    /** Of all that is stored; 96 bits, so that different rows have different ones. */
+    /** Hashes everything that is stored; 96 bits are enough to avoid collisions. */
     private static String digest(Publication message) {
       try {
         MessageDigest sha = MessageDigest.getInstance("SHA-256");
-        Object headers = new TreeMap<>(message.headers()); // in the same order each time
+        Object headers = new TreeMap<>(message.headers()); // deterministic order
         String rest = message.topic() + "\n" + message.partitionKey() + "\n" + headers;
         sha.update(rest.getBytes(UTF_8));
         sha.update((byte) 0);
         byte[] digest = sha.digest(message.body());
         return Base64.getEncoder().encodeToString(Arrays.copyOf(digest, 12));
       } catch (NoSuchAlgorithmException e) {
-        throw new IllegalStateException(e); // every Java has it
+        throw new IllegalStateException(e); // every JVM supports the algorithm
       }
     }
 
@@ -234,7 +236,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
         throw new IOException("a row was not stored: " + e.getCause().getMessage(), e.getCause());
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        throw new IOException("the task was ended", e);
+        throw new IOException("the task was interrupted", e);
       }
     }
 

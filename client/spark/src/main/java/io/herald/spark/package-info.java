@@ -1,2 +1,2 @@
-/** Herald's topics in Apache Spark: the data source {@link io.herald.spark.NsqDataSource nsq}. */
+/** Apache Spark integration: the {@link io.herald.spark.NsqDataSource nsq} data source. */
 package io.herald.spark;

@@ -6,7 +6,10 @@ import org.apache.spark.sql.Row;
 import org.apache.spark.sql.SparkSession;
 import org.apache.spark.sql.streaming.Trigger;
 
-/** What a user runs with spark-submit; a test runs it in a process of its own, and kills it. */
+/**
+ * A job as a user would run it with spark-submit. A test runs it in a separate process and kills
+ * it.
+ */
 final class SparkJob {
   private SparkJob() {}
 

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** How the rows of a trigger are divided. */
+/** Tests how a trigger's row limit is divided among partitions. */
 class TopicStreamTest {
   @Test
-  void aTriggerReadsAsManyRowsAsItMay() {
+  void aTriggerReadsUpToItsRowLimit() {
     assertThat(TopicStream.shares(Map.of(0, 5L, 1, 0L, 2, 900L, 3, 1_000L), 1_000))
         .isEqualTo(Map.of(0, 5L, 1, 0L, 2, 497L, 3, 498L));
     assertThat(TopicStream.shares(Map.of(0, 0L, 1, 900L), 1_000)).isEqualTo(Map.of(0, 0L, 1, 900L));

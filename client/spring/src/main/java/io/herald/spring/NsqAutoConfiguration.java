@@ -46,7 +46,10 @@ public class NsqAutoConfiguration {
     return new NsqListeners(environment, beans);
   }
 
-  /** Spring Boot 4 has Jackson 3; its applications may still have a mapper of Jackson 2. */
+  /**
+   * The converter for Jackson 3. Spring Boot 4 uses Jackson 3, but applications may still define
+   * a Jackson 2 mapper.
+   */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(tools.jackson.databind.json.JsonMapper.class)
   static class Jackson3 {
@@ -75,7 +78,7 @@ public class NsqAutoConfiguration {
     }
   }
 
-  /** With the application's own mapper, or one that knows the same modules. */
+  /** Uses the application's mapper, or creates one with the same modules. */
   @Bean
   @ConditionalOnMissingBean
   NsqConverter nsqJackson2Converter(ObjectProvider<ObjectMapper> json) {
@@ -95,7 +98,10 @@ public class NsqAutoConfiguration {
     }
   }
 
-  /** Comes first, because a class without OpenTelemetry cannot have the setting. */
+  /**
+   * The tracing configuration. It is declared first, because the setting can only be used if
+   * OpenTelemetry is on the class path.
+   */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(OpenTelemetry.class)
   static class Tracing {
@@ -131,7 +137,10 @@ public class NsqAutoConfiguration {
     return new NsqTemplate(producer, converter);
   }
 
-  /** Up if a broker can be reached, and confirms messages in time. */
+  /**
+   * The result of a health check. The status is UP if a broker is reachable and confirms
+   * messages in time.
+   */
   private record Condition(boolean isUp, Map<String, Object> details) {
     static Condition of(Producer producer, ClientSettings settings, NsqListeners listeners) {
       Producer.Stats stats = producer.stats();
@@ -144,13 +153,13 @@ public class NsqAutoConfiguration {
       }
       for (NsqListeners.Listener each : listeners.all()) {
         String channel = each.topic() + "/" + each.channel();
-        details.put(channel, "consumes from " + each.stats().connections());
+        details.put(channel, "connections: " + each.stats().connections());
       }
       return new Condition(stats.connections() > 0 && !isStuck, details);
     }
   }
 
-  /** The health entry of Spring Boot 3. */
+  /** The health indicator for Spring Boot 3. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass({HealthIndicator.class, ConditionalOnEnabledHealthIndicator.class})
   static class Monitoring {
@@ -165,7 +174,7 @@ public class NsqAutoConfiguration {
     }
   }
 
-  /** The health entry of Spring Boot 4, which has other packages. */
+  /** The health indicator for Spring Boot 4, which uses different packages. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
   static class Monitoring4 {
@@ -183,7 +192,7 @@ public class NsqAutoConfiguration {
     }
   }
 
-  /** The numbers of the producer, and of each listener with its topic and channel. */
+  /** Metrics for the producer, and for each listener tagged with its topic and channel. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(MeterBinder.class)
   static class Metrics {
@@ -193,7 +202,7 @@ public class NsqAutoConfiguration {
         Meters<Producer> sent = new Meters<>(registry, "nsq.producer.", producer, Tags.empty());
         sent.count("confirmed", each -> each.stats().confirmed());
         sent.count("failed", each -> each.stats().failed());
-        sent.count("repeated", each -> each.stats().repeated());
+        sent.count("resent", each -> each.stats().resent());
         sent.gauge("pending.bytes", each -> each.stats().pendingBytes());
         sent.gauge("connections", each -> each.stats().connections());
         sent.gauge("longest.wait.seconds", each -> each.stats().longestWait().toMillis() / 1e3);
@@ -204,7 +213,7 @@ public class NsqAutoConfiguration {
           consumed.count("received", each -> each.stats().received());
           consumed.count("finished", each -> each.stats().finished());
           consumed.count("requeued", each -> each.stats().requeued());
-          consumed.gauge("held", each -> each.stats().held());
+          consumed.gauge("in.flight", each -> each.stats().inFlight());
           consumed.gauge("connections", each -> each.stats().connections());
         }
       };

@@ -3,13 +3,13 @@ package io.herald.spring;
 import java.lang.reflect.Type;
 
 /**
- * Makes bodies of objects, and objects of bodies: as JSON with the application's Jackson, unless
- * the application has a bean of this type. Texts and bytes stay as they are.
+ * Converts between objects and message bodies. The default uses JSON with the application's Jackson
+ * mapper; define a bean of this type to override it. Strings and byte arrays are not converted.
  */
 public interface NsqConverter {
-  /** Whatever this throws, the message is not sent. */
+  /** Serializes a payload. If this throws, the message is not sent. */
   byte[] write(Object payload) throws Exception;
 
-  /** Whatever this throws, the message moves to the dead letters. */
+  /** Deserializes a body. If this throws, the message is dead-lettered. */
   Object read(byte[] body, Type type) throws Exception;
 }

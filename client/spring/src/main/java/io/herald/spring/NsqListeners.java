@@ -37,8 +37,8 @@ import org.springframework.messaging.handler.annotation.Headers;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Finds the methods with {@link NsqListener}, and consumes for them while the application runs.
- * They start when everything else has, and end before anything else does.
+ * Finds methods annotated with {@link NsqListener} and runs their consumers. Consumers start after
+ * all other beans and stop before them.
  */
 final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
   private final Environment environment;
@@ -53,12 +53,12 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     this.beans = beans;
   }
 
-  /** Makes an argument of a message. */
+  /** Extracts a method argument from a message. */
   private interface Argument {
     Object of(Message message) throws Exception;
   }
 
-  /** A method and its consumer of one topic. */
+  /** A listener method and its consumer for one topic. */
   final class Listener {
     private final Object bean;
     private final Method method;
@@ -87,7 +87,8 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
             || !(type instanceof ParameterizedType list)
             || parameter.isAnnotationPresent(Header.class)) {
           throw new IllegalStateException(
-              "a method with @NsqListener(batch = true) takes lists of bodies or messages: "
+              "a method with @NsqListener(batch = true) must take lists of bodies or"
+                  + " messages: "
                   + method);
         }
         type = list.getActualTypeArguments()[0];
@@ -106,7 +107,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     private static String header(Message message, String name, boolean isRequired) {
       String value = message.headers().get(name);
       if (value == null && isRequired) {
-        throw new NotRetryableException("the message has no header " + name);
+        throw new NotRetryableException("the message has no " + name + " header");
       }
       return value;
     }
@@ -121,12 +122,14 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       return type == byte[].class ? Message::body : message -> read(message, type);
     }
 
-    /** A message that cannot be read is not retried: it would fail again. */
+    /**
+     * Deserializes the body. An unreadable message is not retried, because it would fail again.
+     */
     private Object read(Message message, Type type) {
       try {
         return beans.getBean(NsqConverter.class).read(message.body(), type);
       } catch (Exception e) {
-        throw new NotRetryableException("cannot read " + type.getTypeName() + ": " + e, e);
+        throw new NotRetryableException("cannot deserialize " + type.getTypeName() + ": " + e, e);
       }
     }
 
@@ -174,7 +177,9 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       call(values, List.of(message));
     }
 
-    /** Skips unreadable messages, so that the others need not be redelivered. */
+    /**
+     * Handles a batch, skipping unreadable messages so that the others need not be redelivered.
+     */
     private void handle(List<Message> messages) throws Exception {
       List<List<Object>> values = new ArrayList<>();
       arguments.forEach(each -> values.add(new ArrayList<>()));
@@ -190,7 +195,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
           }
           readable.add(message);
         } catch (NotRetryableException e) {
-          message.giveUp(e.getMessage());
+          message.deadLetter(e.getMessage());
         }
       }
       if (!readable.isEmpty()) {
@@ -209,16 +214,16 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     }
   }
 
-  /** All of them, those of lazy beans included. */
+  /** All listeners, including those of lazy beans. */
   List<Listener> all() {
     if (!isComplete) {
       isComplete = true;
-      ofBeans().keySet().forEach(beans::getBean); // nobody else may ever ask for it
+      ofBeans().keySet().forEach(beans::getBean); // a lazy bean might otherwise never be created
     }
     return listeners;
   }
 
-  /** The channels of all listeners by topic, as far as the types of beans show them. */
+  /** The listeners' channels by topic, as far as they can be determined from bean types. */
   Map<String, Set<String>> channels() {
     Map<String, Set<String>> channels = new TreeMap<>();
     Stream.concat(
@@ -237,7 +242,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     return channels;
   }
 
-  /** By the names of their beans, which need not exist yet. */
+  /** Listener annotations by bean name. The beans need not exist yet. */
   private Map<String, Collection<NsqListener>> ofBeans() {
     Map<String, Collection<NsqListener>> found = new LinkedHashMap<>();
     for (String name : beans.getBeanNamesForType(Object.class, false, false)) {
@@ -268,7 +273,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
               }
             });
     if (bean instanceof Producer) {
-      beans.getBean(NsqTopics.class).declare(); // before anybody can publish with it
+      beans.getBean(NsqTopics.class).declare(); // before it can be used to publish
     }
     return bean;
   }
@@ -287,14 +292,14 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
     found.forEach(Listener::start);
   }
 
-  /** Waits until the messages that are being handled are answered, for all channels at once. */
+  /** Stops all consumers concurrently and waits for running handlers to complete. */
   @Override
   public void stop() {
     ExecutorService closing = Executors.newCachedThreadPool();
     try {
       closing.invokeAll(listeners.stream().<Callable<Void>>map(each -> each::close).toList());
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the caller wants to stop at once
+      Thread.currentThread().interrupt(); // the caller wants to stop immediately
     } finally {
       closing.shutdownNow();
       isRunning = false;

@@ -4,7 +4,7 @@ import static io.herald.client.ClientSettings.EXECUTOR;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.ClientSettings.Setting;
-import io.herald.spring.NsqFailureAnalyzer.WrongPropertyException;
+import io.herald.spring.NsqFailureAnalyzer.InvalidPropertyException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -14,14 +14,14 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * Where the brokers are, and how to talk to them.
+ * Broker addresses and client settings.
  *
- * @param lookup Lookups that name the brokers: host:port or URLs of nsqlookupds or Herald nodes.
- *     Without lookups and brokers, 127.0.0.1:4161.
- * @param brokers Brokers to connect to in any case: host:port of nsqds or Herald nodes.
- * @param settings Settings of the client by name, such as max-in-flight.
+ * @param lookup Lookup addresses for discovering brokers: host:port or URLs of nsqlookupd or Herald
+ *     nodes. Defaults to 127.0.0.1:4161 if no brokers are set.
+ * @param brokers Brokers to always connect to: host:port of nsqd or Herald nodes.
+ * @param settings Client settings by name, such as max-in-flight.
  * @param executor Name of a bean that runs listeners and callbacks, such as
- *     applicationTaskExecutor. By default, the client has its own threads.
+ *     applicationTaskExecutor. By default, the client uses its own threads.
  */
 @ConfigurationProperties("nsq")
 public record NsqProperties(
@@ -31,7 +31,7 @@ public record NsqProperties(
     @DefaultValue("") String executor) {
   private static final String LOCAL_LOOKUP = "127.0.0.1:4161";
 
-  /** Without any address, there is a lookup on this machine. */
+  /** Defaults to a local lookup if no address is set. */
   public NsqProperties {
     lookup = lookup.isEmpty() && brokers.isEmpty() ? List.of(LOCAL_LOOKUP) : lookup;
   }
@@ -54,12 +54,15 @@ public record NsqProperties(
         changed = with(changed, setting.getKey(), setting.getValue());
       }
     } catch (IllegalArgumentException wrong) {
-      throw new WrongPropertyException("nsq.settings", wrong);
+      throw new InvalidPropertyException("nsq.settings", wrong);
     }
     return changed;
   }
 
-  /** Spring drops underscores, and dashes from environment variables: maxinflight is enough. */
+  /**
+   * Applies one setting. Spring strips underscores, and also dashes in environment variables, so
+   * a name such as maxinflight must match too.
+   */
   static ClientSettings with(ClientSettings settings, String name, String value) {
     String letters = letters(name);
     return settings.with(

@@ -3,14 +3,15 @@ package io.herald.spring;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.Producer;
-import io.herald.client.Producer.Stored;
+import io.herald.client.Producer.PublishResult;
 import io.herald.client.Publication;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 
 /**
- * Publishes objects: a {@code String} as UTF-8, a {@code byte[]} as it is, everything else as JSON.
+ * Publishes objects: a {@code String} as UTF-8, a {@code byte[]} unchanged, and anything else as
+ * JSON.
  *
  * <pre>{@code
  * nsq.send("orders", order);
@@ -21,7 +22,7 @@ public class NsqTemplate {
   private final Producer producer;
   private final NsqConverter converter;
 
-  /** The application closes the producer. */
+  /** Creates a template. The caller is responsible for closing the producer. */
   public NsqTemplate(Producer producer, NsqConverter converter) {
     this.producer = producer;
     this.converter = converter;
@@ -30,23 +31,24 @@ public class NsqTemplate {
   /**
    * Publishes a message and waits until it is stored.
    *
-   * @throws IOException as {@link Producer#publish(Publication)}
+   * @throws IOException see{@link Producer#publish(Publication)}
    */
-  public Stored publish(String topic, Object payload) throws IOException, InterruptedException {
+  public PublishResult publish(String topic, Object payload)
+      throws IOException, InterruptedException {
     return producer.publish(Publication.of(topic, body(payload)));
   }
 
-  /** Publishes a message. Its future is that of {@link Producer#send(Publication)}. */
-  public CompletableFuture<Stored> send(String topic, Object payload) {
+  /** Publishes a message asynchronously; see {@link Producer#send(Publication)}. */
+  public CompletableFuture<PublishResult> send(String topic, Object payload) {
     return send(topic, payload, UnaryOperator.identity());
   }
 
   /**
    * Publishes a message with a delay, keys or headers.
    *
-   * @throws IllegalArgumentException if the payload cannot be written
+   * @throws IllegalArgumentException if the payload cannot be serialized
    */
-  public CompletableFuture<Stored> send(
+  public CompletableFuture<PublishResult> send(
       String topic, Object payload, UnaryOperator<Publication> options) {
     return producer.send(options.apply(Publication.of(topic, body(payload))));
   }
@@ -61,7 +63,7 @@ public class NsqTemplate {
     try {
       return converter.write(payload);
     } catch (Exception e) {
-      throw new IllegalArgumentException("cannot write " + payload.getClass() + ": " + e, e);
+      throw new IllegalArgumentException("cannot serialize " + payload.getClass() + ": " + e, e);
     }
   }
 }

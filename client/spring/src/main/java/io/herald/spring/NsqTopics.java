@@ -1,9 +1,9 @@
 package io.herald.spring;
 
+import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
-import io.herald.client.RefusedException;
 import io.herald.client.TopicDeclaration;
-import io.herald.spring.NsqFailureAnalyzer.WrongPropertyException;
+import io.herald.spring.NsqFailureAnalyzer.InvalidPropertyException;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
@@ -21,14 +21,14 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * Declares the application's topics and creates the channels of all its listeners, before any of
- * them runs and before the application publishes. Otherwise, the second channel of a new topic
- * would miss what is published before its listener is connected.
+ * Declares the application's topics and creates its listeners' channels before any listener runs or
+ * anything is published. Otherwise, the second channel of a new topic would miss messages published
+ * before its listener connects.
  */
 @EnableConfigurationProperties(NsqTopics.Declared.class)
 final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   private static final Logger LOG = LoggerFactory.getLogger(NsqTopics.class);
-  private static final long PATIENCE_SECONDS = 10;
+  private static final long TIMEOUT_SECONDS = 10;
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long LONGEST_PAUSE_MILLIS = 1_000;
 
@@ -37,7 +37,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   private final ClientSettings settings;
   private final NsqListeners listeners;
   private final CountDownLatch closed = new CountDownLatch(1);
-  private Map<String, Set<String>> known; // channels by topic; null before the first time
+  private Map<String, Set<String>> known; // channels by topic; null until first declared
 
   NsqTopics(
       Declared declared,
@@ -51,23 +51,26 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   }
 
   /**
-   * Topics to be created before the application runs.
+   * Topics to create at startup.
    *
-   * @param topics Topics by name, as in a file for "herald topic apply": partitions, ordered,
-   *     settings, and channels by name with their settings.
+   * @param topics Topics by name, in the format of "herald topic apply": partitions, ordered,
+   *     settings, and channels with their settings.
    */
   @ConfigurationProperties("nsq")
   record Declared(@DefaultValue Map<String, Object> topics) {}
 
-  /** Not all listeners may have been known when the producer was made. */
+  /**
+   * Declares the topics again, because some listeners may not have been registered when the
+   * producer was created.
+   */
   @Override
   public void afterSingletonsInstantiated() {
     declare();
   }
 
   /**
-   * Declares what is not declared yet. The application starts without a broker, too, and then waits
-   * for one in the background.
+   * Declares any remaining topics and channels. If no broker is available, the application still
+   * starts and retries in the background.
    */
   void declare() {
     Map<String, Set<String>> channels = listeners.channels();
@@ -80,13 +83,14 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
     thread.setDaemon(true);
     thread.start();
     try {
-      firstTry.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+      firstTry.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException wrong) {
-      throw new WrongPropertyException("nsq.topics", wrong.getCause());
+      throw new InvalidPropertyException("nsq.topics", wrong.getCause());
     } catch (TimeoutException e) {
-      LOG.warn("topics and channels are not created yet: no lookup or broker answers");
+      LOG.warn(
+          "topics and channels have not been created yet: no lookup or broker is" + " responding");
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the caller wants to abort the start at once
+      Thread.currentThread().interrupt(); // the caller wants to abort startup
     }
   }
 
@@ -99,7 +103,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
           declare(channels);
           firstTry.complete(null);
           return;
-        } catch (RefusedException | RuntimeException wrong) {
+        } catch (BrokerRejectedException | RuntimeException wrong) {
           if (!firstTry.completeExceptionally(wrong)) {
             LOG.error("cannot create topics and channels: {}", wrong.getMessage());
           }
@@ -119,7 +123,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   private void declare(Map<String, Set<String>> channels) throws IOException {
     for (Map.Entry<String, Object> topic : declared.topics().entrySet()) {
       TopicDeclaration wanted = TopicDeclaration.of(topic.getKey());
-      if (topic.getValue() instanceof Map<?, ?> content) { // else there is only its name
+      if (topic.getValue() instanceof Map<?, ?> content) { // otherwise only the name is given
         for (Map.Entry<?, ?> each : content.entrySet()) {
           wanted = wanted.with(each.getKey().toString(), asList(each.getValue()));
         }
@@ -135,7 +139,9 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
     }
   }
 
-  /** Spring makes a map of a list whose type it does not know, with {@code 0} as the first key. */
+  /**
+   * Restores a list. Spring binds a list of unknown type as a map whose first key is {@code 0}.
+   */
   private static Object asList(Object value) {
     return value instanceof Map<?, ?> map
             && map.get("0") instanceof String first

@@ -1,6 +1,5 @@
 /**
- * Herald's client in Spring Boot: {@link io.herald.spring.NsqListener} on methods that consume,
- * {@link io.herald.spring.NsqTemplate} to publish, {@link io.herald.spring.NsqProperties} for
- * settings.
+ * Spring Boot integration: consume with {@link io.herald.spring.NsqListener}, publish with {@link
+ * io.herald.spring.NsqTemplate}, and configure with {@link io.herald.spring.NsqProperties}.
  */
 package io.herald.spring;

@@ -27,18 +27,18 @@ public final class NsqStreams {
   private NsqStreams() {}
 
   /**
-   * A channel's messages. The stream finishes each with {@link Message#finish}. If it fails,
-   * messages without an answer are redelivered.
+   * A source of a channel's messages. The stream must call {@link Message#finish} on each one. If
+   * the stream fails, unacknowledged messages are redelivered.
    */
   public static Source<Message, NotUsed> source(Consumer.Builder consumer) {
     return JavaFlowSupport.Source.fromPublisher(new MessagePublisher(consumer));
   }
 
   /**
-   * Publishes all elements, and fails if a broker refuses one.
+   * A sink that publishes every element, and fails if a broker rejects one.
    *
-   * @param unconfirmedMax how many messages may wait for their OK
-   * @return completes when all are stored
+   * @param unconfirmedMax the maximum number of unconfirmed messages
+   * @return a sink whose materialized value completes when all messages are stored
    */
   public static Sink<Publication, CompletionStage<Done>> sink(
       Producer producer, int unconfirmedMax) {

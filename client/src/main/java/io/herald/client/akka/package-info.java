@@ -1,4 +1,5 @@
 /**
- * Producers and consumers as parts of Akka streams; needs {@code akka-stream} on the class path.
+ * Akka Streams integration for producers and consumers. Requires {@code akka-stream} on the class
+ * path.
  */
 package io.herald.client.akka;

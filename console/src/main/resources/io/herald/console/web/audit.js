@@ -1,4 +1,4 @@
-// Who has changed what.
+// The audit log: who changed what.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {filter, pager, query, time} from './parts.js';
@@ -6,15 +6,15 @@ import {filter, pager, query, time} from './parts.js';
 export const title = () => 'Audit';
 export const view = page => `audit?${query({filter: page.query.filter, offset: page.query.offset})}`;
 
-export function draw(page, answer) {
+export function draw(page, data) {
   return html`<div class="title"><h1>Audit</h1>${filter(page)}</div>
-    ${!answer ? nothing : answer.deeds.length ? html`<div class="scroll"><table>
-      <thead><tr><th>Time</th><th>What</th><th class="wide">From</th></tr></thead>
-      <tbody>${answer.deeds.map(deed => html`<tr>
+    ${!data ? nothing : data.deeds.length ? html`<div class="scroll"><table>
+      <thead><tr><th>Time</th><th>Action</th><th class="wide">From</th></tr></thead>
+      <tbody>${data.deeds.map(deed => html`<tr>
         <td>${time(deed.at)}</td>
         <td class="name ${deed.refused ? 'urgent' : ''}">${deed.text}</td>
         <td class="wide soft">${deed.from}</td></tr>`)}</tbody></table></div>
-      ${pager(page, answer.total, answer.deeds.length)}`
-      : html`<p class="soft">${page.query.filter ? `No change has “${page.query.filter}” in it.` : 'No changes since the nodes started.'}</p>`}
-    <p class="soft">The nodes remember the newest changes. Their logs have all of them, under the logger <code>audit</code>.</p>`;
+      ${pager(page, data.total, data.deeds.length)}`
+      : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes since the nodes started.'}</p>`}
+    <p class="soft">Only recent changes are shown here. The node logs contain all of them, under the <code>audit</code> logger.</p>`;
 }

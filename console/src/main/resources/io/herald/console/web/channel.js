@@ -2,11 +2,11 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {LEGACY, ask, change, comeBack, entry, hour, isLegacy, messages, nodeLink, nodeName, pager, parts, path, pausing, query, sorter, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, change, recoveryNote, entry, charts, isNsqdOnly, messages, nodeLink, nodeName, pager, parts, path, pausing, query, sorter, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const TABS = {
-  '': 'Consumers', nodes: 'Nodes', ready: 'Waiting', inflight: 'In flight', deferred: 'Deferred', dead: 'Given up',
+  '': 'Consumers', nodes: 'Nodes', ready: 'Waiting', inflight: 'In flight', deferred: 'Deferred', dead: 'Dead letters',
   replay: 'Replay', settings: 'Settings'
 };
 const PEEKS = ['ready', 'inflight', 'deferred', 'dead'];
@@ -22,47 +22,47 @@ export const view = page => `channel?${query({
   skip: page.query.skip
 })}`;
 
-export function draw(page, answer) {
+export function draw(page, data) {
   const [topic, name] = page.names;
-  if (!answer) return html`<h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}</h1>`;
-  const {channel} = answer;
-  const pause = pausing(answer.parts, verb => page.run(() => change(`channel/${verb}`, {topic, channel: name})));
+  if (!data) return html`<h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}</h1>`;
+  const {channel} = data;
+  const pause = pausing(data.parts, verb => page.run(() => change(`channel/${verb}`, {topic, channel: name})));
   const tab = page.query.tab || '';
   return html`
     <div class="title"><h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}${pause.mark}</h1>
       ${page.me.may_change ? html`<div class="actions">
         ${pause.buttons}
-        <button class="do danger" @click=${() => empty(page, channel, answer)}>Empty</button>
+        <button class="do danger" @click=${() => empty(page, channel, data)}>Empty</button>
         <button class="do danger" @click=${() => remove(page, channel)}>Delete</button></div>` : nothing}
     </div>
-    <dl class="figures">
+    <dl class="stats">
       ${entry('Received', rate(channel.received_per_second))}
       ${entry('Finished', rate(channel.finished_per_second))}
       ${entry('Waiting', count(channel.waiting))}
       ${entry('In flight', count(channel.in_flight))}
       ${entry('Deferred', count(channel.deferred))}
       ${entry('Oldest', age(channel.oldest_at))}
-      ${[...answer.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
+      ${[...data.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
     </dl>
-    ${isLegacy(answer) ? LEGACY : hour(answer.history, ['received', 'finished'], {count}, page.me.may_change ? seconds => pick(page, seconds) : undefined)}
-    ${latencies(answer.latencies)}
+    ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['received', 'finished'], {count}, page.me.may_change ? seconds => pick(page, seconds) : undefined)}
+    ${latencies(data.latencies)}
     <nav class="tabs">${Object.entries(TABS)
       .filter(([each]) => page.me.may_change || each !== 'replay')
-      .filter(([each]) => !isLegacy(answer) || each === '' || each === 'nodes')
+      .filter(([each]) => !isNsqdOnly(data) || each === '' || each === 'nodes')
       .map(([each, label]) => html`<a href=${`topics/${path(topic, name)}${each && `?tab=${each}`}`}
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(answer.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab ? peek(page, answer, tab) : consumers(page, answer)}`;
+    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab ? peek(page, data, tab) : consumers(page, data)}`;
 }
 
 const caption = label => label[0].toUpperCase() + label.slice(1).replaceAll('_', ' ');
 
 const latencies = list => list.length ? html`<dl class="facts">${list.map(each => html`<div>
-  <dt>From publish to finish${list.length > 1 ? ` on ${nodeName(each.node)}` : ''}</dt>
-  <dd>${each.percentiles.map(one => `${one.quantile * 100} %: ${duration(one.value / 1e6)}`).join(', ')}</dd></div>`)}</dl>` : nothing;
+  <dt>End-to-end latency${list.length > 1 ? ` on ${nodeName(each.node)}` : ''}</dt>
+  <dd>${each.percentiles.map(one => `${one.quantile * 100}%: ${duration(one.value / 1e6)}`).join(', ')}</dd></div>`)}</dl>` : nothing;
 
-function consumers(page, answer) {
+function consumers(page, data) {
   page.sorting.sort ||= 'client_id';
-  if (!answer.consumers) return html`<p class="soft">No consumer is connected.</p>`;
+  if (!data.consumers) return html`<p class="soft">No consumer is connected.</p>`;
   return html`<div class="scroll"><table>
     <thead><tr>
       ${sorter(page, 'client_id', 'Client', {text: true})}
@@ -74,7 +74,7 @@ function consumers(page, answer) {
       ${sorter(page, 'requeue_count', 'Requeued', {wide: true})}
       ${sorter(page, 'connect_ts', 'Connected', {wide: true})}
     </tr></thead>
-    <tbody>${answer.clients.map(client => html`<tr>
+    <tbody>${data.clients.map(client => html`<tr>
       <td class="name">${client.client_id} <span class="soft">${traits(client)}</span></td>
       <td class="wide">${client.remote_address}</td>
       <td class="wide">${nodeLink(client.node)}</td>
@@ -83,78 +83,78 @@ function consumers(page, answer) {
       <td class="n">${count(client.finish_count)}</td>
       <td class="n wide">${count(client.requeue_count)}</td>
       <td class="n wide">${time(client.connect_ts * 1000)}</td></tr>`)}</tbody></table></div>
-    ${pager(page, answer.consumers, answer.clients.length)}`;
+    ${pager(page, data.consumers, data.clients.length)}`;
 }
 
-/** Where messages of a state are. */
+/** The extra column for each message state. */
 const WHERE = {
   inflight: ['Consumer', message => html`${message.client_id}${message.attempts > 1 ? html` <span class="soft">attempt ${message.attempts}</span>` : nothing}`],
   deferred: ['Due', message => time(message.deferred_until)],
-  dead: ['Given up', message => html`${time(message.given_up_at)} <span class="soft">${message.reason}, ${plural(message.attempts, 'attempt')}</span>`]
+  dead: ['Dead-lettered', message => html`${time(message.dead_lettered_at)} <span class="soft">${message.reason}, ${plural(message.attempts, 'attempt')}</span>`]
 };
 
-function peek(page, answer, state) {
+function peek(page, data, state) {
   const [topic, channel] = page.names;
-  const list = answer.messages?.messages ?? [];
+  const list = data.messages?.messages ?? [];
   const more = {
-    deferred: message => page.me.may_change ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel it</button>` : nothing,
-    dead: message => page.me.may_change ? html`<button class="do" @click=${() => sendBack(page, message)}>Send it back</button>` : nothing
+    deferred: message => page.me.may_change ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing,
+    dead: message => page.me.may_change ? html`<button class="do" @click=${() => redriveOne(page, message)}>Redrive</button>` : nothing
   }[state];
   return html`
     ${state === 'dead' && list.length && page.me.may_change ? html`<div class="bar">
-      <button class="do" @click=${() => sendAllBack(page, list[0])}>Send all back to ${channel}</button>
-      <span class="soft">Consumers failed on these as often as the setting max-attempts allows.</span></div>` : nothing}
-    ${answer.messages ? part(page, state, answer.messages) : nothing}
-    ${list.length ? messages(page, topic, list, {more, where: WHERE[state]}) : answer.messages?.skip ? nothing : html`<p class="soft">${{
-      ready: 'No message is waiting.', inflight: 'No message is with a consumer.', deferred: 'No message waits for its time.',
-      dead: 'No message was given up. The setting max-attempts says after how many deliveries that happens.'}[state]}</p>`}`;
+      <button class="do" @click=${() => redriveAll(page, list[0])}>Redrive all to ${channel}</button>
+      <span class="soft">These messages reached max-attempts without being finished.</span></div>` : nothing}
+    ${data.messages ? part(page, state, data.messages) : nothing}
+    ${list.length ? messages(page, topic, list, {more, where: WHERE[state]}) : data.messages?.skip ? nothing : html`<p class="soft">${{
+      ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.',
+      dead: 'No dead letters. A message is dead-lettered when it reaches the max-attempts setting.'}[state]}</p>`}`;
 }
 
-/** Which part of a long list this is, and links to the others. */
+/** The position in a long list, with pagination links. */
 function part(page, state, {skip, messages: {length: shown}, total, next}) {
   if (!skip && !next) return nothing;
   const before = skip.split(' ').flatMap(node => node.slice(node.lastIndexOf('/') + 1).split(',')).reduce((sum, n) => sum + Number(n), 0);
   const link = (to, label) => html`<a class="do" href=${`topics/${path(...page.names)}?${query({tab: state, skip: to})}`}>${label}</a>`;
   return html`<div class="pages">
     <span>${shown ? `${count(before + 1)} to ${count(before + shown)}` : 'No more'} of ${plural(total, 'message')}</span>
-    ${skip ? link('', 'From the first') : nothing} ${next ? link(next, 'Next') : nothing}</div>`;
+    ${skip ? link('', 'First page') : nothing} ${next ? link(next, 'Next') : nothing}</div>`;
 }
 
 const cancel = (page, {id}) => page.run(() => change('channel/cancel', {topic: page.names[0], channel: page.names[1], id}), {
-  done: outcome => Object.values(outcome.answers).some(answer => answer.cancelled)
-    ? `Message ${id} is cancelled.` : `Message ${id} was due before it could be cancelled.`});
+  done: outcome => Object.values(outcome.answers).some(data => data.cancelled)
+    ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`});
 
 const redrive = (page, what, done) =>
   page.run(() => change('channel/redrive', {topic: page.names[0], channel: page.names[1], ...what}), {done});
 
-/** How many messages nodes have sent back, or would, and whether there are more. */
-function sentBack(outcome) {
+/** How many messages nodes have redriven or would redrive, and whether there are more. */
+function redriveTotals(outcome) {
   const answers = Object.values(outcome.answers);
   return {
-    sent: plural(answers.reduce((sum, answer) => sum + answer.redriven, 0), 'message'),
-    more: answers.some(answer => answer.more)
+    sent: plural(answers.reduce((sum, data) => sum + data.redriven, 0), 'message'),
+    more: answers.some(data => data.more)
   };
 }
 
-const sendBack = (page, {id}) => redrive(page, {id}, outcome =>
-  `${sentBack(outcome).sent} sent back. If consumers still fail on it, it will be here again.`);
+const redriveOne = (page, {id}) => redrive(page, {id}, outcome =>
+  `${redriveTotals(outcome).sent} redriven. If processing fails again, it will reappear here.`);
 
-async function sendAllBack(page, one) {
+async function redriveAll(page, one) {
   const all = {limit: 10000};
   const counted = await redrive(page, {...all, dry_run: true});
   if (!counted) return;
-  const {sent, more} = sentBack(counted);
+  const {sent, more} = redriveTotals(counted);
   const given = await ask({
-    title: `Send ${sent} back to ${page.names[1]}`,
-    text: `${more ? 'That is as many as go at once; there are more. ' : ''}Consumers get them now. To see whether they still fail, send only one: it comes back here if they do.`,
-    first: 'Send only one',
-    action: `Send ${sent}`
+    title: `Redrive ${sent} to ${page.names[1]}`,
+    text: `${more ? 'This is the maximum for one redrive; more remain. ' : ''}They will be delivered immediately. To test your consumers first, redrive only one; it returns here if it fails again.`,
+    first: 'Redrive only one',
+    action: `Redrive ${sent}`
   });
-  if (given?.first) sendBack(page, one);
-  else if (given) redrive(page, all, outcome => `${sentBack(outcome).sent} sent back.${sentBack(outcome).more ? ' There are more.' : ''}`);
+  if (given?.first) redriveOne(page, one);
+  else if (given) redrive(page, all, outcome => `${redriveTotals(outcome).sent} redriven.${redriveTotals(outcome).more ? ' More remain.' : ''}`);
 }
 
-/** A click on the graph chooses the time to replay from. */
+/** Clicking the graph selects the time to replay from. */
 function pick(page, seconds) {
   page.state.from = local(new Date(seconds * 1000));
   page.state.preview = undefined;
@@ -172,7 +172,7 @@ function replay(page) {
     event.preventDefault();
     state.preview = undefined;
     const outcome = await page.run(() => seek(true).catch(refusal => {
-      if (!/before history/.test(refusal.message)) throw refusal;
+      if (!/before the retained range/.test(refusal.message)) throw refusal;
       state.preview = {to: 'beginning'};
       return seek(true);
     }));
@@ -183,23 +183,23 @@ function replay(page) {
     const {skipped} = state.preview;
     const sure = !skipped || await ask({
       title: `Skip ${plural(skipped, 'message')}`,
-      text: `${channel} will not get them, though no consumer has finished them. To bring them back, replay from an earlier time.`,
+      text: `${channel} will not deliver them, although no consumer has finished them. To recover them, replay from an earlier time.`,
       action: `Skip ${plural(skipped, 'message')}`
     });
     if (!sure) return;
     await page.run(() => seek(false), {done: outcome => {
       const {replayed, skipped} = sums(outcome);
-      return `${skipped ? `${plural(skipped, 'message')} skipped, and ` : ''}${plural(replayed, 'message')} will be delivered again.`;
+      return `${skipped ? `${plural(skipped, 'message')} skipped, and ` : ''}${plural(replayed, 'message')} will be redelivered.`;
     }});
     state.preview = undefined;
     page.update();
   };
   return html`
     <form class="row" @submit=${preview}>
-      <label>Go back to <input type="datetime-local" step="1" name="from" required .value=${state.from}
+      <label>Replay from <input type="datetime-local" step="1" name="from" required .value=${state.from}
         @input=${event => { state.from = event.target.value; state.preview = undefined; page.update(); }}></label>
       <button class="do main">Preview</button>
-      <span class="soft">Or click on the graph.</span>
+      <span class="soft">Or click the graph.</span>
     </form>
     ${state.preview ? html`<div class="bar"><span>${sentence(state.preview, at())}</span>
       ${state.preview.replayed + state.preview.skipped ? html`<button class="do danger" @click=${go}>${state.preview.skipped ? 'Skip them' : 'Replay'}</button>` : nothing}</div>` : nothing}`;
@@ -207,25 +207,25 @@ function replay(page) {
 
 function sums(outcome) {
   const sum = {replayed: 0, skipped: 0};
-  for (const answer of Object.values(outcome.answers)) {
-    sum.replayed += answer.replayed || 0;
-    sum.skipped += answer.skipped || 0;
+  for (const data of Object.values(outcome.answers)) {
+    sum.replayed += data.replayed || 0;
+    sum.skipped += data.skipped || 0;
   }
   return sum;
 }
 
 function sentence({replayed, skipped, to}, from) {
   const time = to ? 'the oldest stored message' : from.toLocaleTimeString([], {hour12: false});
-  if (skipped) return `This skips ${plural(skipped, 'message')} published before ${time}, which consumers have not finished${replayed ? `, and delivers ${count(replayed)} again` : ''}.`;
+  if (skipped) return `This skips ${plural(skipped, 'unfinished message')} published before ${time}${replayed ? ` and redelivers ${count(replayed)}` : ''}.`;
   return replayed
-    ? `This delivers ${plural(replayed, 'message')} again, from ${time} on.`
-    : `Nothing has been finished since ${time}, so nothing would be delivered again.`;
+    ? `This redelivers ${plural(replayed, 'message')}, starting from ${time}.`
+    : `Nothing has been finished since ${time}, so there is nothing to replay.`;
 }
 
-async function empty(page, channel, answer) {
+async function empty(page, channel, data) {
   const sure = await ask({
     title: `Empty channel ${channel.channel}`,
-    text: `This drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} of this channel. ${comeBack(answer)}`,
+    text: `This drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from this channel. ${recoveryNote(data)}`,
     action: 'Empty',
     dangerous: channel.channel
   });
@@ -235,12 +235,12 @@ async function empty(page, channel, answer) {
 async function remove(page, channel) {
   const sure = await ask({
     title: `Delete channel ${channel.channel}`,
-    text: `This disconnects ${plural(channel.consumers, 'consumer')} and drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} of the channel. The topic keeps its messages.`,
+    text: `This disconnects ${plural(channel.consumers, 'consumer')} and drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from the channel. The topic retains its messages.`,
     action: 'Delete',
     dangerous: channel.channel
   });
   if (sure) {
     page.run(() => change('channel/delete', {topic: channel.topic, channel: channel.channel}),
-      {done: `Channel ${channel.channel} is deleted.`, next: `topics/${path(channel.topic)}`, gone: true});
+      {done: `Channel ${channel.channel} was deleted.`, next: `topics/${path(channel.topic)}`, gone: true});
   }
 }

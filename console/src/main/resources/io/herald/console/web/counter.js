@@ -1,4 +1,4 @@
-// One number for the wall, as nsqadmin has it.
+// A single number for a wall display, as in nsqadmin.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {rate} from './format.js';
@@ -6,7 +6,7 @@ import {rate} from './format.js';
 export const title = () => 'Counter';
 export const view = () => 'overview';
 
-export const draw = (page, answer) => answer
-  ? html`<div class="counter"><strong>${answer.totals.messages.toLocaleString('en')}</strong>
-      messages published since the nodes started, ${rate(answer.totals.published_per_second)} now</div>`
+export const draw = (page, data) => data
+  ? html`<div class="counter"><strong>${data.totals.messages.toLocaleString('en')}</strong>
+      messages published since the nodes started, ${rate(data.totals.published_per_second)} now</div>`
   : nothing;

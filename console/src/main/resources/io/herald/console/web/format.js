@@ -1,4 +1,4 @@
-// Numbers, sizes and times as people read them.
+// Human-readable numbers, sizes and times.
 
 const WHOLE = new Intl.NumberFormat('en', {maximumFractionDigits: 0});
 const SHORT = new Intl.NumberFormat('en', {maximumSignificantDigits: 3});
@@ -9,7 +9,7 @@ export function count(n) {
   return n < 10 * MILLION ? WHOLE.format(n) : `${SHORT.format(n / MILLION)} M`;
 }
 
-/** A rate; one that is not known yet is a dash. */
+/** A rate; a dash if it is not known yet. */
 export function rate(n) {
   if (n < 0) return '–';
   return n === 0 ? '0/s' : `${n < 10 ? SHORT.format(Number(n.toFixed(1))) : count(n)}/s`;
@@ -40,7 +40,7 @@ export function duration(ms) {
   return `${SHORT.format(ms)} ms`;
 }
 
-/** How long ago a time in Unix milliseconds was; 0 is none. */
+/** How long ago a time in Unix milliseconds was; 0 means none. */
 export const age = at => at ? duration(Math.max(0, Date.now() - at)) : '–';
 
 /** The time of day, with the date unless it is today. */
@@ -50,7 +50,7 @@ export function moment(date) {
   return isToday ? time : `${date.toLocaleDateString([], {day: 'numeric', month: 'short'})} ${time}`;
 }
 
-/** What an input for dates takes, in the reader's zone. */
+/** The value for a datetime-local input, in the user's time zone. */
 export const local = date => new Date(date - date.getTimezoneOffset() * 60e3).toISOString().slice(0, 19);
 
 /** "1 message", "2 messages". */

@@ -14,8 +14,8 @@ import * as audit from './audit.js';
 import * as counter from './counter.js';
 
 /**
- * Pages by path. Each has a title, says which view it shows, and draws what the view answers:
- * {title(page), view(page), draw(page, answer)}; draw gets undefined until the first answer.
+ * Pages by path. Each has a title, selects a view, and renders the view's data:
+ * {title(page), view(page), draw(page, answer)}; draw gets undefined until the first response.
  */
 const PAGES = [
   [/^$/, overview],
@@ -34,26 +34,26 @@ const BASE = new URL(document.baseURI).pathname;
 let me = {may_change: false, known: false, name: '', node: ''};
 let page;
 let stream;
-let problem = ''; // why there is nothing new to show; 'login' if somebody has to log in first
-let notice; // what became of the last change: {text, bad}
-let isAloneKnown = false; // somebody has read that this is one node of several
-let heardAt = 0; // when the stream has said anything
-let place = history.state; // names the page's place in the browser's history
-const left = new Map(); // pages that were left, by their place
+let problem = ''; // why the page is not updating; 'login' if the user must log in first
+let notice; // the result of the last change: {text, bad}
+let isNoticeDismissed = false; // the user has dismissed the single-node notice
+let lastEventAt = 0; // when the last stream event arrived
+let place = history.state; // identifies the page's entry in the browser history
+const left = new Map(); // previously visited pages, by history entry
 
 /** A stream that is silent for longer is dead; the node sends a heartbeat every 3 s. */
 const SILENCE_MAX = 10e3;
 
 const LEFT_MAX = 20;
 
-/** The search box shows no more places. */
+/** The maximum number of search results. */
 const FOUND_MAX = 1000;
 
-const AWAY = 'This node does not answer. Trying again…';
+const NOT_RESPONDING = 'This node is not responding. Retrying…';
 
-history.scrollRestoration = 'manual'; // the browser restores before there is something to scroll
+history.scrollRestoration = 'manual'; // the browser would restore it before the content is rendered
 
-/** The open page: its names, its query, and what it remembers while it is open. */
+/** Sets up the current page with its names, query and state. */
 function open(known) {
   const path = location.pathname.slice(BASE.length).replace(/\/$/, '');
   const [pattern, module] = PAGES.find(([each]) => each.test(path)) || [null, null];
@@ -87,80 +87,80 @@ function open(known) {
   listen();
 }
 
-/** Shows what the page's view answers, for as long as it is visible. */
+/** Streams the page's view while the page is visible. */
 function listen() {
   stream?.close();
   stream = undefined;
   if (!page.module || document.hidden || problem === 'login') return;
   const asked = page;
-  heardAt = Date.now();
+  lastEventAt = Date.now();
   const view = page.module.view(page);
   const span = page.query.span && !view.includes('span=') ? `${view.includes('?') ? '&' : '?'}${query({span: page.query.span})}` : '';
   stream = new EventSource(`view/${view}${span}`);
   stream.addEventListener('answer', event => {
     if (page !== asked) return;
     problem = '';
-    heardAt = page.answeredAt = Date.now();
+    lastEventAt = page.answeredAt = Date.now();
     page.answer = JSON.parse(event.data);
     show();
   });
-  stream.addEventListener('same', () => { // the answer is as before, but time goes on
+  stream.addEventListener('same', () => { // the data is unchanged, but ages must be redrawn
     if (page !== asked) return;
-    heardAt = page.answeredAt = Date.now();
+    lastEventAt = page.answeredAt = Date.now();
     show();
   });
-  stream.addEventListener('alive', () => { heardAt = Date.now(); });
+  stream.addEventListener('alive', () => { lastEventAt = Date.now(); });
   stream.addEventListener('refusal', event => {
-    heardAt = Date.now();
+    lastEventAt = Date.now();
     refused(JSON.parse(event.data));
   });
   stream.onerror = async () => {
     if (page !== asked) return;
-    try { // an event stream does not say what is wrong
+    try { // an event stream error has no details
       await identify();
     } catch (failure) {
-      refused(failure.status ? failure : {message: AWAY});
+      refused(failure.status ? failure : {message: NOT_RESPONDING});
     }
   };
 }
 
-/** Reconnects when the stream has died silently: a node that hangs, a laptop that slept. */
+/** Reconnects when the stream has died silently: for example after a node hang or laptop sleep. */
 setInterval(() => {
-  if (!stream || Date.now() - heardAt < SILENCE_MAX) return;
-  problem = AWAY;
+  if (!stream || Date.now() - lastEventAt < SILENCE_MAX) return;
+  problem = NOT_RESPONDING;
   show();
   listen();
 }, 1000);
 
 function refused(refusal) {
   problem = refusal.status === 401 ? 'login' : refusal.message;
-  if (refusal.status === 401 || refusal.status === 403) { // asking again changes nothing
+  if (refusal.status === 401 || refusal.status === 403) { // retrying will not help
     stream?.close();
     stream = undefined;
   }
-  if (refusal.status >= 400 && refusal.status < 500) page.answer = undefined; // it is no more
+  if (refusal.status >= 400 && refusal.status < 500) page.answer = undefined; // the data no longer applies
   show();
 }
 
 /**
- * Runs a change, then shows its effect, or why it was refused.
+ * Runs a change, then shows its effect, or why it was rejected.
  *
- * @param done what to say afterwards, if the page does not show it; or a function of the outcome
- * @param next the page to go to afterwards
+ * @param done a success message, if the page does not show the effect, or a function that builds one
+ * @param next the page to open afterward
  * @param gone whether the change deletes the subject of this page
  */
 async function run(action, {done, next, gone = false} = {}) {
   notice = undefined;
-  const slow = setTimeout(() => document.querySelector('dialog') || tell('Waiting for the nodes…'), 700);
+  const slow = setTimeout(() => document.querySelector('dialog') || notify('Waiting for the nodes…'), 700);
   try {
     const outcome = await action();
     const undone = missed(outcome?.problems);
     if (next === undefined) listen();
     else navigate(next, gone);
-    tell(undone ? `Not done everywhere: ${undone}` : typeof done === 'function' ? done(outcome) : done, Boolean(undone));
+    notify(undone ? `Failed on some nodes: ${undone}` : typeof done === 'function' ? done(outcome) : done, Boolean(undone));
     return outcome;
   } catch (failure) {
-    tell(failure.message, !failure.isWanted);
+    notify(failure.message, !failure.isCanceled);
     if (failure.status === 401) refused(failure);
     return undefined;
   } finally {
@@ -168,8 +168,8 @@ async function run(action, {done, next, gone = false} = {}) {
   }
 }
 
-/** Shows what became of a change until the next one, or until the page is left. */
-function tell(text, bad = false) {
+/** Shows a change's result until the next change, or until the user leaves the page. */
+function notify(text, bad = false) {
   notice = text ? {text, bad} : undefined;
   show();
 }
@@ -184,30 +184,30 @@ function show() {
         ${[['topics', 'Topics'], ['nodes', 'Nodes'], ['audit', 'Audit'], ['counter', 'Counter']].map(([path, label]) =>
           html`<a href=${path} aria-current=${page.path.split('/')[0] === path ? 'page' : nothing}>${label}</a>`)}
       </nav>
-      <button class="find" @click=${find}>Find anything: press /</button>
+      <button class="find" @click=${find}>Press / to search</button>
       ${me.name && !login ? html`<span class="soft">${me.name}</span>` : nothing}
       ${me.known && !login ? html`<button class="do" @click=${logout}>Log out</button>` : nothing}
     </header>
     <main class=${isOld ? 'old' : ''}>${login ? loginForm() : page.module ? page.module.draw(page, page.answer) : html`
-      <h1>No such page</h1><p><a href="">Overview</a></p>`}
+      <h1>Page not found</h1><p><a href="">Overview</a></p>`}
       ${login || problem || page.answer || !page.module ? nothing : html`<p class="soft late">Waiting for the nodes…</p>`}</main>
     ${notices(login)}`, document.body);
 }
 
 /** Notices overlay the page, so that nothing moves under the pointer. */
 const notices = login => html`<div class="notices">
-  ${me.one_of_several && !isAloneKnown ? html`<div class="note" role="status">This is node ${nodeName(me.node)} alone. Your browser’s
-    certificate lets you in here, but the console cannot use it to ask the other nodes. They have consoles of their own.
-    <button class="do" @click=${() => { isAloneKnown = true; show(); }}>Close</button></div>` : nothing}
+  ${me.one_of_several && !isNoticeDismissed ? html`<div class="note" role="status">Showing only node ${nodeName(me.node)}. Your browser’s
+    certificate gives you access here, but the console cannot forward it to the other nodes. Open their consoles directly.
+    <button class="do" @click=${() => { isNoticeDismissed = true; show(); }}>Close</button></div>` : nothing}
   ${login || page.module === overview ? nothing : problems(page.answer?.problems)}
   ${problem && !login ? html`<div class="broken" role="alert">${named(problem)}${
-    page.answer ? ` What you see is from ${moment(new Date(page.answeredAt))}.` : nothing}</div>` : nothing}
+    page.answer ? ` Showing data from ${moment(new Date(page.answeredAt))}.` : nothing}</div>` : nothing}
   ${notice ? html`<div class=${notice.bad ? 'broken' : 'note'} role=${notice.bad ? 'alert' : 'status'}>${named(notice.text)}
-    <button class="do" @click=${() => tell()}>Close</button></div>` : nothing}</div>`;
+    <button class="do" @click=${() => notify()}>Close</button></div>` : nothing}</div>`;
 
 const loginForm = () => html`
   <h1>Log in</h1>
-  <p>This node asks for a token. <code>herald token NAME --roles read --file FILE</code> makes one.</p>
+  <p>This node requires a token. Create one with <code>herald token NAME --roles read --file FILE</code>.</p>
   <form class="row" @submit=${async event => {
     event.preventDefault();
     try {
@@ -246,7 +246,7 @@ function leave() {
   if (left.size > LEFT_MAX) left.delete(left.keys().next().value);
 }
 
-function comeBack() {
+function restorePage() {
   leave();
   place = history.state;
   const known = left.get(place);
@@ -254,14 +254,14 @@ function comeBack() {
   scrollTo(0, known?.scroll ?? 0);
 }
 
-/** The search box: topics, channels, nodes by name, messages by id. */
+/** The search box: topics, channels, nodes by name, messages by ID. */
 function find() {
   if (document.querySelector('dialog')) return;
   const dialog = document.createElement('dialog');
   dialog.className = 'find';
   let places = [];
   let total = 0;
-  let unsaid = ''; // by nodes that do not answer
+  let failures = ''; // errors from nodes that did not respond
   let chosen = 0;
   let asked = 0;
   const topic = /^(topics|messages)\//.test(page.path) && page.names[0];
@@ -270,14 +270,14 @@ function find() {
     dialog.remove();
   };
   const draw = text => render(html`
-    <input type="search" autofocus placeholder="Topic, channel, node or message id" aria-label="Find"
+    <input type="search" autofocus placeholder="Topic, channel, node or message ID" aria-label="Find"
       @input=${search} @keydown=${move}>
     <ol>${places.map((place, i) => html`<li><a href=${place.path} aria-selected=${i === chosen}
       @click=${end}><span>${place.kind}</span>${place.name}</a></li>`)}
       ${places.length < total ? html`<li class="pages">${places.length} of ${total.toLocaleString('en')}
         ${places.length < FOUND_MAX ? html`<button class="do" @click=${() => search({target: dialog.querySelector('input')}, FOUND_MAX)}>Show more</button>` : nothing}</li>` : nothing}
-      ${text && !places.length && !unsaid ? html`<li class="soft">Nothing has this name or id. To find messages by their text, open their topic.</li>` : nothing}
-      ${unsaid ? html`<li class="urgent">Incomplete: ${unsaid}</li>` : nothing}</ol>`, dialog);
+      ${text && !places.length && !failures ? html`<li class="soft">Nothing matches this name or ID. To search message bodies, open a topic.</li>` : nothing}
+      ${failures ? html`<li class="urgent">Incomplete: ${failures}</li>` : nothing}</ol>`, dialog);
   const search = async (input, limit) => {
     const turn = ++asked;
     const text = input.target.value.trim();
@@ -286,9 +286,9 @@ function find() {
       : {total: 0, places: [], problems: []};
     if (turn === asked) {
       ({places, total} = answer);
-      unsaid = missed(answer.problems);
+      failures = missed(answer.problems);
       if (text && !total && topic) {
-        places = [{kind: 'search', name: `Messages of ${topic} with this text`, path: `topics/${path(topic)}?${query({tab: 'search', contains: text})}`}];
+        places = [{kind: 'search', name: `Messages in ${topic} containing this text`, path: `topics/${path(topic)}?${query({tab: 'search', contains: text})}`}];
       }
       chosen = 0;
       draw(text);
@@ -304,7 +304,7 @@ function find() {
       end();
       navigate(places[chosen].path);
     } else if (key.key === 'Escape') {
-      key.preventDefault(); // the browser would only empty the field
+      key.preventDefault(); // the browser would only clear the field
       end();
     }
   };
@@ -332,10 +332,10 @@ document.addEventListener('keydown', event => {
   }
 });
 
-addEventListener('popstate', comeBack);
+addEventListener('popstate', restorePage);
 document.addEventListener('visibilitychange', start);
 
-/** Checks who is logged in: in another window, another user may have logged in. */
+/** Checks who is logged in, because a different user may have logged in from another window. */
 async function identify() {
   const now = await call('view/me');
   if (me.version && me.version !== now.version) location.reload(); // the node has been upgraded

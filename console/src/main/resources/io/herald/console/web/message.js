@@ -1,14 +1,14 @@
-// One message's life.
+// One message and its timeline.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {duration, plural} from './format.js';
 import {ask, body, change, entry, path, query} from './parts.js';
 
 const STATES = {
-  waiting: 'waits for a consumer', fetching: 'is being read for a consumer', in_flight: 'is with a consumer',
-  deferred: 'waits for its time', finished: 'finished', dead_lettered: 'was given up',
-  burying: 'is being moved to the dead-letter topic', expired: 'was too old to be delivered', unread: 'not reached yet',
-  held: 'held back, because the topic is paused', before_start: 'is older than the channel'
+  waiting: 'waiting for a consumer', fetching: 'being read for a consumer', in_flight: 'in flight',
+  deferred: 'deferred', finished: 'finished', dead_lettered: 'dead-lettered',
+  dead_lettering: 'being moved to the dead-letter topic', expired: 'expired before delivery', unread: 'not reached yet',
+  held: 'held because the topic is paused', before_start: 'older than the channel'
 };
 const GOOD = /finish/;
 const BAD = /time|requeue|dead|expire/;
@@ -16,39 +16,39 @@ const BAD = /time|requeue|dead|expire/;
 export const title = page => `Message ${page.names[1]}`;
 export const view = page => `message?${query({topic: page.names[0], id: page.names[1], body: 'full'})}`;
 
-export function draw(page, answer) {
+export function draw(page, data) {
   const [topic, id] = page.names;
-  if (!answer) return html`<h1>Message ${id}</h1>`;
-  const published = new Date(answer.published_at).getTime();
-  const traceId = /^..-([0-9a-f]{32})-/.exec(answer.headers?.traceparent)?.[1];
-  const isTraced = answer.channels.some(channel => channel.timeline?.length);
+  if (!data) return html`<h1>Message ${id}</h1>`;
+  const published = new Date(data.published_at).getTime();
+  const traceId = /^..-([0-9a-f]{32})-/.exec(data.headers?.traceparent)?.[1];
+  const isTraced = data.channels.some(channel => channel.timeline?.length);
   return html`
     <h1>Message ${id}</h1>
     <dl class="facts">
       ${entry('Topic', html`<a href=${`topics/${path(topic)}`}>${topic}</a>`)}
-      ${entry('Partition', answer.partition)} ${entry('Offset', answer.offset)} ${entry('Size', `${answer.size} B`)}
-      ${traceId ? entry('Trace id', traceId) : nothing}
+      ${entry('Partition', data.partition)} ${entry('Offset', data.offset)} ${entry('Size', `${data.size} B`)}
+      ${traceId ? entry('Trace ID', traceId) : nothing}
     </dl>
-    <ol class="life">
-      ${event({at: answer.published_at, good: true, text: answer.only_for ? `Sent back to ${answer.only_for}` : answer.published_by === 'unknown' ? 'Published' : `Published by ${answer.published_by}`}, published)}
-      ${answer.channels.filter(channel => channel.state !== 'not_for_it').flatMap(channel => steps(topic, channel)).sort((a, b) => when(a) - when(b)).map(step => event(step, published))}
+    <ol class="timeline">
+      ${event({at: data.published_at, good: true, text: data.only_for ? `Redriven to ${data.only_for}` : data.published_by === 'unknown' ? 'Published' : `Published by ${data.published_by}`}, published)}
+      ${data.channels.filter(channel => channel.state !== 'other_channel').flatMap(channel => steps(topic, channel)).sort((a, b) => when(a) - when(b)).map(step => event(step, published))}
     </ol>
     ${isTraced || !page.me.may_change ? nothing : html`<p class="soft">Only the last state is known, because this message was not traced.
-      <button class="do" @click=${() => page.run(() => change('message/trace/enable', {topic}), {done: `New messages of ${topic} are traced.`})}>Trace new messages of ${topic}</button></p>`}
-    ${answer.headers ? html`<h2>Headers</h2>
-    <dl class="facts">${Object.entries(answer.headers).map(([name, text]) => entry(name, text))}</dl>` : nothing}
+      <button class="do" @click=${() => page.run(() => change('message/trace/enable', {topic}), {done: `Tracing is enabled for new messages in ${topic}.`})}>Trace new messages in ${topic}</button></p>`}
+    ${data.headers ? html`<h2>Headers</h2>
+    <dl class="facts">${Object.entries(data.headers).map(([name, text]) => entry(name, text))}</dl>` : nothing}
     <h2>Body</h2>
-    <div class="open">${body(answer)}</div>
-    ${answer.body_truncated || !page.me.may_change ? nothing : html`<p><button class="do" @click=${() => again(page, topic, answer)}>Publish again</button></p>`}`;
+    <div class="open">${body(data)}</div>
+    ${data.body_truncated || !page.me.may_change ? nothing : html`<p><button class="do" @click=${() => again(page, topic, data)}>Publish again</button></p>`}`;
 }
 
 async function again(page, topic, {headers, body: text, body_encoding: encoding}) {
   const sure = await ask({
     title: 'Publish this message again', action: 'Publish',
-    text: `All channels of ${topic} get a new message with the same body${headers ? ' and headers' : ''}.`
+    text: `All channels of ${topic} will receive a new message with the same body${headers ? ' and headers' : ''}.`
   });
   const copy = encoding === 'base64' ? Uint8Array.from(atob(text), each => each.charCodeAt(0)) : text;
-  if (sure) page.run(() => change('pub', {topic, ext: JSON.stringify(headers)}, {body: copy}), {done: 'The message is published again.'});
+  if (sure) page.run(() => change('pub', {topic, ext: JSON.stringify(headers)}, {body: copy}), {done: 'The message was published again.'});
 }
 
 const when = step => step.at ? new Date(step.at).getTime() : Infinity;
@@ -62,14 +62,14 @@ function steps(topic, channel) {
     bad: BAD.test(each.event),
     text: html`${link}: ${each.event.replaceAll('_', ' ')}${each.client_id ? ` (${each.client_id} at ${each.remote_address})` : ''}${each.attempts > 1 ? `, attempt ${each.attempts}` : ''}`
   }));
-  const isTold = events.length && channel.state === 'finished';
-  if (!isTold) {
+  const isInTimeline = events.length && channel.state === 'finished';
+  if (!isInTimeline) {
     events.push({
       at: channel.since || (channel.finished_at !== 'unknown' && channel.finished_at) || undefined,
       good: channel.state === 'finished',
       bad: channel.state === 'dead_lettered' || channel.state === 'expired',
       text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}${
-        channel.state === 'dead_lettered' ? html`, and <a href=${`topics/${path(topic, channel.channel)}?tab=dead`}>waits there</a> unless somebody has sent it back` : nothing}`
+        channel.state === 'dead_lettered' ? html`; listed under <a href=${`topics/${path(topic, channel.channel)}?tab=dead`}>dead letters</a> unless it has been redriven` : nothing}`
     });
   }
   return events;

@@ -8,38 +8,38 @@ import {nodeTable} from './overview.js';
 export const title = () => 'Nodes';
 export const view = () => 'nodes';
 
-export function draw(page, answer) {
-  if (!answer) return nothing;
-  const shown = new Set(answer.nodes.map(node => node.node));
-  const missing = answer.members.filter(member => !shown.has(member.http_address));
-  const replicated = answer.members.some(member => member.replicas.length);
+export function draw(page, data) {
+  if (!data) return nothing;
+  const shown = new Set(data.nodes.map(node => node.node));
+  const missing = data.members.filter(member => !shown.has(member.http_address));
+  const replicated = data.members.some(member => member.replicas.length);
   return html`<h1>Nodes</h1>
-    <div class="scroll">${nodeTable(answer.nodes)}</div>
+    <div class="scroll">${nodeTable(data.nodes)}</div>
     ${missing.length ? html`<h2>Missing</h2><div class="scroll"><table>
       <thead><tr><th>Name</th><th>Node</th><th>Status</th><th></th></tr></thead>
       <tbody>${missing.map(member => html`<tr>
         <td class="name urgent">${member.name}</td><td>${member.http_address || member.address}</td>
-        <td class="urgent">${standing(member)}</td>
+        <td class="urgent">${statusLabel(member)}</td>
         <td class="n">${page.me.may_change && !page.me.limited && !member.reachable ? html`<button class="do danger" @click=${() => forget(page, member)}>Forget</button>` : nothing}</td></tr>`)}</tbody></table></div>` : nothing}
-    ${answer.members.length > 1 ? html`<h2>Cluster ${answer.cluster}</h2><div class="scroll"><table>
+    ${data.members.length > 1 ? html`<h2>Cluster ${data.cluster}</h2><div class="scroll"><table>
       <thead><tr><th>Name</th><th>Node</th><th>Status</th><th class="n">Partitions</th><th class="n">Load</th>${replicated ? html`<th class="n">In sync</th>` : nothing}<th class="wide">Version</th></tr></thead>
-      <tbody>${answer.members.map(member => html`<tr>
+      <tbody>${data.members.map(member => html`<tr>
         <td>${member.name}</td>
         <td class="name">${shown.has(member.http_address) ? html`<a href=${`nodes/${path(member.http_address)}`}>${member.http_address}</a>` : member.http_address || member.address}</td>
-        <td class=${member.reachable ? '' : 'urgent'}>${standing(member)}</td>
+        <td class=${member.reachable ? '' : 'urgent'}>${statusLabel(member)}</td>
         <td class="n">${member.partitions < 0 ? '–' : count(member.partitions)}</td>
         <td class="n">${member.load < 0 ? '–' : count(member.load)}</td>
         ${replicated ? syncCell(member.reachable && member.replicas.length > 0 && member.replicas.every(replica => replica.in_sync)) : nothing}
         <td class="wide">${member.version}</td></tr>`)}</tbody></table></div>` : nothing}
-    ${replicated ? replicaTable(answer.members) : nothing}`;
+    ${replicated ? replicaTable(data.members) : nothing}`;
 }
 
-const standing = member => member.reachable ? member.status
-  : member.status === 'lost' ? 'died or was cut off' : 'cannot be reached';
+const statusLabel = member => member.reachable ? member.status
+  : member.status === 'lost' ? 'crashed or cut off' : 'unreachable';
 
 const syncCell = inSync => html`<td class=${inSync ? 'n' : 'n urgent'}>${inSync ? 'yes' : 'no'}</td>`;
 
-/** The replicas of reachable nodes, by Raft group. What the others last reported is out of date. */
+/** The replicas of reachable nodes, by Raft group. Reports from unreachable nodes are stale. */
 function replicaTable(members) {
   const name = address => members.find(member => member.address === address)?.name || address;
   const replicas = members.filter(member => member.reachable)
@@ -59,7 +59,7 @@ async function forget(page, member) {
   const name = member.name || member.address;
   const sure = await ask({
     title: `Forget node ${name}`,
-    text: 'It disappears from all lists. If it ever answers again, it is listed again. Messages on its disk stay there.',
+    text: 'The node is removed from all lists, and reappears if it ever comes back. The messages on its disk are not deleted.',
     action: 'Forget',
     dangerous: name
   });

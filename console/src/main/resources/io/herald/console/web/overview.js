@@ -1,23 +1,23 @@
-// What needs a person, and how much goes through the cluster.
+// Health alerts and cluster throughput.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {bytes, count, duration, plural, rate} from './format.js';
-import {entry, hour, nodeLink, path} from './parts.js';
+import {entry, charts, nodeLink, path} from './parts.js';
 
 export const title = () => 'Overview';
 export const view = () => 'overview';
 
-export function draw(page, answer) {
-  if (!answer) return nothing;
-  const {totals, concerns, busiest, nodes} = answer;
+export function draw(page, data) {
+  if (!data) return nothing;
+  const {totals, concerns, busiest, nodes} = data;
   if (!totals.topics && !concerns.length) return empty(page);
   return html`
-    <h1>${answer.cluster}</h1>
+    <h1>${data.cluster}</h1>
     ${concerns.length
       ? html`<ul class="concerns">${concerns.map(each => html`<li>
           <a class=${each.urgent ? 'urgent' : ''} href=${each.path}>${each.text}</a></li>`)}</ul>`
       : html`<p class="well">No problems found.</p>`}
-    <dl class="figures">
+    <dl class="stats">
       ${entry('Published', rate(totals.published_per_second))}
       ${entry('Finished', rate(totals.finished_per_second))}
       ${entry('Waiting', count(totals.waiting))}
@@ -25,7 +25,7 @@ export function draw(page, answer) {
       ${entry('Deferred', count(totals.deferred))}
       ${entry('Consumers', count(totals.consumers))}
     </dl>
-    ${hour(answer.history, ['published', 'finished'], {count})}
+    ${charts(data.history, ['published', 'finished'], {count})}
     <div class="columns">
       <section>
         <h2>Busiest topics</h2>
@@ -36,7 +36,7 @@ export function draw(page, answer) {
             <td class="n">${rate(topic.published_per_second)}</td>
             <td class="n">${rate(topic.finished_per_second)}</td>
             <td class="n">${count(topic.waiting)}</td></tr>`)}</tbody></table>`
-          : html`<p class="soft">No messages are moving.</p>`}
+          : html`<p class="soft">No traffic right now.</p>`}
         <p><a href="topics">All ${plural(totals.topics, 'topic')}</a></p>
       </section>
       <section>
@@ -46,9 +46,9 @@ export function draw(page, answer) {
     </div>`;
 }
 
-/** The nodes, with the figures that show their load. */
+/** The nodes, with their load statistics. */
 export const nodeTable = nodes => html`<table>
-  <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Up</th></tr></thead>
+  <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th></tr></thead>
   <tbody>${nodes.map(node => html`<tr>
     <td class="name">${nodeLink(node.node)}${node.herald ? nothing : html`<span class="soft"> nsqd ${node.version}</span>`}</td>
     <td class="n">${rate(node.published_per_second)}</td>
@@ -57,14 +57,14 @@ export const nodeTable = nodes => html`<table>
     <td class="n ${node.disk.free_bytes < 2 * node.disk.min_free_bytes ? 'urgent' : ''}">${node.disk.free_bytes ? bytes(node.disk.free_bytes) : '–'}</td>
     <td class="n wide">${duration(Date.now() - node.start_time * 1000)}</td></tr>`)}</tbody></table>`;
 
-/** A fresh node shows how its first message is made. */
+/** A new node shows how to publish the first message. */
 function empty(page) {
-  if (page.me.limited) return html`<h1>No topics</h1><p>There is no topic that you have access to.</p>`;
+  if (page.me.limited) return html`<h1>No topics</h1><p>You do not have access to any topics.</p>`;
   const [host, port] = [location.hostname, page.me.node.split(':').pop()];
   return html`<h1>No topics yet</h1>
-    <p>Publish the first message, and read it back:</p>
+    <p>Publish your first message and read it back:</p>
     <pre class="shell">curl -d 'hello world' 'http://${host}:${port}/pub?topic=greetings'
 curl 'http://${host}:${port}/message/search?topic=greetings'</pre>
-    ${page.me.tcp_port ? html`<p>Or with any NSQ client: producers connect to port ${page.me.tcp_port}${
-      page.me.lookup_port ? `, consumers ask port ${page.me.lookup_port}` : ', and so do consumers'}.</p>` : nothing}`;
+    ${page.me.tcp_port ? html`<p>Or use any NSQ client: producers connect to port ${page.me.tcp_port}${
+      page.me.lookup_port ? `, and consumers look up topics on port ${page.me.lookup_port}` : ', and so do consumers'}.</p>` : nothing}`;
 }

@@ -1,26 +1,26 @@
-// Pieces that several pages use.
+// Components shared by several pages.
 
 import {html, nothing, render, svg} from './lib/lit-html/lit-html.js';
 import {repeat} from './lib/lit-html/directives/repeat.js';
 import {ref} from './lib/lit-html/directives/ref.js';
 import {age, count, moment, rate} from './format.js';
 
-/** The path of a topic's, a channel's or another page. Browsers leave out the parts . and .. */
+/** Builds a page's path from names. The names . and .. are escaped, because browsers remove them. */
 export const path = (...names) => names.map(name => /^\.\.?$/.test(name) ? `~${name}` : encodeURIComponent(name)).join('/');
 
-/** The name in a part of such a path. */
+/** Decodes a path segment into a name. */
 export const nameIn = part => decodeURIComponent(part).replace(/^~/, '');
 
-/** What people call nodes, by address. */
+/** Node display names, by address. */
 export const names = {};
 
-/** A node's name, or its address if it has none of its own. */
+/** A node's name, or its address if it has no name. */
 export const nodeName = address => names[address] ?? address;
 
 /** A node's name as a link, and its address on hover. */
 export const nodeLink = address => html`<a href=${`nodes/${path(address)}`} title=${address}>${nodeName(address)}</a>`;
 
-/** A text with the names of the nodes that it gives addresses of. */
+/** Replaces node addresses in a string with node names. */
 export const named = text => text.replace(/[^\s(]+:\d+/g, nodeName);
 
 /** The other properties that a client has reported. */
@@ -30,7 +30,7 @@ export const traits = client => [
   client.tls && 'TLS',
   client.snappy && 'Snappy',
   client.deflate && 'Deflate',
-  client.sample_rate > 0 && `samples ${client.sample_rate} %`
+  client.sample_rate > 0 && `samples ${client.sample_rate}%`
 ].filter(Boolean).join(', ');
 
 /** The name of a row's topic or channel, as a link. */
@@ -38,11 +38,11 @@ export const linked = row => html`<a href=${`topics/${row.channel ? path(row.top
   row.paused ? html`<span class="mark">paused</span>` : nothing}`;
 
 /**
- * The mark of a paused topic or channel, and the buttons that change that. Nodes with their own disks may differ:
- * one that did not answer then, or has got the topic since.
+ * The paused badge of a topic or channel, and the pause buttons. Independent nodes can differ, because
+ * a node may have missed the request or created the topic later.
  *
- * @param byNode what each node has of it
- * @param act calls an endpoint of this name
+ * @param byNode each node's part of the topic or channel
+ * @param act calls the endpoint with the given name
  */
 export function pausing(byNode, act) {
   const paused = Object.entries(byNode).filter(([, part]) => part.paused).map(([node]) => nodeName(node));
@@ -54,38 +54,38 @@ export function pausing(byNode, act) {
   };
 }
 
-/** How many consumers a row has; it stands out if there is none for messages that wait. */
+/** A row's consumer count, highlighted if messages are waiting and there is no consumer. */
 export const consumers = row => html`<td class="n ${row.consumers || !row.waiting ? '' : 'notice'}">${count(row.consumers)}</td>`;
 
-/** A query string without what is empty. */
+/** Builds a query string, omitting empty values. */
 export function query(parameters) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
   return new URLSearchParams(given).toString();
 }
 
-/** A time in the reader's zone, with the exact one on hover; a dash if there is none. */
+/** A time in the user's time zone, with the exact value on hover; a dash if there is none. */
 export function time(value) {
   const date = new Date(value);
   if (isNaN(date)) return '–';
   return html`<time datetime=${date.toISOString()} title=${String(value)}>${moment(date)}</time>`;
 }
 
-/** Says in a form what a name may be. */
+/** An input that validates a topic or channel name. */
 export const nameInput = field => html`<input name=${field} required pattern="[.a-zA-Z0-9_\\-]+(#ephemeral)?" maxlength="64"
-  title="Letters, digits, dots, hyphens and underscores; #ephemeral at the end keeps it in memory." autofocus>`;
+  title="Letters, digits, dots, hyphens and underscores; add #ephemeral to store messages in memory only." autofocus>`;
 
-/** A name and its value in a list of them. */
+/** A name and value in a description list. */
 export const entry = (name, value) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`;
 
-/** Sends a request and returns its JSON; a refusal is thrown as an Error with its message. */
+/** Sends a request and returns its JSON; an error response is thrown as an Error with its message. */
 export async function call(target, options = {}) {
-  const answer = await fetch(target, options).catch(() => { throw new Error('This node does not answer.'); });
+  const answer = await fetch(target, options).catch(() => { throw new Error('This node is not responding.'); });
   const text = await answer.text();
   let json;
   try {
     json = text ? JSON.parse(text) : {};
   } catch {
-    json = {message: /^\s*</.test(text) ? '' : text}; // a proxy in front answers with a page
+    json = {message: /^\s*</.test(text) ? '' : text}; // a proxy may respond with an HTML page
   }
   if (!answer.ok) {
     throw Object.assign(new Error(json.message || `status ${answer.status}`), {status: answer.status});
@@ -93,8 +93,8 @@ export async function call(target, options = {}) {
   return json;
 }
 
-/** What is asked before a change that cannot be taken back, by its endpoint. Pages ask themselves if they know more. */
-const QUESTIONS = {
+/** Confirmation dialogs for irreversible changes, by endpoint. Pages with more context show their own. */
+const CONFIRMATIONS = {
   'channel/cancel': ({channel, id}) => ({
     title: 'Cancel a deferred message', text: `Message ${id} will not be delivered to ${channel}.`, action: 'Cancel the message'
   }),
@@ -103,23 +103,34 @@ const QUESTIONS = {
   },
   'topic/tombstone': ({topic, node}) => ({
     title: `Hide ${topic} on ${nodeName(node)}`,
-    text: `For a while, consumers that look up ${topic} are not sent to ${nodeName(node)}, so messages may wait longer there. Consumers that are connected stay.`,
+    text: `Lookups for ${topic} will temporarily omit ${nodeName(node)}, so messages there may wait longer. Connected consumers stay connected.`,
     action: 'Tombstone'
   })
 };
 
-/** Makes a change by the endpoint of this name, on all nodes that it concerns; asks first if there is a question. */
+/** Applies a change on all affected nodes through the given endpoint, after confirmation if it needs one. */
 export async function change(endpoint, parameters, options) {
-  const question = QUESTIONS[endpoint]?.(parameters);
-  if (question && !await ask(question)) {
-    throw Object.assign(new Error('Nothing has changed.'), {isWanted: true});
+  const confirmation = CONFIRMATIONS[endpoint]?.(parameters);
+  if (confirmation && !await ask(confirmation)) {
+    throw Object.assign(new Error('No changes were made.'), {isCanceled: true});
   }
   return call(`do/${endpoint}?${query(parameters)}`, {method: 'POST', ...options});
 }
 
-/** A line of the last values, as high as the cell. */
-export function spark(values) {
-  if (!values || values.length < 2) return nothing;
+/** Graphs show at least this many intervals, so that their time axis has labels. */
+const INTERVALS_MIN = 12;
+
+/** The index of the first interval to draw. It skips the time before a young node had any data. */
+function firstShown(...series) {
+  const length = Math.max(0, ...series.map(values => values.length));
+  const firstKnown = Math.min(length, ...series.map(values => values.findIndex(value => value !== null)).filter(i => i >= 0));
+  return Math.max(0, Math.min(firstKnown, length - INTERVALS_MIN));
+}
+
+/** A sparkline that fills the cell's height. */
+export function spark(all) {
+  if (!all || all.length < 2) return nothing;
+  const values = all.slice(firstShown(all));
   const top = Math.max(...values, 1e-9);
   const step = 90 / (values.length - 1);
   const points = values.map((v, i) => v === null ? '' // a gap
@@ -129,7 +140,7 @@ export function spark(values) {
 
 const SPANS = {hour: 'hour', day: 'day', weeks: 'two weeks'};
 
-/** How far back graphs go, by the URL of the page, with links to the other spans. */
+/** The graph time range from the page URL, with links to the other ranges. */
 export function spans() {
   const query = new URLSearchParams(location.search);
   const chosen = SPANS[query.get('span')] ? query.get('span') : 'hour';
@@ -144,25 +155,26 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () =>
   document.querySelectorAll('.chart').forEach(element => drawn.get(element)?.redraw()));
 
 /**
- * A chart of the past, with a gap where nothing is known.
+ * A time series chart, with gaps where there is no data.
  *
- * @param lines arrays of values, each with the CSS variable of its colour, and how to say a value
- * @param onPick called with a time in Unix seconds when somebody clicks there
+ * @param lines arrays of values, each with the CSS variable for its color and a value formatter
+ * @param onPick called with a time in Unix seconds when the user clicks the chart
  */
 export function chart(history, lines, format, onPick) {
   const length = Math.max(0, ...lines.map(line => line.values.length));
   const first = history.end - (length - 1) * history.interval_seconds;
   const times = Array.from({length}, (_, i) => first + i * history.interval_seconds);
-  const data = [times, ...lines.map(line => line.values)];
+  const from = firstShown(...lines.map(line => line.values));
+  const data = [times, ...lines.map(line => line.values)].map(values => values.slice(from));
   return html`<div class="chart" ${ref(element => element && draw(element, data, lines, format, onPick))}></div>`;
 }
 
-/** Steps between an axis's labels: none finer than what a label shows. */
+/** Allowed steps between axis labels; none is finer than a label's precision. */
 const DAY = 86400;
 const TIMES = [60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, DAY, 2 * DAY, 7 * DAY];
 const WHOLE = Array.from({length: 12}, (_, i) => [1, 2, 5].map(n => n * 10 ** i)).flat();
 
-/** Values between two gaps, of which no line would be seen. */
+/** Isolated values between two gaps, which a line would not show. */
 const alone = (plot, series) => plot.data[series].flatMap((value, i, all) =>
   value !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : []);
 
@@ -173,8 +185,8 @@ function draw(element, data, lines, format, onPick) {
     known.onPick = onPick; // another page may have taken over the element
     return;
   }
-  const colour = name => () => getComputedStyle(document.documentElement).getPropertyValue(name); // it gets dark
-  const axis = {stroke: colour('--soft'), grid: {stroke: colour('--line'), width: 1}, ticks: {show: false}};
+  const color = name => () => getComputedStyle(document.documentElement).getPropertyValue(name); // changes in dark mode
+  const axis = {stroke: color('--soft'), grid: {stroke: color('--line'), width: 1}, ticks: {show: false}};
   const plot = new uPlot(
     {
       width: element.clientWidth || 300,
@@ -182,7 +194,7 @@ function draw(element, data, lines, format, onPick) {
       cursor: {y: false, drag: {x: false, y: false}},
       hooks: {setCursor: [({data: [times, ...values], cursor: {idx}}) => {
         element.closest('figure').querySelector('.at').textContent = times[idx] === undefined ? ''
-          : `${moment(new Date(times[idx] * 1000))}: ${values.map((line, i) => line[idx] === null ? '–' : lines[i].say(line[idx])).join(', ')}`;
+          : `${moment(new Date(times[idx] * 1000))}: ${values.map((line, i) => line[idx] === null ? '–' : lines[i].format(line[idx])).join(', ')}`;
       }]},
       legend: {show: false},
       scales: {y: {range: (_, low, high) => [0, Math.max(high * 1.1, 1)]}},
@@ -193,8 +205,8 @@ function draw(element, data, lines, format, onPick) {
         {...axis, incrs: WHOLE, size: 62, values: (_, ticks) => ticks.map(format)}
       ],
       series: [{}, ...lines.map((line, i) => ({
-        stroke: colour(line.colour),
-        width: lines[i + 1] ? 4 : 1.5, // seen behind the next one, where both are the same
+        stroke: color(line.color),
+        width: lines[i + 1] ? 4 : 1.5, // stays visible behind the next line where they overlap
         points: {size: 3, filter: alone}
       }))]
     },
@@ -206,37 +218,37 @@ function draw(element, data, lines, format, onPick) {
   plot.over.addEventListener('click', () => plot.onPick?.(plot.posToVal(plot.cursor.left, 'x')));
 }
 
-/** Whether a topic or channel is on nsqds only. */
-export const isLegacy = answer => Object.keys(answer.parts).every(node => answer.nsqds.includes(node));
+/** Whether a topic or channel exists only on nsqds. */
+export const isNsqdOnly = answer => Object.keys(answer.parts).every(node => answer.nsqds.includes(node));
 
-/** What becomes of messages that are dropped. */
-export const comeBack = answer => isLegacy(answer) ? 'nsqds cannot bring them back.'
-  : (answer.channel ?? answer.topic).topic.endsWith('#ephemeral') ? 'They cannot come back, because ephemeral topics have no history.'
-  : `Replay can bring them back while they are stored${answer.nsqds.length ? `, but not those on ${answer.nsqds.join(', ')}` : ''}.`;
+/** Explains whether dropped messages can be recovered. */
+export const recoveryNote = answer => isNsqdOnly(answer) ? 'nsqd cannot recover them.'
+  : (answer.channel ?? answer.topic).topic.endsWith('#ephemeral') ? 'They cannot be recovered, because ephemeral topics do not retain messages.'
+  : `You can replay them as long as they are retained${answer.nsqds.length ? `, except on ${answer.nsqds.join(', ')}` : ''}.`;
 
-/** Instead of what nsqds do not have. */
-export const LEGACY = html`<p class="soft">Only nsqds have this topic. They show no messages and keep no history.</p>`;
+/** Shown in place of features that nsqd lacks. */
+export const NSQD_ONLY = html`<p class="soft">This topic exists only on nsqd, which provides neither message browsing nor graphs.</p>`;
 
 /** The two charts of a topic, a channel or a cluster. */
-export function hour(history, names, formats, onPick) {
+export function charts(history, names, formats, onPick) {
   const series = history.series[0] || {published: [], finished: [], unfinished: []};
   if (!series.published.some(value => value !== null)) {
-    return html`<p class="soft">${spans()} Graphs begin after ${{day: 'a minute', weeks: 'ten minutes'}[new URLSearchParams(location.search).get('span')] ?? '10 seconds'}.</p>`;
+    return html`<p class="soft">${spans()} Graphs appear after ${{day: 'a minute', weeks: 'ten minutes'}[new URLSearchParams(location.search).get('span')] ?? '10 seconds'}.</p>`;
   }
   return html`<p class="soft">${spans()}</p><div class="charts">
     <figure>
       <figcaption>Messages per second:
         <span class="key in"></span>${names[0]} <span class="key out"></span>${names[1]} <span class="at"></span></figcaption>
-      ${chart(history, [{values: series.published, colour: '--in', say: rate}, {values: series.finished, colour: '--out', say: rate}], formats.count, onPick)}
+      ${chart(history, [{values: series.published, color: '--in', format: rate}, {values: series.finished, color: '--out', format: rate}], formats.count, onPick)}
     </figure>
     <figure>
       <figcaption>Unfinished messages <span class="at"></span></figcaption>
-      ${chart(history, [{values: series.unfinished, colour: '--soft', say: count}], formats.count, onPick)}
+      ${chart(history, [{values: series.unfinished, color: '--soft', format: count}], formats.count, onPick)}
     </figure>
   </div>`;
 }
 
-/** A column's head that sorts by it; numbers begin with the largest. */
+/** A sortable column header; numbers sort in descending order first. */
 export function sorter(page, key, label, options = {}) {
   const {sort, descending} = page.sorting;
   const isOn = sort === key;
@@ -247,7 +259,7 @@ export function sorter(page, key, label, options = {}) {
   </th>`;
 }
 
-/** A topic or a channel as each node has it. */
+/** A topic's or channel's counters on each node. */
 export const parts = (byNode, [incoming, rateOf]) => html`<div class="scroll"><table>
   <thead><tr><th>Node</th><th class="n">${incoming}</th><th class="n">Finished</th><th class="n">Waiting</th>
     <th class="n wide">In flight</th><th class="n wide">Deferred</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
@@ -261,7 +273,7 @@ export const parts = (byNode, [incoming, rateOf]) => html`<div class="scroll"><t
     <td class="n wide">${age(part.oldest_at)}</td>
     ${consumers(part)}</tr>`)}</tbody></table></div>`;
 
-/** A field that shortens a list to what has a text in it. */
+/** An input that filters a list by text. */
 export function filter(page) {
   const type = event => {
     const text = event.target.value;
@@ -272,7 +284,7 @@ export function filter(page) {
   return html`<input type="search" placeholder="Filter" aria-label="Filter" .value=${page.state.filter ?? page.query.filter ?? ''} @input=${type}>`;
 }
 
-/** Where in a long list the page is. */
+/** Pagination controls for a long list. */
 export function pager(page, total, shown, limit = 50) {
   const offset = Number(page.query.offset || 0);
   if (total <= limit && !offset) return nothing;
@@ -283,18 +295,18 @@ export function pager(page, total, shown, limit = 50) {
   </div>`;
 }
 
-/** The failures of nodes, in one line. */
+/** Node failures, on one line. */
 export const missed = (list = []) => list.map(each => `${nodeName(each.node)}: ${each.problem}`).join('; ');
 
-/** The same on a page, so that nobody takes a part for the whole. */
+/** Shows node failures on a page, so that partial data is not mistaken for complete data. */
 export const problems = list =>
   list?.length ? html`<div class="broken" role="status">Incomplete: ${missed(list)}</div>` : nothing;
 
 /**
- * Asks in a dialog. Resolves to the form's values, or null if it is closed.
+ * Shows a dialog. Resolves to the form's values, or to null if it is dismissed.
  *
- * @param first another way, with which to begin: the value `first` is then 'true'
- * @param dangerous the name that must be typed first
+ * @param first the label of an alternative action; choosing it sets the value `first` to 'true'
+ * @param dangerous the name that the user must type to confirm
  */
 export function ask({title, text, fields = nothing, action, first, dangerous}) {
   return new Promise(resolve => {
@@ -330,7 +342,7 @@ export function ask({title, text, fields = nothing, action, first, dangerous}) {
   });
 }
 
-/** A message's body as what it is: indented JSON, text, or hex. */
+/** Renders a message body as indented JSON, text or hex. */
 export function body(message) {
   if (message.body_encoding === 'base64') {
     return html`<pre class="body hex">${hex(atob(message.body))}</pre>`;
@@ -348,7 +360,7 @@ function pretty(text) {
   return indent(text);
 }
 
-/** Indents valid JSON without changing a digit of its numbers. */
+/** Indents valid JSON without losing precision in its numbers. */
 function indent(json) {
   const tokens = json.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g);
   const out = [];
@@ -378,10 +390,10 @@ function hex(binary) {
 }
 
 /**
- * A table of messages, each of which opens in place.
+ * A table of messages, each of which expands in place.
  *
- * @param more what else can be done with an open message
- * @param where the label and the cell of a column that tells where messages are now
+ * @param more additional actions for an expanded message
+ * @param where the label and the cell of a column that shows where messages are now
  * @param onOpen called when a message is opened
  */
 export function messages(page, topic, list, {more, where, onOpen} = {}) {
@@ -391,7 +403,7 @@ export function messages(page, topic, list, {more, where, onOpen} = {}) {
     page.state.open = open === id ? '' : id;
     if (page.state.open) onOpen?.();
     page.update();
-    row.querySelector('.close, .short')?.focus({preventScroll: true}); // what was clicked is gone
+    row.querySelector('.close, .short')?.focus({preventScroll: true}); // the clicked element has been replaced
   };
   return html`<table class="messages">
     <thead><tr><th>Published</th><th class="wide">Message</th><th class="n wide">Size</th>${where ? html`<th class="where">${where[0]}</th>` : nothing}<th>Body</th></tr></thead>
@@ -402,15 +414,15 @@ export function messages(page, topic, list, {more, where, onOpen} = {}) {
       ${where ? html`<td class="name">${where[1](message)}</td>` : nothing}
       <td>${open === message.id
         ? html`<div class="open">${body(message)}
-            ${message.body_truncated ? html`<p class="soft">The first part of ${message.size} bytes.</p>` : nothing}
-            <p><a href=${`messages/${path(topic, message.id)}`}>Its life</a> ${more ? more(message) : nothing}
+            ${message.body_truncated ? html`<p class="soft">Truncated; the full body is ${message.size} bytes.</p>` : nothing}
+            <p><a href=${`messages/${path(topic, message.id)}`}>Timeline</a> ${more ? more(message) : nothing}
               <button class="do close" @click=${event => toggle(event, message.id)}>Close</button></p></div>`
         : html`<a class="short" href="" role="button" @click=${event => { event.preventDefault(); toggle(event, message.id); }}>${preview(message)}</a>`}</td>
     </tr>`)}</tbody>
   </table>`;
 }
 
-/** Tells rows apart; a message that was given up twice is listed twice. */
+/** Unique row keys; a message that was dead-lettered twice is listed twice. */
 function keys(list) {
   const times = new Map();
   const all = list.map(({id}) => {

@@ -4,8 +4,8 @@ import {html, nothing} from './lib/lit-html/lit-html.js';
 import {bytes, plural} from './format.js';
 import {ask, call, change, nodeName, query} from './parts.js';
 
-/** Settings that may take messages away at once. */
-const TAKING = new Set(['retention-age', 'retention-bytes', 'limit-bytes', 'when-full', 'ttl']);
+/** Settings that can delete messages immediately. */
+const DESTRUCTIVE = new Set(['retention-age', 'retention-bytes', 'limit-bytes', 'when-full', 'ttl']);
 
 /** A table of settings that can be changed in place. */
 export function settings(page, names) {
@@ -26,16 +26,16 @@ export function settings(page, names) {
   const save = async (setting, input) => {
     const endpoint = names.channel ? 'channel/config' : 'topic/config';
     const value = input.value || '-';
-    if (TAKING.has(setting.name) && !await sure(page.answer.topic, setting, input.value)) {
+    if (DESTRUCTIVE.has(setting.name) && !await sure(page.answer.topic, setting, input.value)) {
       input.value = setting.value ?? '';
       return;
     }
-    const isSaved = await page.run(() => change(endpoint, {...names, [setting.name]: value}), {done: `${setting.name} is saved.`});
+    const isSaved = await page.run(() => change(endpoint, {...names, [setting.name]: value}), {done: `${setting.name} was saved.`});
     if (isSaved) load();
-    else input.focus(); // what is wrong with it can be put right
+    else input.focus(); // let the user correct the value
   };
   return html`<div class="scroll"><table>
-    <thead><tr><th>Setting</th><th>Value</th><th class="wide">Meaning</th></tr></thead>
+    <thead><tr><th>Setting</th><th>Value</th><th class="wide">Description</th></tr></thead>
     <tbody>${state.settings.map(setting => html`<tr>
       <td>${setting.name}</td>
       <td>${page.me.may_change
@@ -46,9 +46,9 @@ export function settings(page, names) {
       <td class="wide soft">${setting.description}</td></tr>`)}</tbody></table></div>`;
 }
 
-/** Asks for confirmation before messages are deleted for good. */
+/** Asks for confirmation before messages are permanently deleted. */
 const sure = (topic, setting, value) => ask({
   title: `${value ? `Set ${setting.name} to ${value}` : `Unset ${setting.name}`} for ${topic.topic}`,
-  text: `${setting.description} Messages beyond a new limit are deleted at once and cannot be brought back. The topic has ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} and ${bytes(topic.stored_bytes)} in store.`,
+  text: `${setting.description} Messages beyond a new limit are deleted immediately and cannot be recovered. The topic has ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} and ${bytes(topic.stored_bytes)} stored.`,
   action: 'Save'
 });

@@ -1,8 +1,8 @@
-// One topic: its channels, its messages as they come, search, partitions, settings.
+// One topic: its channels, live messages, search, partitions, settings.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {LEGACY, ask, call, change, comeBack, consumers, entry, hour, isLegacy, linked, messages, nameInput, nodeLink, parts, path, pausing, query, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, entry, charts, isNsqdOnly, linked, messages, nameInput, nodeLink, parts, path, pausing, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -12,22 +12,22 @@ export const title = page => page.names[0];
 export const view = page =>
   `topic?${query({topic: page.names[0], messages: page.query.tab ? '' : 30})}`;
 
-export function draw(page, answer) {
+export function draw(page, data) {
   const name = page.names[0];
-  if (!answer) return html`<h1>${name}</h1>`;
-  const {topic} = answer;
-  const several = topic.channels.length > 1 ? ` in ${topic.channels.length} channels` : ''; // each has a copy
-  const pause = pausing(answer.parts, verb => page.run(() => change(`topic/${verb}`, {topic: name})));
+  if (!data) return html`<h1>${name}</h1>`;
+  const {topic} = data;
+  const several = topic.channels.length > 1 ? ` in ${topic.channels.length} channels` : ''; // each gets every message
+  const pause = pausing(data.parts, verb => page.run(() => change(`topic/${verb}`, {topic: name})));
   return html`
     <div class="title"><h1>${name}${pause.mark}</h1>
       ${page.me.may_change ? html`<div class="actions">
         <button class="do" @click=${() => publish(page, name)}>Publish</button>
         <button class="do" @click=${() => createChannel(page, name)}>Create channel</button>
         ${pause.buttons}
-        <button class="do danger" @click=${() => empty(page, topic, answer)}>Empty</button>
+        <button class="do danger" @click=${() => empty(page, topic, data)}>Empty</button>
         <button class="do danger" @click=${() => remove(page, topic)}>Delete</button></div>` : nothing}
     </div>
-    <dl class="figures">
+    <dl class="stats">
       ${entry('Published', rate(topic.published_per_second))}
       ${entry(`Finished${several}`, rate(topic.finished_per_second))}
       ${entry(`Waiting${several}`, count(topic.waiting))}
@@ -35,18 +35,18 @@ export function draw(page, answer) {
       ${entry('Deferred', count(topic.deferred))}
       ${entry('Stored', bytes(topic.stored_bytes))}
     </dl>
-    ${isLegacy(answer) ? LEGACY : hour(answer.history, ['published', `finished${several}`], {count})}
+    ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}
     <h2>Channels</h2>
-    ${topic.channels.length ? channels(topic) : html`<p class="soft">No channel yet. The first consumer creates one, and gets the waiting messages.</p>`}
-    ${isLegacy(answer) ? [html`<h2>Nodes</h2>`, ownParts(answer), html`<h2>Publishers</h2>`, publishers(page, answer)] : html`<nav class="tabs">${Object.entries(TABS).map(([tab, label]) => html`<a
+    ${topic.channels.length ? channels(topic) : html`<p class="soft">No channel yet. The first consumer creates one and receives the waiting messages.</p>`}
+    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, publishers(page, data)] : html`<nav class="tabs">${Object.entries(TABS).map(([tab, label]) => html`<a
       href=${`topics/${path(name)}${tab && `?tab=${tab}`}${tab === 'search' && page.state.wanted ? `&${page.state.wanted}` : ''}`} aria-current=${(page.query.tab || '') === tab ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${{search, publishers, partitions, settings: () => settings(page, {topic: name})}[page.query.tab]?.(page, answer) ?? tail(page, answer)}`}`;
+    ${{search, publishers, partitions, settings: () => settings(page, {topic: name})}[page.query.tab]?.(page, data) ?? tail(page, data)}`}`;
 }
 
 function channels(topic) {
   return html`<div class="scroll"><table>
     <thead><tr><th>Channel</th><th class="n">Finished</th><th class="n">Waiting</th><th class="n">In flight</th>
-      <th class="n wide">Deferred</th><th class="n wide">Given up so far</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
+      <th class="n wide">Deferred</th><th class="n wide">Dead-lettered</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
     <tbody>${topic.channels.map(row => html`<tr>
       <td class="name">${linked(row)}</td>
       <td class="n">${rate(row.finished_per_second)}</td>
@@ -59,19 +59,19 @@ function channels(topic) {
   </table></div>`;
 }
 
-/** How many messages partitions have received between two answers; a node may be missing in one of them. */
+/** How many messages partitions have received between two updates; a node may be missing from one of them. */
 const published = (before = {}, now) => Object.entries(now)
   .reduce((sum, [partition, next]) => sum + Math.max(0, next - (before[partition] ?? next)), 0);
 
-/** The newest messages as they come; says how many it had to leave out. */
-function tail(page, answer) {
+/** A live tail of the newest messages, with a count of those it skipped. */
+function tail(page, data) {
   const name = page.names[0];
-  const newest = answer.messages;
+  const newest = data.messages;
   if (!newest) return nothing;
   if (newest.refusal) return html`<p class="soft">${newest.refusal}</p>`;
   const state = page.state;
-  const isStill = state.list && (state.paused || document.querySelector('.coming:hover')); // no other message slips under a click
-  if (!isStill && newest !== state.newest) {
+  const isFrozen = state.list && (state.paused || document.querySelector('.coming:hover')); // keep rows from moving under the pointer
+  if (!isFrozen && newest !== state.newest) {
     const known = new Set((state.list || []).map(message => message.id));
     const fresh = newest.messages.filter(message => !known.has(message.id));
     const missed = Math.max(0, published(state.offsets, newest.next_offsets) - fresh.length);
@@ -80,23 +80,23 @@ function tail(page, answer) {
     state.offsets = newest.next_offsets;
     state.newest = newest;
   }
-  const waiting = isStill ? published(state.offsets, newest.next_offsets) : 0;
+  const waiting = isFrozen ? published(state.offsets, newest.next_offsets) : 0;
   const pause = () => {
     state.paused = !state.paused;
     page.update();
   };
   return html`
     <div class="bar">
-      <button class="do" @click=${pause}>${state.paused ? 'Go on' : 'Pause the view'}</button>
+      <button class="do" @click=${pause}>${state.paused ? 'Resume' : 'Pause the view'}</button>
       <span class="soft" role="status">${state.paused || waiting
-        ? `${plural(waiting, 'new message')} since`
-        : state.missed ? `${plural(state.missed, 'message')} left out in between` : 'New messages appear here. Looking does not consume them.'}</span>
+        ? `${plural(waiting, 'new message')} not shown yet`
+        : state.missed ? `${plural(state.missed, 'message')} skipped in this view` : 'New messages appear here. Viewing them does not consume them.'}</span>
     </div>
     ${state.list.length ? html`<div class="coming">
       ${messages(page, name, state.list, {onOpen: () => { state.paused = true; }})}</div>` : html`<p class="soft">No messages are stored.</p>`}`;
 }
 
-/** A search is what the address says, so that it can be shared and survives a reload. */
+/** The search is stored in the URL, so that it can be shared and survives a reload. */
 function search(page) {
   const name = page.names[0];
   const state = page.state;
@@ -125,7 +125,7 @@ function search(page) {
     event.preventDefault();
     const {text, ...given} = Object.fromEntries(new FormData(event.target));
     const times = ['from', 'to'].map(key => [key, given[key] && new Date(given[key]).toISOString()]);
-    state.wanted = null; // the same again may find more
+    state.wanted = null; // repeating the same search may find more
     page.go({contains: text, ...given, ...Object.fromEntries(times)});
   };
   const moment = (label, value) => html`<label>${label} <input type="datetime-local" name=${label} step="1"
@@ -133,22 +133,22 @@ function search(page) {
   return html`
     <form class="row" @submit=${submit}>
       <input type="search" name="text" .value=${contains ?? ''} placeholder="Text in the body" aria-label="Text in the body">
-      <input name="field" .value=${field ?? ''} placeholder="JSON field, as order.id" aria-label="JSON field">
+      <input name="field" .value=${field ?? ''} placeholder="JSON field, e.g. order.id" aria-label="JSON field">
       <input name="value" .value=${value ?? ''} placeholder="Value" aria-label="Value">
       ${moment('from', from)} ${moment('to', to)}
       <button class="do main" ?disabled=${state.searching}>${state.searching ? 'Searching…' : 'Search'}</button>
     </form>
     ${state.found ? html`
-      <p class="soft">${plural(state.found.messages.length, 'message')} found${state.found.until ? html` until ${time(state.found.until)}.
-        <button class="do" ?disabled=${state.searching} @click=${() => begin(state.found.until)}>Search on from there</button>` : '.'}</p>
+      <p class="soft">${plural(state.found.messages.length, 'message')} found${state.found.until ? html` up to ${time(state.found.until)}.
+        <button class="do" ?disabled=${state.searching} @click=${() => begin(state.found.until)}>Continue searching</button>` : '.'}</p>
       ${state.found.messages.length ? messages(page, name, state.found.messages) : nothing}` : nothing}`;
 }
 
-/** Who publishes here. */
-function publishers(page, answer) {
+/** The topic's publishers. */
+function publishers(page, data) {
   const state = page.state;
-  if (state.publishersAt !== answer) { // as often as the other figures
-    state.publishersAt = answer;
+  if (state.publishersAt !== data) { // refresh along with the other statistics
+    state.publishersAt = data;
     call(`view/publishers?${query({topic: page.names[0]})}`).then(found => {
       state.publishers = found;
       page.update();
@@ -166,22 +166,22 @@ function publishers(page, answer) {
         <td class="wide">${nodeLink(client.node)}</td>
         <td class="n">${count(client.published)}</td>
         <td class="n wide">${time(client.connect_ts * 1000)}</td></tr>`)}</tbody></table></div>`
-      : html`<p class="soft">No client is connected that has published here.</p>`}
+      : html`<p class="soft">No connected client has published to this topic.</p>`}
     ${rest.length ? html`<p>Of the newest messages, ${rest.map(([host, n]) => `${count(n)} came from ${host}`).join(', ')},
-      over HTTP or from a client that has gone.</p>` : nothing}`;
+      over HTTP or from a client that has since disconnected.</p>` : nothing}`;
 }
 
-const ownParts = answer => parts(answer.parts, ['Published', part => rate(part.published_per_second)]);
+const ownParts = data => parts(data.parts, ['Published', part => rate(part.published_per_second)]);
 
-function partitions(page, answer) {
-  const described = Object.entries(answer.descriptions);
+function partitions(page, data) {
+  const described = Object.entries(data.descriptions);
   const rows = described.flatMap(([node, description]) => description.partitions.map(each => ({node, ...each})));
   const most = Math.max(0, ...described.map(([, description]) => description.partitions.length));
   return html`
-    ${ownParts(answer)}
+    ${ownParts(data)}
     <h2>Partitions</h2>
     <div class="scroll"><table>
-      <thead><tr><th class="n">Partition</th><th>According to</th><th class="n">Messages</th><th class="n">Size</th><th class="n wide">First offset</th><th class="n wide">Next offset</th><th class="wide">Oldest message</th></tr></thead>
+      <thead><tr><th class="n">Partition</th><th>Reported by</th><th class="n">Messages</th><th class="n">Size</th><th class="n wide">First offset</th><th class="n wide">Next offset</th><th class="wide">Oldest message</th></tr></thead>
       <tbody>${rows.map(row => html`<tr>
         <td class="n">${row.partition}</td><td>${nodeLink(row.node)}</td>
         <td class="n">${count(row.messages)}</td><td class="n">${bytes(row.bytes)}</td>
@@ -194,8 +194,8 @@ function partitions(page, answer) {
 async function expand(page, now, nodes) {
   const given = await ask({
     title: 'Add partitions',
-    text: 'Consumers get messages from the new ones at once. Partitions cannot be removed again.',
-    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Partitions in all'}<br><input name="partition_num" type="number" min=${now + 1} max="1024" value=${now + 1} autofocus></label>`,
+    text: 'Consumers start receiving from the new partitions immediately. Partitions cannot be removed.',
+    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Total partitions'}<br><input name="partition_num" type="number" min=${now + 1} max="1024" value=${now + 1} autofocus></label>`,
     action: 'Add'
   });
   if (given) page.run(() => change('topic/partition/expand', {topic: page.names[0], ...given}));
@@ -209,7 +209,7 @@ async function publish(page, topic) {
     action: 'Publish'
   });
   if (given) {
-    page.run(() => change('pub', {topic, defer: given.defer > 0 ? given.defer * 1000 : ''}, {body: given.body}), {done: 'The message is published.'});
+    page.run(() => change('pub', {topic, defer: given.defer > 0 ? given.defer * 1000 : ''}, {body: given.body}), {done: 'The message was published.'});
   }
 }
 
@@ -217,16 +217,16 @@ async function createChannel(page, topic) {
   const given = await ask({
     title: 'Create a channel',
     fields: html`<label>Name<br>${nameInput('channel')}</label>
-      <label>It begins <select name="from"><option value="">with the next message</option><option value="beginning">with the oldest stored message</option></select></label>`,
+      <label>Start from <select name="from"><option value="">the next message</option><option value="beginning">the oldest stored message</option></select></label>`,
     action: 'Create'
   });
   if (given) page.run(() => change('channel/create', {topic, ...given}));
 }
 
-async function empty(page, topic, answer) {
+async function empty(page, topic, data) {
   const sure = await ask({
     title: `Empty topic ${topic.topic}`,
-    text: `This drops ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} of its ${plural(topic.channels.length, 'channel')}. ${comeBack(answer)}`,
+    text: `This drops ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}. ${recoveryNote(data)}`,
     action: 'Empty',
     dangerous: topic.topic
   });
@@ -236,9 +236,9 @@ async function empty(page, topic, answer) {
 async function remove(page, topic) {
   const sure = await ask({
     title: `Delete topic ${topic.topic}`,
-    text: `This destroys all its messages (${bytes(topic.stored_bytes)}), ${count(topic.waiting + topic.in_flight + topic.deferred)} of them unfinished, and its ${plural(topic.channels.length, 'channel')}.`,
+    text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, ${count(topic.waiting + topic.in_flight + topic.deferred)} unfinished) and its ${plural(topic.channels.length, 'channel')}.`,
     action: 'Delete',
     dangerous: topic.topic
   });
-  if (sure) page.run(() => change('topic/delete', {topic: topic.topic}), {done: `Topic ${topic.topic} is deleted.`, next: 'topics', gone: true});
+  if (sure) page.run(() => change('topic/delete', {topic: topic.topic}), {done: `Topic ${topic.topic} was deleted.`, next: 'topics', gone: true});
 }

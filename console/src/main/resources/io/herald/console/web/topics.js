@@ -8,7 +8,7 @@ import {ask, change, consumers, filter, linked, nameInput, nodeName, pager, path
 export const title = () => 'Topics';
 export const view = page => `topics?${query({...page.query, sort: page.query.sort || 'topic'})}`;
 
-export function draw(page, answer) {
+export function draw(page, data) {
   page.sorting.sort ||= 'topic';
   page.state.unfolded ||= new Set();
   return html`
@@ -16,27 +16,27 @@ export function draw(page, answer) {
       ${filter(page)}
       ${page.me.may_change ? html`<div class="actions"><button class="do" @click=${() => create(page)}>Create topic</button></div>` : nothing}
     </div>
-    ${answer ? [table(page, answer), unseen(page, answer.unseen, answer.unseen_total)] : nothing}`;
+    ${data ? [table(page, data), unseen(page, data.unseen, data.unseen_total)] : nothing}`;
 }
 
-/** Topics of nodes that do not answer, and names that are left over. */
+/** Topics on unresponsive nodes, and leftover topic names. */
 const unseen = (page, list, total) => list.length ? html`
-  <h2>Without statistics</h2>
+  <h2>Topics without statistics</h2>
   <div class="scroll"><table>
     <tbody>${list.map(each => html`<tr>
       <td class="name">${each.topic}</td>
-      <td class="soft">${each.nodes.length ? `on ${each.nodes.map(nodeName).join(', ')}, which does not answer` : 'on no node any more'}</td>
+      <td class="soft">${each.nodes.length ? `on ${each.nodes.map(nodeName).join(', ')} (not responding)` : 'no longer on any node'}</td>
       <td class="n">${!each.nodes.length && page.me.may_change
-        ? html`<button class="do danger" @click=${() => page.run(() => change('topic/delete', {topic: each.topic, name_only: true}), {done: `Topic ${each.topic} is deleted.`})}>Delete</button>`
+        ? html`<button class="do danger" @click=${() => page.run(() => change('topic/delete', {topic: each.topic, name_only: true}), {done: `Topic ${each.topic} was deleted.`})}>Delete</button>`
         : nothing}</td></tr>`)}</tbody></table></div>
-  ${total > list.length ? html`<p class="soft">${list.length} of ${count(total)}. The filter finds the others.</p>` : nothing}` : nothing;
+  ${total > list.length ? html`<p class="soft">${list.length} of ${count(total)}. Use the filter to find the others.</p>` : nothing}` : nothing;
 
-function table(page, answer) {
-  if (!answer.rows.length) {
-    if (answer.unseen.length) return nothing;
-    return html`<p class="soft">${page.query.filter ? `No topic has “${page.query.filter}” in its name.` : 'No topics yet. A topic begins with its first message.'}</p>`;
+function table(page, data) {
+  if (!data.rows.length) {
+    if (data.unseen.length) return nothing;
+    return html`<p class="soft">${page.query.filter ? `No topics match “${page.query.filter}”.` : 'No topics yet. A topic is created when you first publish to it.'}</p>`;
   }
-  const lines = new Map(answer.history.series.map(each => [each.topic, each.published]));
+  const lines = new Map(data.history.series.map(each => [each.topic, each.published]));
   return html`
     <div class="scroll"><table>
       <thead><tr>
@@ -51,9 +51,9 @@ function table(page, answer) {
         ${sorter(page, 'consumers', 'Consumers')}
         ${sorter(page, 'stored', 'Stored', {wide: true})}
       </tr></thead>
-      <tbody>${repeat(answer.rows, row => row.topic, row => [topicRow(page, row, lines.get(row.topic)), page.state.unfolded.has(row.topic) ? row.channels.map(channelRow) : nothing])}</tbody>
+      <tbody>${repeat(data.rows, row => row.topic, row => [topicRow(page, row, lines.get(row.topic)), page.state.unfolded.has(row.topic) ? row.channels.map(channelRow) : nothing])}</tbody>
     </table></div>
-    ${pager(page, answer.total, answer.rows.length)}`;
+    ${pager(page, data.total, data.rows.length)}`;
 }
 
 function topicRow(page, row, published) {
@@ -94,5 +94,5 @@ async function create(page) {
       <label>Name<br>${nameInput('topic')}</label>
       <label>Partitions<br><input name="partition_num" type="number" min="1" max="1024" value="1"></label>`
   });
-  if (given) page.run(() => change('topic/create', given), {done: `Topic ${given.topic} is created.`, next: `topics/${path(given.topic)}`});
+  if (given) page.run(() => change('topic/create', given), {done: `Topic ${given.topic} was created.`, next: `topics/${path(given.topic)}`});
 }

@@ -15,7 +15,7 @@ public final class BearerToken {
   /** The prefix of every hash. */
   public static final String HASH_PREFIX = "sha256:";
 
-  /** A prefix by which scanners recognize leaked tokens. */
+  /** A prefix that lets secret scanners recognize leaked tokens. */
   private static final String PREFIX = "herald_";
 
   private static final int RANDOM_BYTES = 32;
@@ -28,7 +28,7 @@ public final class BearerToken {
     return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
   }
 
-  /** The hash of a token as it stands in the file: {@code sha256:} and 64 hex digits. */
+  /** The hash of a token as it appears in the file: {@code sha256:} and 64 hex digits. */
   public static String hashText(String token) {
     return HASH_PREFIX + HexFormat.of().formatHex(hash(token));
   }
@@ -42,9 +42,10 @@ public final class BearerToken {
   }
 
   /**
-   * Reads a hash.
+   * Parses a hash.
    *
-   * @throws IllegalArgumentException without the text, which might be a token
+   * @throws IllegalArgumentException if it is invalid; the message omits the text, which might be a
+   *     token
    */
   static byte[] parseHash(String text) {
     String digits = text.substring(HASH_PREFIX.length());

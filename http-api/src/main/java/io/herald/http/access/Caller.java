@@ -7,12 +7,12 @@ import java.util.Set;
 /**
  * An authorized caller.
  *
- * @param topics allowed topics, as expressions for whole names; empty = all topics and the node
- *     itself
+ * @param topics allowed topics, as regular expressions that match the whole name; empty = all
+ *     topics and the node itself
  */
 public record Caller(String name, Set<Role> roles, List<Pattern> topics) {
-  /** Every caller of a node that authenticates none. */
-  public static final Caller ANYBODY = new Caller("", Set.of(Role.ADMIN), List.of());
+  /** The caller used when authentication is disabled. */
+  public static final Caller ANONYMOUS = new Caller("", Set.of(Role.ADMIN), List.of());
 
   public Caller {
     roles = Set.copyOf(roles);
@@ -23,7 +23,7 @@ public record Caller(String name, Set<Role> roles, List<Pattern> topics) {
     return roles.contains(role) || roles.contains(Role.ADMIN);
   }
 
-  /** Whether the caller is limited to some topics, and has no access to node-wide endpoints. */
+  /** Whether the caller is limited to some topics and has no access to node-wide endpoints. */
   public boolean isLimited() {
     return !topics.isEmpty();
   }

@@ -14,9 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The callers file, reloaded when it changes. New content is used once it has been stable between
- * two checks, so a half-written file never is. If the file is invalid or missing, that is logged,
- * and the previous callers stay in force. A valid file without callers refuses every request.
+ * The callers file, reloaded when it changes. New content is used only after it has been stable
+ * between two checks, so a half-written file is never loaded. If the file is invalid or missing, a
+ * warning is logged and the previous callers remain in effect. If a valid file lists no callers,
+ * every request is rejected.
  */
 public final class CallerFile {
   private static final Logger LOG = LoggerFactory.getLogger(CallerFile.class);
@@ -64,8 +65,8 @@ public final class CallerFile {
    * Creates a valid line for the file.
    *
    * @param credential {@code sha256:...}, {@code cn:...} or {@code dn:...}
-   * @param roles separated by commas
-   * @param topics expressions for whole topic names; none = all topics
+   * @param roles a comma-separated list of roles
+   * @param topics regular expressions that match whole topic names; empty for all topics
    * @throws IllegalArgumentException naming the problem
    */
   public static String line(String name, String credential, String roles, List<String> topics) {
@@ -116,7 +117,7 @@ public final class CallerFile {
   private byte[] content() throws CallerFileException {
     try {
       if (Files.size(path) > BYTES_MAX) {
-        throw unusable("is longer than " + BYTES_MAX + " bytes");
+        throw unusable("is larger than " + BYTES_MAX + " bytes");
       }
       return Files.readAllBytes(path);
     } catch (IOException unreadable) {
@@ -134,7 +135,7 @@ public final class CallerFile {
     boolean wantsTokens = auth == HttpSettings.Auth.TOKEN;
     if (!(wantsTokens ? list.hasTokens() : list.hasSubjects())) {
       LOG.warn(
-          "refusing all callers, because the callers file {} has no line with {}",
+          "rejecting all callers, because the callers file {} has no line with {}",
           path,
           wantsTokens ? "sha256:" : "cn: or dn:");
     }

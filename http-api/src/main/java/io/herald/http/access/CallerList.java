@@ -19,7 +19,9 @@ import java.util.regex.Matcher;
 import java.util.stream.Stream;
 import javax.security.auth.x500.X500Principal;
 
-/** The callers of a file, by credential. Immutable. */
+/**
+ * The callers listed in a file, indexed by credential. Immutable.
+ */
 public final class CallerList {
   private record TokenHolder(byte[] hash, Caller caller) {}
 
@@ -45,7 +47,7 @@ public final class CallerList {
 
   public Optional<Caller> ofToken(String token) {
     byte[] hash = BearerToken.hash(token);
-    // the duration of the lookup depends only on the hash, which callers cannot choose
+    // the lookup time depends only on the hash, which callers cannot choose
     TokenHolder holder = byHash.get(start(hash));
     return holder != null && MessageDigest.isEqual(holder.hash, hash)
         ? Optional.of(holder.caller)
@@ -53,8 +55,8 @@ public final class CallerList {
   }
 
   /**
-   * The owner of a certificate; a match of the whole name takes precedence over one of the common
-   * name.
+   * The owner of a certificate; a distinguished name match takes precedence over a common name
+   * match.
    */
   public Optional<Caller> ofSubject(X500Principal subject) {
     Caller whole = byDistinguishedName.get(CertificateSubject.distinguishedName(subject));
@@ -103,7 +105,7 @@ public final class CallerList {
   }
 
   /**
-   * One line of the callers file. Fields are separated by blanks and may be quoted.
+   * One line of the callers file. Fields are separated by whitespace and may be quoted.
    *
    * <pre>
    * NAME  sha256:HASH | cn:COMMON-NAME | dn:DISTINGUISHED-NAME  ROLE[,ROLE...]  [TOPIC-REGEX ...]
@@ -146,7 +148,8 @@ public final class CallerList {
       String credential = fields.get(1);
       if (KINDS.stream().noneMatch(credential::startsWith)) {
         throw new IllegalArgumentException(
-            "the second field must begin with sha256:, cn: or dn: (herald token makes such lines)");
+            "the second field must start with sha256:, cn: or dn: (herald token"
+                + " generates such lines)");
       }
       List<Pattern> topics =
           fields.subList(FIELDS_MIN, fields.size()).stream().map(CallerLine::topics).toList();

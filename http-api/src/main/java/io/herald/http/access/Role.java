@@ -5,14 +5,14 @@ import java.util.Locale;
 /** What a caller may do over HTTP. */
 public enum Role {
   PUBLISH,
-  /** Taking messages from channels, and finishing them. */
+  /** Receiving messages from channels and finishing them. */
   CONSUME,
   /** Reading statistics, settings, messages and lookups. */
   READ,
   /** Everything, including changes to topics, channels and the node. */
   ADMIN;
 
-  /** Returns the name as in the callers file, such as {@code publish}. */
+  /** Returns the name used in the callers file, such as {@code publish}. */
   @Override
   public String toString() {
     return name().toLowerCase(Locale.ROOT);

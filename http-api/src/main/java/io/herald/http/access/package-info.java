@@ -1,6 +1,6 @@
 /**
- * The callers of HTTP: the file of {@code --http-auth-file} with their roles, topics and
- * credentials. Knows nothing of HTTP itself; {@link io.herald.http.route.HttpGate} looks callers up
- * for each request.
+ * HTTP callers: the {@code --http-auth-file} with their roles, topics and credentials. This package
+ * does not depend on HTTP itself; {@link io.herald.http.route.HttpGate} looks up the caller of each
+ * request.
  */
 package io.herald.http.access;

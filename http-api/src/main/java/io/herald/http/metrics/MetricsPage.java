@@ -23,33 +23,33 @@ import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 
 /**
- * The answer to one scrape, in pieces, each written when it is requested: first the metrics that
- * each topic and each channel has, of which the tables below are all, then {@link NodeMetrics}.
+ * The response to one scrape, written in chunks on demand: first the topic and channel metrics, all
+ * of which are in the tables below, then {@link NodeMetrics}.
  */
 public final class MetricsPage implements Iterator<byte[]> {
   private static final ExpositionFormats FORMATS = ExpositionFormats.init();
 
   /** Selects the metrics of topics and channels. */
   public enum Detail {
-    /** A line for each topic and each channel. */
+    /** A series for each topic and each channel. */
     EACH,
     /** The same metrics without labels: sums over all topics. */
     TOTALS,
-    /** As nsq_exporter writes them, for existing dashboards; nothing about the node. */
+    /** The nsq_exporter format, for existing dashboards; has no node metrics. */
     NSQ_EXPORTER
   }
 
   private static final Metric[] OF_TOPICS = {
     counter("herald_topic_published_messages", "Messages published.", MESSAGES),
     counter(
-        "herald_topic_published_bytes", "Size of the bodies of published messages.", MESSAGE_BYTES),
+        "herald_topic_published_bytes", "Total body size of published messages.", MESSAGE_BYTES),
     counter(
-        "herald_topic_refused_messages",
-        "Messages refused because there is no room or the store failed.",
+        "herald_topic_rejected_messages",
+        "Messages rejected because of a lack of space or a store failure.",
         REFUSED),
     gauge(
         "herald_topic_depth",
-        "Messages that wait in the topic, because it is paused or has no channel.",
+        "Messages queued in the topic because it is paused or has no channel.",
         DEPTH),
     gauge(
         "herald_topic_stored_messages", "Messages in the store, including finished ones.", STORED),
@@ -67,25 +67,27 @@ public final class MetricsPage implements Iterator<byte[]> {
   private static final Metric[] OF_CHANNELS_FIRST = {
     gauge(
         "herald_channel_depth",
-        "Messages that wait for a consumer; neither in flight nor deferred.",
+        "Messages waiting for a consumer, excluding in-flight and deferred messages.",
         DEPTH),
     gauge(
         "herald_channel_backend_depth",
-        "Those of herald_channel_depth beyond --mem-queue-size, as nsqd counts them.",
+        "The part of herald_channel_depth above --mem-queue-size, as nsqd counts it.",
         line -> line.channel.backendDepth()),
-    gauge("herald_channel_in_flight_messages", "Messages delivered and not finished.", IN_FLIGHT),
-    gauge("herald_channel_deferred_messages", "Messages that wait for their time.", DEFERRED),
+    gauge(
+        "herald_channel_in_flight_messages", "Messages delivered but not yet finished.", IN_FLIGHT),
+    gauge("herald_channel_deferred_messages", "Deferred messages that are not yet due.", DEFERRED),
     gauge(
         "herald_channel_lag_messages",
-        "Messages not finished, in any state.",
+        "Unfinished messages, in any state.",
         line -> line.channel.unfinished()),
     gauge(
         "herald_channel_lag_bytes",
-        "Estimated size of these messages in the store.",
+        "Estimated size of the unfinished messages in the store.",
         line -> line.topic.backlogBytes(line.channel)),
     highest(
         "herald_channel_lag_seconds",
-        "Age of the oldest message that waits for a consumer or is in flight; 0 if none.",
+        "Age of the oldest message that is waiting for a consumer or in flight; 0"
+            + " if there is none.",
         Line::lagSeconds),
     counter(
         "herald_channel_received_messages",
@@ -108,11 +110,11 @@ public final class MetricsPage implements Iterator<byte[]> {
         DEAD_LETTERED),
     counter(
         "herald_channel_expired_messages",
-        "Messages not delivered because they were older than the topic's ttl.",
+        "Messages not delivered because they were older than the topic's TTL.",
         EXPIRED),
     counter(
         "herald_channel_dropped_messages",
-        "Messages dropped unfinished because the topic was full.",
+        "Unfinished messages dropped because the topic was full.",
         DROPPED),
     gauge(
         "herald_channel_consumers",
@@ -129,7 +131,9 @@ public final class MetricsPage implements Iterator<byte[]> {
           .flatMap(Arrays::stream)
           .toArray(Metric[]::new);
 
-  /** Only if the node's zone or region is set. */
+  /**
+   * Channel metrics that are reported only if the node's zone or region is set.
+   */
   private static final Metric[] OF_CHANNELS_BY_PROXIMITY = {
     counter(
         "herald_channel_zone_local_messages",
@@ -142,7 +146,10 @@ public final class MetricsPage implements Iterator<byte[]> {
     counter("herald_channel_global_messages", "Deliveries to consumers in other regions.", GLOBAL),
   };
 
-  /** Names and order of github.com/lovoo/nsq_exporter, which has gauges only. */
+  /**
+   * The topic metrics in the nsq_exporter format. Names and order match
+   * github.com/lovoo/nsq_exporter, which only exports gauges.
+   */
   private static final Metric[] EXPORTED_OF_TOPICS = {
     gauge("nsq_topic_channel_count", "Number of channels", line -> line.topic.channels().size()),
     gauge("nsq_topic_depth", "Queue depth", DEPTH),
@@ -189,7 +196,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   private final NodeMetrics node;
   private boolean isOver;
   private final Queue<Section> sections = new ArrayDeque<>(); // not yet written
-  private int written; // lines of the first of them
+  private int written; // lines already written from the first section
 
   private byte[] text = new byte[2 * PIECE_BYTES];
   private int size;
@@ -202,13 +209,13 @@ public final class MetricsPage implements Iterator<byte[]> {
   }
 
   private record Metric(String name, Kind kind, String help, ToDoubleFunction<Line> value) {
-    /** The name in front of its values. */
+    /** The name that precedes its sample values. */
     String sample() {
       return kind == Kind.COUNTER ? name + "_total" : name;
     }
   }
 
-  /** A metric with all its lines, which must be together. */
+  /** A metric with all its lines, which must be contiguous. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Section(Metric metric, List<byte[]> labels, double[] values) {}
 
@@ -249,7 +256,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   /**
    * Reads the counters.
    *
-   * @param accept the header by which the caller prefers Prometheus's text or OpenMetrics
+   * @param accept the Accept header, which selects the Prometheus text format or OpenMetrics
    * @param onlyChannel the name of a channel; empty = all
    */
   public MetricsPage(
@@ -284,7 +291,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
   }
 
-  /** The most heap, in bytes, that a page retains of these topics until it has been written. */
+  /** The maximum heap, in bytes, that a page retains for these topics until it has been written. */
   public static long heapBytes(Detail detail, Collection<TopicStats> topics) {
     long lines = topics.stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
     int values = OF_CHANNELS.length + OF_CHANNELS_BY_PROXIMITY.length;
@@ -292,9 +299,8 @@ public final class MetricsPage implements Iterator<byte[]> {
   }
 
   /**
-   * Reads all counters of a topic or channel before those of the next one, because they are close
-   * together in memory. Reading one metric after the other, as they are written, took three times
-   * as long with 10,000 topics.
+   * Reads all counters of one topic or channel before moving to the next, for memory locality.
+   * Reading metric by metric, in output order, took three times as long with 10,000 topics.
    */
   private void read(Metric[] metrics, List<Line> lines) {
     List<byte[]> labels =
@@ -311,7 +317,10 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
   }
 
-  /** Names need no escapes: they are letters, digits and a few signs. */
+  /**
+   * Builds the labels of a line. Names need no escaping, because they contain only letters,
+   * digits and a few punctuation characters.
+   */
   private byte[] labels(Line line) {
     String topic = line.topic.name().value();
     boolean isPaused = line.channel == null ? line.topic.paused() : line.channel.paused();
@@ -333,7 +342,7 @@ public final class MetricsPage implements Iterator<byte[]> {
         : FORMATS.getPrometheusTextFormatWriter();
   }
 
-  /** Frees the counters of a page that nobody will read. Can be called on any thread. */
+  /** Frees the counters of a page that will not be read. Can be called on any thread. */
   public synchronized void discard() {
     sections.clear();
   }
@@ -343,10 +352,11 @@ public final class MetricsPage implements Iterator<byte[]> {
     return !isOver;
   }
 
-  /** The next piece of the text, of about 100 KB unless it is the last one. */
+  /** The next chunk of text, about 100 KB except for the last one. */
   @Override
   public synchronized byte[] next() {
-    if (sections.isEmpty()) { // the node comes last, because that ends with OpenMetrics' end mark
+    if (sections
+        .isEmpty()) { // node metrics come last, because they end with the OpenMetrics EOF marker
       isOver = true;
       return node.write(format(), detail != Detail.NSQ_EXPORTER);
     }
@@ -404,7 +414,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     size += bytes.length;
   }
 
-  /** Ends a line; there is room for the number. */
+  /** Ends a line; the buffer already has space for the number. */
   private void append(double value) {
     long whole = (long) value;
     if (whole == value && whole >= 0) {

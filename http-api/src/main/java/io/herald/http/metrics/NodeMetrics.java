@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.broker.Broker;
-import io.herald.broker.keeper.StoreTrouble;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
@@ -12,8 +12,8 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.server.Lazy;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.instrumentation.jvm.JvmMetrics;
@@ -44,19 +44,19 @@ import java.util.function.ToLongFunction;
 public final class NodeMetrics {
   private final BrokerStats stats;
   private final Broker broker;
-  private final Supplier<ClusterAnswer> cluster;
+  private final Supplier<ClusterResponse> cluster;
   private final Lazy<PrometheusRegistry> jvm = new Lazy<>(NodeMetrics::jvmRegistry);
 
-  public NodeMetrics(Broker broker, Supplier<ClusterAnswer> cluster) {
+  public NodeMetrics(Broker broker, Supplier<ClusterResponse> cluster) {
     this.stats = broker.stats();
     this.broker = broker;
     this.cluster = cluster;
   }
 
   /**
-   * Writes all metrics, and what ends an answer in this format.
+   * Writes all metrics, followed by the format's terminator.
    *
-   * @param isWanted whether to write more than the end
+   * @param isWanted false to write only the terminator
    */
   byte[] write(ExpositionFormatWriter format, boolean isWanted) {
     ByteArrayOutputStream out = new ByteArrayOutputStream(1 << 14);
@@ -73,7 +73,7 @@ public final class NodeMetrics {
     scrape.addNode();
     scrape.addDisk(stats.disk());
     stats.leases().ifPresent(scrape::addLeases);
-    ClusterAnswer view = cluster.get();
+    ClusterResponse view = cluster.get();
     scrape.addMembers(view);
     scrape.all.addAll(RaftMetrics.of(view));
     scrape.addTimes(stats.times());
@@ -106,22 +106,22 @@ public final class NodeMetrics {
       gauge(
           "herald_healthy",
           "1 unless the last write to the store failed.",
-          broker.unhealthyBecause().isEmpty() ? 1 : 0);
+          broker.unhealthyReason().isEmpty() ? 1 : 0);
       counter(
           "herald_store_errors",
-          "Failed reads and writes of the store, including repeated ones.",
-          StoreTrouble.count());
+          "Failed store reads and writes, including retries.",
+          StoreErrorLog.count());
       gauge("herald_topics", "Topics on this node.", stats.topics().size());
       gauge(
           "herald_connections",
           "Open connections to all ports.",
           stats.connectionCounters().open());
-      gauge("herald_clients", "Connections of NSQ clients over TCP.", stats.connections().size());
+      gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
       CounterSnapshot.Builder refused =
           CounterSnapshot.builder()
               .name("herald_refused_connections")
-              .help("Connections refused, or closed by the node, because of a limit.");
+              .help("Connections refused or closed by the node because of a limit.");
       for (Reason reason : Reason.values()) {
         refused.dataPoint(
             CounterDataPointSnapshot.builder()
@@ -136,7 +136,8 @@ public final class NodeMetrics {
       byBudget("herald_memory_budget_bytes", "Heap in use, by budget.", HeapBudget::bytes);
       byBudget(
           "herald_memory_budget_max_bytes",
-          "Limit of each budget. Near it, the node applies backpressure, refuses or evicts.",
+          "Limit of each budget. Near the limit, the node applies backpressure,"
+              + " rejects requests or evicts data.",
           HeapBudget::limitBytes);
     }
 
@@ -152,7 +153,9 @@ public final class NodeMetrics {
       all.add(gauge.build());
     }
 
-    /** Only if the node stores its messages on a disk of its own. */
+    /**
+     * Adds the disk metrics, if the node stores its messages on a local disk.
+     */
     void addDisk(DiskStats disk) {
       if (disk.minFreeBytes() > 0) {
         gauge(
@@ -165,23 +168,27 @@ public final class NodeMetrics {
             disk.minFreeBytes());
         counter(
             "herald_disk_early_deleted_bytes",
-            "Size of finished messages deleted early, because the disk was nearly full.",
+            "Size of finished messages deleted early because the disk was nearly full.",
             disk.earlyDeletedBytes());
       }
-      String help = "1 while the node leaves its topics to others, because its disk is slow.";
+      String help =
+          "1 while the node hands off its topics to other nodes because its disk is" + " slow.";
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 
-    /** Only if nodes share a store, and own topics by leases. */
+    /**
+     * Adds the lease metrics, if the nodes share a store and own topics through leases.
+     */
     void addLeases(BrokerStats.Leases leases) {
       gauge("herald_leases", "Topics and partitions that the node owns.", leases.held());
       counter(
           "herald_lease_renewal_failures",
-          "Attempts to renew the node's lease that Cassandra did not answer.",
+          "Lease renewals to which Cassandra did not respond.",
           leases.failedRenewals());
       counter(
           "herald_leases_lost",
-          "Topics and partitions that the node lost, because its lease was not renewed in time.",
+          "Topics and partitions that the node lost because its lease was not renewed"
+              + " in time.",
           leases.lost());
       gauge(
           "herald_lease_remaining_seconds",
@@ -189,13 +196,13 @@ public final class NodeMetrics {
           leases.secondsLeft());
     }
 
-    void addMembers(ClusterAnswer view) {
+    void addMembers(ClusterResponse view) {
       GaugeSnapshot.Builder byStatus =
           GaugeSnapshot.builder()
               .name("herald_cluster_members")
-              .help("Nodes of the cluster, as this one sees them.");
+              .help("Cluster members, as seen by this node.");
       view.members().stream()
-          .collect(groupingBy(MemberAnswer::status, TreeMap::new, counting()))
+          .collect(groupingBy(MemberResponse::status, TreeMap::new, counting()))
           .forEach(
               (status, count) ->
                   byStatus.dataPoint(
@@ -206,23 +213,23 @@ public final class NodeMetrics {
       all.add(byStatus.build());
       gauge(
           "herald_cluster_unreachable_members",
-          "Those of herald_cluster_members that do not answer, until they return or are"
-              + " forgotten.",
+          "Cluster members that are not responding. They count until they return or"
+              + " are forgotten.",
           view.members().stream().filter(member -> !member.reachable()).count());
-      view.completeCopies()
+      view.inSyncReplicas()
           .ifPresent(
               copies ->
                   gauge(
-                      "herald_complete_copies",
-                      "Copies that each message has at least on nodes that can be reached. Below"
-                          + " 3, the loss of another one would hurt.",
+                      "herald_in_sync_replicas",
+                      "Minimum number of in-sync replicas of any message on reachable nodes."
+                          + " Below 3, messages are under-replicated.",
                       copies));
     }
 
     void addTimes(MessageTimes times) {
       histogram(
           "herald_publish_duration_seconds",
-          "Time from the arrival of a publish until its OK, by messages.",
+          "Time from the arrival of a publish until its OK, counted per message.",
           times.stored());
       histogram(
           "herald_delivery_delay_seconds",

@@ -1,8 +1,8 @@
 package io.herald.http.metrics;
 
-import io.herald.http.answer.ClusterAnswer;
-import io.herald.http.answer.MemberAnswer;
-import io.herald.http.answer.ReplicaAnswer;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
@@ -13,13 +13,15 @@ import java.util.List;
 import java.util.function.ToLongFunction;
 
 /** The metrics of this node's replicas, with the label {@code group}. */
-record RaftMetrics(List<ReplicaAnswer> replicas) {
-  /** Empty unless the store is replicated. */
-  static List<MetricSnapshot> of(ClusterAnswer cluster) {
-    List<ReplicaAnswer> own =
+record RaftMetrics(List<ReplicaResponse> replicas) {
+  /**
+   * The metrics of this node's replicas; empty unless the store is replicated.
+   */
+  static List<MetricSnapshot> of(ClusterResponse cluster) {
+    List<ReplicaResponse> own =
         cluster.members().stream()
             .filter(member -> member.address().equals(cluster.self()))
-            .map(MemberAnswer::replicas)
+            .map(MemberResponse::replicas)
             .filter(replicas -> !replicas.isEmpty())
             .findFirst()
             .orElse(List.of());
@@ -28,7 +30,7 @@ record RaftMetrics(List<ReplicaAnswer> replicas) {
 
   private List<MetricSnapshot> all() {
     return List.of(
-        gauge("term", "The current term of the Raft group.", ReplicaAnswer::term),
+        gauge("term", "The current term of the Raft group.", ReplicaResponse::term),
         gauge(
             "is_leader",
             "1 if this node is the group's leader.",
@@ -39,12 +41,12 @@ record RaftMetrics(List<ReplicaAnswer> replicas) {
             replica -> replica.leader().isEmpty() ? 0 : 1),
         gauge(
             "commit_index",
-            "The last entry that this replica knows to be committed.",
-            ReplicaAnswer::commitIndex),
+            "Index of the last entry that this replica knows to be committed.",
+            ReplicaResponse::commitIndex),
         gauge(
             "replica_lag_entries",
             "Committed entries that this replica has not applied.",
-            ReplicaAnswer::lag),
+            ReplicaResponse::lag),
         gauge(
             "replica_in_sync",
             "1 if this replica is an undamaged voting member, at most 10 s behind a leader.",
@@ -52,13 +54,13 @@ record RaftMetrics(List<ReplicaAnswer> replicas) {
         gauge(
             "replica_stalled_seconds",
             "How long this replica has been out of sync without making progress.",
-            ReplicaAnswer::stalledSeconds),
+            ReplicaResponse::stalledSeconds),
         elections());
   }
 
-  private MetricSnapshot gauge(String name, String help, ToLongFunction<ReplicaAnswer> value) {
+  private MetricSnapshot gauge(String name, String help, ToLongFunction<ReplicaResponse> value) {
     GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name("herald_raft_" + name).help(help);
-    for (ReplicaAnswer replica : replicas) {
+    for (ReplicaResponse replica : replicas) {
       gauge.dataPoint(
           GaugeDataPointSnapshot.builder()
               .labels(labels(replica))
@@ -73,7 +75,7 @@ record RaftMetrics(List<ReplicaAnswer> replicas) {
         CounterSnapshot.builder()
             .name("herald_raft_elections")
             .help("Newly elected leaders that this node has seen, including planned transfers.");
-    for (ReplicaAnswer replica : replicas) {
+    for (ReplicaResponse replica : replicas) {
       counter.dataPoint(
           CounterDataPointSnapshot.builder()
               .labels(labels(replica))
@@ -83,7 +85,7 @@ record RaftMetrics(List<ReplicaAnswer> replicas) {
     return counter.build();
   }
 
-  private static Labels labels(ReplicaAnswer replica) {
+  private static Labels labels(ReplicaResponse replica) {
     return Labels.of("group", Integer.toString(replica.group()));
   }
 }

@@ -4,32 +4,34 @@ import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 
 /**
- * The access that a route demands of its caller. Browsers send requests for web pages of other
- * sites, too: these are refused unless {@link #isForPages}, because the route changes nothing and
- * costs little.
+ * The access that a route requires of its caller. Cross-site browser requests are rejected unless
+ * {@link #allowsCrossSite} is true, which it is for cheap routes that change nothing.
  */
 public enum Access {
-  /** None: probes. */
+  /** No authentication; for health probes. */
   OPEN(null, false, false),
-  /** Any known caller. Unknown callers do not learn which paths exist. */
+  /** Any authenticated caller. Unauthenticated callers cannot discover which paths exist. */
   KNOWN(null, false, false),
-  /** Finding the nodes of the query's topic, to read from them or to publish there. */
+  /** Looking up the nodes of the query's topic, to consume from them or publish to them. */
   FIND_TOPIC(null, true, false),
-  /** Reading, also by callers who are limited to some topics. */
+  /** Reading, including by callers that are limited to some topics. */
   READ_ANY(Role.READ, false, false),
   /** Reading the query's topics, or the whole node if it names none. */
   READ_TOPIC(Role.READ, true, false),
-  /** The same, but without a topic the route answers with those that the caller may use. */
+  /**
+   * Like {@link #READ_TOPIC}, but without a topic the route returns the topics that the caller may
+   * use.
+   */
   READ_OWN_TOPICS(Role.READ, true, false),
   /** Reading node-wide data. */
   READ_NODE(Role.READ, false, true),
-  /** Reading messages of the query's topic, or counting them, which may read much from the disk. */
+  /** Reading or counting the messages of the query's topic, which may cause heavy disk reads. */
   SEARCH_TOPIC(Role.READ, true, false),
-  /** The same for the whole node. */
+  /** Like {@link #SEARCH_TOPIC}, but for the whole node. */
   SEARCH_NODE(Role.READ, false, true),
-  /** Publishing to the query's topic. Pages of other sites may, as with nsqd (decision 30). */
+  /** Publishing to the query's topic. Cross-site requests are allowed, as in nsqd (decision 30). */
   PUBLISH(Role.PUBLISH, true, false),
-  /** Taking messages from a channel of the query's topic. */
+  /** Consuming from a channel of the query's topic. */
   CONSUME(Role.CONSUME, true, false),
   /** Changing the query's topic. */
   ADMIN_TOPIC(Role.ADMIN, true, false),
@@ -46,7 +48,7 @@ public enum Access {
     this.ofNode = ofNode;
   }
 
-  /** Whether a caller may use the route for this topic; empty if the query has none. */
+  /** Whether a caller may use the route for this topic, which is empty if the query has none. */
   boolean isGranted(Caller caller, String topic) {
     if (role != null && !caller.may(role)) {
       return false;
@@ -60,8 +62,8 @@ public enum Access {
     return ofTopic ? !topic.isEmpty() && caller.mayUse(topic) : !ofNode;
   }
 
-  /** Whether browsers may use the route on behalf of another site's page. */
-  boolean isForPages() {
+  /** Whether cross-site browser requests may use the route. */
+  boolean allowsCrossSite() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, PUBLISH -> true;
@@ -70,14 +72,14 @@ public enum Access {
   }
 
   /** Whether a route may fan out to all partitions. Consumers are charged by the broker instead. */
-  boolean mayAskAllPartitions() {
+  boolean mayFanOut() {
     return this == READ_OWN_TOPICS
         || this == READ_TOPIC
         || this == SEARCH_TOPIC
         || this == ADMIN_TOPIC;
   }
 
-  /** Whether granted requests are audited, too. */
+  /** Whether permitted requests are also audited. */
   boolean isAudited() {
     return role == Role.ADMIN;
   }

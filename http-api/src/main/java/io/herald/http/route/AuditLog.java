@@ -10,16 +10,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The logger {@code audit}: one line for each attempted change and each refused request, never with
- * a token. The number of lines for refused requests is limited, because anybody can send those.
- * Client input is escaped so that it cannot fake another line or field.
+ * The {@code audit} logger: one line for each attempted change and each rejected request, never
+ * with a token. The number of lines for rejected requests is limited, because any client can cause
+ * them. Client input is escaped so that it cannot forge another line or field.
  *
  * <pre>
  * who=ops what="POST /topic/delete" topic=orders channel=- from=10.0.0.7 result=200
  * who=- what="PUT /config/log_level" topic=- channel=- query="logger=akka" value="debug" from=::1 result=200
  * </pre>
  *
- * <p>The newest ones are kept in memory, for {@code GET /audit}.
+ * <p>The newest entries are kept in memory for {@code GET /audit}.
  */
 public final class AuditLog {
   public static final String NAME = "audit";
@@ -31,7 +31,8 @@ public final class AuditLog {
   public static final int RECENT_MAX = 500;
 
   /**
-   * Maximum number of refusals in memory. They have a queue of their own and displace no changes.
+   * The maximum number of rejections in memory. They have a separate queue, so they never evict
+   * changes.
    */
   private static final int REFUSALS_MAX = 200;
 
@@ -39,11 +40,11 @@ public final class AuditLog {
   private static final Deque<Entry> REFUSALS = new ArrayDeque<>();
 
   /**
-   * A line of the log, for {@code GET /audit}. Texts are as the client sent them, up to {@value
-   * #TEXT_LENGTH_MAX} characters.
+   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, up to
+   * {@value #TEXT_LENGTH_MAX} characters.
    *
-   * @param who empty if the caller is unknown
-   * @param value what the change was about, such as a log level
+   * @param who the caller's name; empty if unknown
+   * @param value the value involved in the change, such as a log level
    */
   public record Entry(
       Instant at,
@@ -75,9 +76,9 @@ public final class AuditLog {
 
   private AuditLog() {}
 
-  /** Logs a refusal; {@code who} is empty if the caller is unknown. */
+  /** Logs a rejection; {@code who} is empty if the caller is unknown. */
   static void refused(String who, Exchange exchange, int status) {
-    String ending = exchange.runtime().refusals().ending(System.nanoTime());
+    String ending = exchange.runtime().refusals().suffix(System.nanoTime());
     if (ending != null) {
       remember(Entry.of(who, exchange, status), REFUSALS, REFUSALS_MAX);
       LOG.warn(line(who, exchange, status) + ending);
@@ -90,7 +91,7 @@ public final class AuditLog {
     LOG.info(line(who, exchange, status));
   }
 
-  /** The newest entries of this process, the newest first. */
+  /** The most recent entries of this process, newest first. */
   public static List<Entry> recent(int limit) {
     synchronized (CHANGES) {
       return Stream.concat(CHANGES.stream(), REFUSALS.stream())
@@ -127,7 +128,7 @@ public final class AuditLog {
     return text.isEmpty() ? "" : "%s=\"%s\"".formatted(name, safe(text));
   }
 
-  /** Visible ASCII as it is, the rest as {@code \}{@code u0020}. */
+  /** Leaves visible ASCII unchanged and escapes the rest, as in {@code \}{@code u0020}. */
   private static String safe(String text) {
     if (text.isEmpty()) {
       return NONE;

@@ -7,8 +7,8 @@ import java.util.Objects;
 import java.util.RandomAccess;
 
 /**
- * Stores message bodies consecutively in one array, of which the last may still be growing. Each
- * body costs its bytes and one int, however short it is.
+ * Stores message bodies consecutively in one array; the last body may still be growing. The
+ * overhead is only one int per body.
  *
  * <pre>
  * data  |body 0|body 1|...|open body|   free   |

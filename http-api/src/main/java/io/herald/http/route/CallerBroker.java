@@ -2,11 +2,11 @@ package io.herald.http.route;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.CopyReport;
+import io.herald.broker.ReplicaReport;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.Change;
-import io.herald.broker.request.PartitionAnswers;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
@@ -24,9 +24,9 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * The broker as one caller may use it: an operation on a topic outside the caller's fails with 403.
- * This covers topics that a handler only finds while it runs, such as a channel's dead-letter
- * topic. {@link #stats} is not filtered.
+ * A view of the broker restricted to one caller: an operation on a topic that the caller may not
+ * use fails with 403. This covers topics that a handler discovers only while it runs, such as a
+ * channel's dead-letter topic. {@link #stats} is not filtered.
  */
 public final class CallerBroker implements Broker {
   private final Broker broker;
@@ -95,7 +95,7 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<PartitionAnswers> ask(TopicName topic, TopicRequest request) {
+  public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
     return on(topic, () -> broker.ask(topic, request));
   }
 
@@ -131,12 +131,12 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
-  public Optional<CopyReport> compareCopies(boolean isNew) {
-    return broker.compareCopies(isNew);
+  public Optional<ReplicaReport> compareReplicas(boolean isNew) {
+    return broker.compareReplicas(isNew);
   }
 
   @Override
-  public Optional<String> unhealthyBecause() {
-    return broker.unhealthyBecause();
+  public Optional<String> unhealthyReason() {
+    return broker.unhealthyReason();
   }
 }

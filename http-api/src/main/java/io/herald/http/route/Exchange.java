@@ -16,8 +16,8 @@ import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpRuntime;
 import io.herald.lookup.tcp.SocketName;
@@ -37,18 +37,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import scala.concurrent.duration.FiniteDuration;
 
-/** One HTTP request while it is handled. */
+/** An HTTP request that is being handled. */
 public final class Exchange {
   /**
-   * On a request that a node sends to itself: the memory that was reserved when its body arrived.
-   * Reserving it again would queue behind requests that wait for the first reservation to end.
+   * Set on a request that a node sends to itself: the memory that was reserved when its body
+   * arrived. A second reservation would queue behind requests that are waiting for the first to be
+   * released.
    */
-  public static final AttributeKey<HeapBudget.Place> BODY_MEMORY =
-      AttributeKey.create("body memory", HeapBudget.Place.class);
+  public static final AttributeKey<HeapBudget.Reservation> BODY_MEMORY =
+      AttributeKey.create("body memory", HeapBudget.Reservation.class);
 
   /**
-   * Maximum size of an unwanted body that is read and dropped. After a longer one, the connection
-   * is closed.
+   * The maximum size of an unwanted body that is read and discarded. A larger one closes the
+   * connection.
    */
   private static final long UNWANTED_BYTES_MAX = 8L << 20;
 
@@ -61,11 +62,11 @@ public final class Exchange {
   private QueryParameters query;
   private boolean bodyTaken;
   private boolean hasReserved;
-  private boolean isHolding; // memory from the line of answers
+  private boolean isHolding; // holds memory from the response queue
   private long fanOutBytes;
   private Caller caller;
   private String remark = "";
-  private Function<HttpError, HttpResponse> form = Answer::error;
+  private Function<HttpError, HttpResponse> form = Responses::error;
 
   public Exchange(HttpRequest request, HttpRuntime runtime, String parameter) {
     this.request = request;
@@ -89,9 +90,9 @@ public final class Exchange {
     return request.getUri().getPathString();
   }
 
-  /** Marks the endpoint as Herald's own, which decides the form of errors. */
+  /** Marks the endpoint as Herald's own, which determines the error format. */
   void isOwn() {
-    form = Answer::problem;
+    form = Responses::problem;
   }
 
   public HttpResponse refusal(HttpError error) {
@@ -120,7 +121,10 @@ public final class Exchange {
     fanOutBytes = bytes;
   }
 
-  /** The heap for asking all partitions and channels of the request's topic; 0 if it asks none. */
+  /**
+   * The heap needed to query all partitions and channels of the request's topic; 0 if the request
+   * does not fan out.
+   */
   public long fanOutBytes() {
     return fanOutBytes;
   }
@@ -146,7 +150,7 @@ public final class Exchange {
     }
   }
 
-  /** The raw query without the first topic and channel; of a malformed query, everything. */
+  /** The raw query without the first topic and channel; the whole query if it is malformed. */
   String otherQuery() {
     Set<String> shown = new HashSet<>(Set.of("topic", "channel"));
     shown.removeIf(key -> queryOrEmpty(key).isEmpty());
@@ -159,7 +163,9 @@ public final class Exchange {
     return topic("INVALID_ARG_TOPIC");
   }
 
-  /** The topic parameter, or 400 with one of the codes. */
+  /**
+   * The topic parameter. Fails with 400 if it is missing or invalid.
+   */
   public TopicName topic(String codeIfInvalid) {
     String name = query().require("topic", "MISSING_ARG_TOPIC");
     if (!TopicName.isValid(name)) {
@@ -182,8 +188,8 @@ public final class Exchange {
   }
 
   /**
-   * Reads a short body; longer ones are refused with {@code tooLong}. It is charged only while it
-   * arrives: a route that keeps it, or what it parses from it, uses {@link #holding}.
+   * Reads a small body, and rejects a larger one with {@code tooLong}. The body is charged only
+   * while it arrives, so a route that retains it or its parsed form must use {@link #holding}.
    */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
     if (request.entity() instanceof HttpEntity.Strict strict) {
@@ -192,7 +198,7 @@ public final class Exchange {
           ? CompletableFuture.failedStage(tooLong)
           : CompletableFuture.completedFuture(strict.getData().toArrayUnsafe());
     }
-    if (hasReserved) { // waiting for more while holding some could be a deadlock
+    if (hasReserved) { // waiting for more memory while holding some could deadlock
       return collect(bytesMax, tooLong);
     }
     long expected = Math.min(contentLength().orElse(bytesMax), bytesMax);
@@ -218,7 +224,7 @@ public final class Exchange {
             });
   }
 
-  /** Passes the body on in pieces, each after the stage of the previous one has completed. */
+  /** Passes the body to the sink in chunks, each after the previous chunk's stage has completed. */
   public CompletionStage<Done> read(Function<ByteString, CompletionStage<Done>> sink) {
     bodyTaken = true;
     RequestEntity entity = request.entity();
@@ -232,10 +238,10 @@ public final class Exchange {
             Done.getInstance(), (done, chunk) -> sink.apply(chunk), runtime.materializer())
         .exceptionallyComposeAsync(
             broken -> CompletableFuture.failedStage(new HttpError(400, "INVALID_REQUEST")),
-            Runnable::run); // else the rest runs in Java's common pool, as with any stage of Akka
+            Runnable::run); // otherwise later stages run in the common pool, as with any Akka stage
   }
 
-  /** Reads and drops an unwanted body, so that the connection can be used again. */
+  /** Reads and discards an unwanted body so that the connection can be reused. */
   public CompletionStage<Done> drain() {
     bodyTaken = true;
     RequestEntity entity = request.entity();
@@ -256,8 +262,8 @@ public final class Exchange {
   }
 
   /**
-   * Reads and drops the rest of a refused request's body, so that a client that is still sending
-   * gets to read the response. Does nothing if the client waits for 100 Continue.
+   * Reads and discards the rest of a rejected request's body, so that a client that is still
+   * sending can read the response. Does nothing if the client is waiting for 100 Continue.
    */
   CompletionStage<Done> drainRest() {
     boolean isLeft = !bodyTaken && request.getHeader("expect").isEmpty();
@@ -267,19 +273,21 @@ public final class Exchange {
   /**
    * Runs the work of this request once its memory is reserved.
    *
-   * @throws HttpError if too many others already wait for that; the result fails after a long wait
+   * @throws HttpError if too many requests are already waiting; the result fails after a long wait
    */
   public <T> CompletionStage<T> spend(
-      HeapBudget.Line line, long bytes, Function<HeapBudget.Place, CompletionStage<T>> work) {
-    Optional<HeapBudget.Place> reserved = request.getAttribute(BODY_MEMORY);
+      HeapBudget.WaitQueue line,
+      long bytes,
+      Function<HeapBudget.Reservation, CompletionStage<T>> work) {
+    Optional<HeapBudget.Reservation> reserved = request.getAttribute(BODY_MEMORY);
     if (reserved.isPresent() && line.equals(runtime.memory().publishes())) {
       return work.apply(reserved.get());
     }
-    if (line.refuses(bytes)) {
-      throw HttpError.shortOfMemory();
+    if (line.rejects(bytes)) {
+      throw HttpError.lowOnMemory();
     }
     hasReserved = true;
-    isHolding |= bytes > ClientMemory.SHORT_BYTES && line.equals(runtime.memory().answers());
+    isHolding |= bytes > ClientMemory.SMALL_BYTES && line.equals(runtime.memory().responses());
     CompletableFuture<T> answer = new CompletableFuture<>();
     AtomicBoolean isWaiting = new AtomicBoolean(true);
     var unused =
@@ -290,7 +298,7 @@ public final class Exchange {
                 place ->
                     isWaiting.getAndSet(false)
                         ? work.apply(place)
-                        : CompletableFuture.<T>failedStage(HttpError.shortOfMemory()))
+                        : CompletableFuture.<T>failedStage(HttpError.lowOnMemory()))
             .whenComplete(
                 (done, failure) -> {
                   if (failure == null) {
@@ -304,35 +312,35 @@ public final class Exchange {
 
   /**
    * Runs work that expands the request and then waits, and keeps memory reserved until it is done.
-   * Queues with long answers, so that a quarter of the budget remains for publishes.
+   * It shares the queue for large responses, which leaves a quarter of the budget for publishes.
    *
-   * @param bytes the heap that the parsed request and what it starts will take
-   * @param work parses the request; what it captures is not counted while it waits for its turn
-   * @throws HttpError as {@link #spend}
+   * @param bytes the heap that the parsed request and the operations it starts will use
+   * @param work parses the request; whatever it captures is not counted while it is queued
+   * @throws HttpError as for {@link #spend}
    */
   public <T> CompletionStage<T> holding(long bytes, Supplier<CompletionStage<T>> work) {
-    if (bytes <= ClientMemory.SHORT_BYTES) {
+    if (bytes <= ClientMemory.SMALL_BYTES) {
       return work.get();
     }
     if (!isHolding && request.getAttribute(BODY_MEMORY).isEmpty()) {
-      return spend(runtime.memory().answers(), bytes, place -> work.get());
+      return spend(runtime.memory().responses(), bytes, place -> work.get());
     }
     HeapBudget budget = runtime.memory().budget();
-    if (!budget.tryTake(bytes)) { // waiting for more while holding some could be a deadlock
-      throw HttpError.shortOfMemory();
+    if (!budget.tryTake(bytes)) { // waiting for more memory while holding some could deadlock
+      throw HttpError.lowOnMemory();
     }
     return CompletableFuture.completedFuture(work)
         .thenCompose(Supplier::get)
         .whenComplete((done, failure) -> budget.add(-bytes));
   }
 
-  /** Ends the wait when the client disconnects, or when it has lasted too long. */
+  /** Stops waiting when the client disconnects or the wait times out. */
   private void limitWait(Runnable stop, AtomicBoolean isWaiting, CompletableFuture<?> answer) {
     Runnable late =
         () -> {
           if (isWaiting.getAndSet(false)) {
             stop.run();
-            answer.completeExceptionally(HttpError.shortOfMemory());
+            answer.completeExceptionally(HttpError.lowOnMemory());
           }
         };
     Cancellable timer = runtime.materializer().scheduleOnce(MEMORY_WAIT_MAX, late);
@@ -347,14 +355,14 @@ public final class Exchange {
         .ifPresent(connection -> connection.chargeStream(bytes));
   }
 
-  /** Runs this if the client disconnects before it is answered. */
+  /** Runs this action if the client disconnects before it gets a response. */
   public void onDisconnect(Runnable action) {
     request
         .getAttribute(HttpConnection.OF_REQUEST)
         .ifPresent(connection -> connection.onDisconnect(action));
   }
 
-  /** Whether the connection of this request is closed; false if it came without one. */
+  /** Whether this request's connection is closed; false if the request has no connection. */
   public boolean isDisconnected() {
     return request
         .getAttribute(HttpConnection.OF_REQUEST)

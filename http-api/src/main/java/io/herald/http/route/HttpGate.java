@@ -13,8 +13,8 @@ import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
 import io.herald.http.access.Caller;
 import io.herald.http.access.CallerFile;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.protocol.name.TopicName;
@@ -28,7 +28,7 @@ import scala.concurrent.ExecutionContextExecutor;
 
 /**
  * Authenticates and authorizes callers: 401 for an unknown token, 403 for a missing role or a
- * foreign topic. TLS has verified client certificates before, so only their subject is looked up
+ * forbidden topic. TLS has already verified client certificates, so only their subject is looked up
  * here.
  */
 public final class HttpGate implements AutoCloseable {
@@ -38,14 +38,14 @@ public final class HttpGate implements AutoCloseable {
   /** The protocol name that Java reports for a session without a handshake. */
   private static final String NO_PROTOCOL = "NONE";
 
-  private final OwnNames names;
+  private final AllowedHosts names;
   private final CallerFile file;
   private final IntSupplier httpsPort;
   private final boolean needsTlsToChange;
   private final Cancellable watch;
 
   private HttpGate(
-      OwnNames names,
+      AllowedHosts names,
       CallerFile file,
       IntSupplier httpsPort,
       boolean needsTlsToChange,
@@ -58,18 +58,20 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * Starts a gate for the callers of a file, which it watches for changes; without a file, it
+   * Starts a gate for the callers in a file, which it watches for changes. Without a file, it
    * admits every caller.
    *
-   * @param httpsPort named in the refusal if a client certificate, and so TLS, is required
+   * @param httpsPort the port to report in the error when a client certificate, and therefore
+   * TLS, is required
    */
   public static HttpGate start(
       ActorSystem<?> system,
       Settings settings,
       Optional<CallerFile> callers,
       IntSupplier httpsPort) {
-    ExecutionContextExecutor patient = system.dispatchers().lookup(DispatcherSelector.blocking());
-    OwnNames names = OwnNames.of(settings, patient);
+    ExecutionContextExecutor blockingExecutor =
+        system.dispatchers().lookup(DispatcherSelector.blocking());
+    AllowedHosts names = AllowedHosts.of(settings, blockingExecutor);
     Duration interval = system.settings().config().getDuration(INTERVAL);
     Cancellable watch =
         callers
@@ -77,7 +79,8 @@ public final class HttpGate implements AutoCloseable {
                 file ->
                     system
                         .scheduler()
-                        .scheduleWithFixedDelay(interval, interval, file::reloadIfChanged, patient))
+                        .scheduleWithFixedDelay(
+                            interval, interval, file::reloadIfChanged, blockingExecutor))
             .orElseGet(Cancellable::alreadyCancelled);
     return new HttpGate(names, callers.orElse(null), httpsPort, false, watch);
   }
@@ -85,23 +88,24 @@ public final class HttpGate implements AutoCloseable {
   /**
    * The same gate for a port with {@code HttpPort.Scheme.HTTPS_TO_CHANGE}.
    *
-   * @param port named in the refusal of changes without TLS
+   * @param port the port to report in the error for a change without TLS
    */
   public HttpGate needingTlsToChange(IntSupplier port) {
     return new HttpGate(names, file, port, true, Cancellable.alreadyCancelled());
   }
 
   /**
-   * Plain HTTP where TLS is required: every request, /ping too, is 403 with the port of HTTPS
-   * (nsqd, http.go, ServeHTTP).
+   * The site for plain HTTP when TLS is required: every request, including /ping, gets 403 with
+   * the HTTPS port (nsqd, http.go, ServeHTTP).
    *
-   * @param httpsPort asked at each request, because it is known only when it is bound
+   * @param httpsPort supplies the port on each request, because it is known only once it is
+   * bound
    */
   public static HttpSite requiringTls(HttpRuntime runtime, IntSupplier httpsPort) {
     return request ->
         new Exchange(request, runtime, "")
             .drainRest()
-            .handle((done, failure) -> Answer.tlsRequired(httpsPort.getAsInt()));
+            .handle((done, failure) -> Responses.tlsRequired(httpsPort.getAsInt()));
   }
 
   @Override
@@ -117,10 +121,12 @@ public final class HttpGate implements AutoCloseable {
     return !isOpen() && file.auth() == HttpSettings.Auth.TOKEN;
   }
 
-  /** The caller of a request, for sites that have no {@link Access}; empty if that is unknown. */
+  /**
+   * The caller of a request, for sites that have no {@link Access}; empty if the caller is unknown.
+   */
   public Optional<Caller> callerOf(HttpRequest request) {
     if (isOpen()) {
-      return Optional.of(Caller.ANYBODY);
+      return Optional.of(Caller.ANONYMOUS);
     }
     return wantsTokens()
         ? tokenOf(request).flatMap(file.callers()::ofToken)
@@ -128,16 +134,16 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * The reason to refuse a request for a page: callers are not authenticated, and the browser
-   * addresses this node by another site's name. Empty otherwise.
+   * The error for a page request if authentication is disabled and the browser addresses this node
+   * by another site's name; otherwise empty.
    */
   public Optional<HttpError> foreignHost(HttpRequest request) {
     return isOpen() ? names.foreignHost(request) : Optional.empty();
   }
 
   /**
-   * Why a request is refused: a browser sends it for a page of another site. Empty if it comes from
-   * a page of this node, or from a program that is no browser and so sends no Origin.
+   * The error for a cross-site browser request. Empty if the request comes from one of this node's
+   * pages, or from a non-browser client, which sends no Origin.
    */
   public Optional<HttpError> foreignPage(HttpRequest request) {
     return names
@@ -148,24 +154,27 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * Records what a site has refused by itself.
+   * Records a request that a site rejected itself.
    *
-   * @param who empty if the caller is unknown
+   * @param who the caller's name; empty if unknown
    */
   public static void refused(String who, HttpRequest request, HttpRuntime runtime, int status) {
     AuditLog.refused(who, new Exchange(request, runtime, ""), status);
   }
 
-  /** Checks a request: returns the refusal, or empty after setting the exchange's caller. */
+  /**
+   * Checks a request. Returns the error response, or sets the exchange's caller and returns empty.
+   */
   Optional<HttpResponse> refusal(Exchange exchange, Access access) {
     Optional<HttpResponse> plain = refusalWithoutTls(exchange, access);
     if (plain.isPresent()) {
       return plain;
     }
-    if (!access.isForPages() && !wantsTokens()) { // a browser shows certificates by itself
+    if (!access.allowsCrossSite()
+        && !wantsTokens()) { // browsers present certificates automatically
       Optional<HttpError> foreign = foreignPage(exchange.request());
       if (foreign.isPresent()) {
-        return refuse("", exchange, Answer.problem(foreign.get()));
+        return refuse("", exchange, Responses.problem(foreign.get()));
       }
     }
     if (isOpen() || access == Access.OPEN) {
@@ -179,10 +188,10 @@ public final class HttpGate implements AutoCloseable {
             : refuseUnknownCertificate(exchange);
   }
 
-  /** Refuses a change that needs TLS and has arrived without it, at whichever port. */
+  /** Rejects a change that requires TLS but arrived without it, on any port. */
   Optional<HttpResponse> refusalWithoutTls(Exchange exchange, Access access) {
     return needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())
-        ? refuse("", exchange, Answer.tlsRequired(httpsPort.getAsInt()))
+        ? refuse("", exchange, Responses.tlsRequired(httpsPort.getAsInt()))
         : Optional.empty();
   }
 
@@ -192,15 +201,15 @@ public final class HttpGate implements AutoCloseable {
         .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\""));
   }
 
-  /** Refuses a request without a certificate, or with one that is not in the callers file. */
+  /** Rejects a request without a certificate, or with one that is not in the callers file. */
   private Optional<HttpResponse> refuseUnknownCertificate(Exchange exchange) {
     return subjectOf(exchange.request())
         .map(X500Principal::getName)
         .map(name -> refuse(name, exchange, exchange.refusal(new HttpError(403, "FORBIDDEN"))))
-        .orElseGet(() -> refuse("", exchange, Answer.tlsRequired(httpsPort.getAsInt())));
+        .orElseGet(() -> refuse("", exchange, Responses.tlsRequired(httpsPort.getAsInt())));
   }
 
-  /** Checks the roles and topics of a caller who is authenticated already. */
+  /** Checks the roles and topics of an authenticated caller. */
   static Optional<HttpResponse> refusalOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
     List<String> topics = caller.isLimited() ? topics(exchange) : List.of("");
@@ -211,7 +220,7 @@ public final class HttpGate implements AutoCloseable {
 
   /**
    * Every value of the parameter, so that it does not matter which one a route or another server
-   * takes; one empty name if there is none.
+   * uses; a single empty name if there is none.
    */
   private static List<String> topics(Exchange exchange) {
     try {
@@ -222,7 +231,7 @@ public final class HttpGate implements AutoCloseable {
     }
   }
 
-  /** The refusal of a request that would use another topic besides that of its query. */
+  /** The error for a request that also uses a forbidden topic that is not in its query. */
   static HttpError forbidden(TopicName topic) {
     return new HttpError(
         403,
@@ -243,7 +252,10 @@ public final class HttpGate implements AutoCloseable {
         .map(value -> value.substring(SCHEME.length()).strip());
   }
 
-  /** A port that also takes plain HTTP gives such requests a session without a protocol. */
+  /**
+   * Whether a request arrived over TLS. On a port that also accepts plain HTTP, unencrypted
+   * requests have a session without a protocol.
+   */
   private static boolean isEncrypted(HttpRequest request) {
     return session(request).filter(tls -> !tls.getProtocol().equals(NO_PROTOCOL)).isPresent();
   }

@@ -1,6 +1,6 @@
 package io.herald.http.route;
 
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
 import java.net.URLDecoder;
@@ -15,9 +15,9 @@ import java.util.regex.Pattern;
 
 /**
  * A query string, parsed as Go's {@code url.ParseQuery} does: {@code +} is a space, the first value
- * of a key counts, and one bad escape or semicolon makes the whole query invalid.
+ * of a key wins, and one bad escape or semicolon makes the whole query invalid.
  *
- * <p>Keeps only the raw query and scans it for each lookup. A map would take fifty times as much
+ * <p>Keeps only the raw query and scans it for each lookup. A map would use fifty times as much
  * memory for as long as the request waits.
  */
 public final class QueryParameters {
@@ -46,7 +46,7 @@ public final class QueryParameters {
     return values(key, 1).stream().findFirst();
   }
 
-  /** All values of a key that may be repeated, in their order. */
+  /** All values of a repeatable key, in order. */
   public List<String> all(String key) {
     return values(key, Integer.MAX_VALUE);
   }
@@ -96,12 +96,15 @@ public final class QueryParameters {
     return find(key).orElseThrow(() -> new HttpError(400, code));
   }
 
-  /** A switch as nsqd has it: {@code false} and {@code 0} are off, any other value is on. */
+  /**
+   * A boolean as nsqd parses it: {@code false} and {@code 0} are false, and any other value is
+   * true.
+   */
   public boolean flag(String key, boolean whenAbsent) {
     return find(key).map(value -> !value.equals("false") && !value.equals("0")).orElse(whenAbsent);
   }
 
-  /** A strict switch: {@code true} or {@code false}, else 400; false if absent. */
+  /** A strict boolean: {@code true} or {@code false}, otherwise 400; false if absent. */
   public boolean isTrue(String key) {
     String text = find(key).orElse("false");
     if (!text.equals("true") && !text.equals("false")) {
@@ -110,7 +113,7 @@ public final class QueryParameters {
     return text.equals("true");
   }
 
-  /** A number in this range, else 400. */
+  /** A number in this range, otherwise 400. */
   public long number(String key, long min, long max, long whenAbsent) {
     Optional<String> text = find(key);
     if (text.isEmpty()) {
@@ -123,7 +126,7 @@ public final class QueryParameters {
     return number;
   }
 
-  /** A duration such as {@code 20s} in this range, else 400. */
+  /** A duration such as {@code 20s} in this range, otherwise 400. */
   public Optional<Duration> duration(String key, Duration min, Duration max) {
     return find(key)
         .map(
@@ -134,7 +137,7 @@ public final class QueryParameters {
                   return given;
                 }
               } catch (IllegalArgumentException | ArithmeticException malformed) {
-                // the same answer
+                // reported below
               }
               throw HttpError.invalid(
                   "%s: must be a duration from %s to %s, such as 20s"
@@ -142,12 +145,12 @@ public final class QueryParameters {
             });
   }
 
-  /** The message id in {@code id}, or 400. */
+  /** The message ID in {@code id}, or 400. */
   public long messageId() {
     return validId(find("id").orElse(""));
   }
 
-  /** The different ids of all parameters {@code id}: at least one, and at most {@code max}. */
+  /** The distinct IDs in all {@code id} parameters: at least one, and at most {@code max}. */
   public List<Long> messageIds(int max) {
     List<Long> ids = all("id").stream().map(QueryParameters::validId).distinct().toList();
     if (ids.size() > max) {
@@ -160,12 +163,12 @@ public final class QueryParameters {
     long id = id(text);
     if (id == MessageId.NONE) {
       throw HttpError.invalid(
-          "id: must be 16 of the digits 0-9 and a-f, as clients print a message's id");
+          "id: must be a message ID of 16 lowercase hex digits, as clients print it");
     }
     return id;
   }
 
-  /** A message id; {@link MessageId#NONE} if it is malformed. */
+  /** A message ID; {@link MessageId#NONE} if it is malformed. */
   public static long id(String text) {
     byte[] digits = text.getBytes(StandardCharsets.UTF_8);
     return digits.length == MessageId.LENGTH ? MessageId.decode(digits, 0) : MessageId.NONE;

@@ -7,8 +7,8 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.http.javadsl.model.headers.TimeoutAccess;
 import io.herald.broker.request.BrokerException;
 import io.herald.http.access.Caller;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.protocol.name.TopicName;
@@ -33,31 +33,32 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Routes requests by path and method, as nsqd's router does: unknown paths are 404, other methods
- * 405 with Allow, OPTIONS is answered, and a path that differs only in slashes or case is
+ * 405 with Allow, OPTIONS is supported, and a path that differs only in slashes or case is
  * redirected. {@link HttpGate} checks the caller first.
  */
 public class RouteTable implements HttpSite {
   private static final Logger LOG = LoggerFactory.getLogger(RouteTable.class);
 
-  /**
-   * The memory that a query of a topic's messages may need: its log is read ahead in large pieces.
-   */
+  /** The memory that a message query may need, because the log is read ahead in large chunks. */
   private static final long SCAN_BYTES = 10 << 20;
 
-  /** The number of copies of an answer in memory while it is built. */
+  /** The number of copies of a response in memory while it is built. */
   private static final int COPIES = 4;
 
-  /** Largest body of a route that names other topics. */
+  /** The maximum body size for a route that references other topics. */
   private static final int NAMING_BODY_BYTES_MAX = 64 << 10;
 
   private static final int FORBIDDEN = 403;
 
-  /** Handles a request; an {@link HttpError}, thrown or in the stage, becomes the response. */
+  /**
+   * Handles a request; an {@link HttpError}, whether thrown or failing the stage, becomes the
+   * response.
+   */
   private interface Handler {
     CompletionStage<HttpResponse> handle(Exchange exchange);
   }
 
-  /** Finds the topics that a request uses besides those in the parameter {@code topic}. */
+  /** Finds the topics that a request uses in addition to those in the {@code topic} parameter. */
   public interface OtherTopics {
     /** The topics; throws an {@link HttpError} if the request is invalid. */
     Stream<TopicName> of(Exchange exchange, byte[] body);
@@ -66,7 +67,7 @@ public class RouteTable implements HttpSite {
   /**
    * One endpoint.
    *
-   * @param wanted the memory that a recent long answer needed while it was built
+   * @param wanted the memory that a recent large response needed while it was built
    */
   private record Route(
       Access access,
@@ -84,14 +85,14 @@ public class RouteTable implements HttpSite {
       this(access, handler, readsBody, isOwn, others, new AtomicLong(wantedAtLeast(access)));
     }
 
-    /** Handles a query once memory for its answer is reserved. */
+    /** Handles a query once memory for its response is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
-      if (!isQuestion(exchange)) {
+      if (!isQuery(exchange)) {
         return exchange.holding(exchange.fanOutBytes(), () -> handler.handle(exchange));
       }
       return exchange
           .spend(
-              exchange.runtime().memory().answers(),
+              exchange.runtime().memory().responses(),
               Math.max(wanted.get(), exchange.fanOutBytes()),
               place -> handler.handle(exchange))
           .thenApply(
@@ -114,15 +115,15 @@ public class RouteTable implements HttpSite {
 
   private final ToLongFunction<Exchange> fanOutBytes;
 
-  /** Creates a table whose routes ask no partitions. */
+  /** Creates a table whose routes do not query partitions. */
   public RouteTable(HttpRuntime runtime, HttpGate gate) {
     this(runtime, gate, exchange -> 0);
   }
 
   /**
-   * Creates a table whose queries and changes of a topic wait for memory.
+   * Creates a table whose topic queries and changes wait for memory.
    *
-   * @param fanOutBytes the heap for the partitions and channels that a request concerns
+   * @param fanOutBytes the heap for the partitions and channels that a request involves
    */
   public RouteTable(HttpRuntime runtime, HttpGate gate, ToLongFunction<Exchange> fanOutBytes) {
     this.fanOutBytes = fanOutBytes;
@@ -133,46 +134,46 @@ public class RouteTable implements HttpSite {
   /**
    * Adds a route without a body; a path that ends in {@code /:} has a parameter there.
    *
-   * @param question returns, on any thread, a complete response, a record that becomes its JSON, or
-   *     {@link Done} for an empty one
+   * @param responder returns, on any thread, a complete response, a record to serialize as JSON, or
+   *     {@link Done} for an empty response
    */
   public final RouteTable add(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> question) {
-    return add(method, path, new Route(access, answering(question), false, false));
+      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
+    return add(method, path, new Route(access, answering(responder), false, false));
   }
 
-  /** Adds a route without a body that answers at once. */
+  /** Adds a route without a body that responds synchronously. */
   public final RouteTable addNow(
-      String method, String path, Access access, Function<Exchange, ?> question) {
+      String method, String path, Access access, Function<Exchange, ?> responder) {
     Handler handler =
-        exchange -> CompletableFuture.completedFuture(response(question.apply(exchange)));
+        exchange -> CompletableFuture.completedFuture(response(responder.apply(exchange)));
     return add(method, path, new Route(access, handler, false, false));
   }
 
-  /** Adds a route that reads the body itself, and completes on HTTP's threads. */
+  /** Adds a route that reads the body itself and completes on the HTTP threads. */
   public final RouteTable addReading(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> question) {
-    Handler handler = exchange -> question.apply(exchange).thenApply(RouteTable::response);
+      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
+    Handler handler = exchange -> responder.apply(exchange).thenApply(RouteTable::response);
     return add(method, path, new Route(access, handler, true, false));
   }
 
-  /** Adds one of Herald's own routes, whose refusals have a code and a sentence. */
+  /** Adds one of Herald's own routes, whose errors have a code and a message. */
   public final RouteTable addOwn(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> question) {
-    return add(method, path, new Route(access, answering(question), false, true));
+      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
+    return add(method, path, new Route(access, answering(responder), false, true));
   }
 
-  /** The same for a route that reads the body itself. */
+  /** Like {@link #addOwn}, for a route that reads the body itself. */
   public final RouteTable addOwnReading(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> question) {
-    return add(method, path, new Route(access, answering(question), true, true));
+      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
+    return add(method, path, new Route(access, answering(responder), true, true));
   }
 
   /**
-   * Adds one of Herald's own routes whose settings or body name further topics. The caller needs
+   * Adds one of Herald's own routes whose settings or body reference other topics. The caller needs
    * access to all of them before the request is handled or forwarded.
    *
-   * @param action gets the request and its body, of at most 64 KiB
+   * @param action receives the request and its body, which is at most 64 KiB
    */
   public final RouteTable addOwnNaming(
       String method,
@@ -196,7 +197,7 @@ public class RouteTable implements HttpSite {
   }
 
   private static void authorize(Exchange exchange, OtherTopics others, byte[] body) {
-    Caller caller = exchange.caller().orElse(Caller.ANYBODY);
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     if (caller.isLimited()) {
       Optional<TopicName> denied =
           others.of(exchange, body).filter(topic -> !caller.mayUse(topic.value())).findFirst();
@@ -206,16 +207,16 @@ public class RouteTable implements HttpSite {
     }
   }
 
-  /** The broker completes on its event loop, so the response is built on HTTP's threads. */
-  private Handler answering(Function<Exchange, CompletionStage<?>> question) {
+  /** The broker completes on its event loop, so the response is built on the HTTP threads. */
+  private Handler answering(Function<Exchange, CompletionStage<?>> responder) {
     return exchange ->
-        question.apply(exchange).thenApplyAsync(RouteTable::response, runtime.executor());
+        responder.apply(exchange).thenApplyAsync(RouteTable::response, runtime.executor());
   }
 
   private static HttpResponse response(Object answer) {
     return answer instanceof HttpResponse made
         ? made
-        : answer instanceof Done ? Answer.done() : Answer.json(answer);
+        : answer instanceof Done ? Responses.done() : Responses.json(answer);
   }
 
   private RouteTable add(String method, String path, Route route) {
@@ -223,7 +224,7 @@ public class RouteTable implements HttpSite {
     return this;
   }
 
-  /** The access that each route demands, by {@code GET /ping} and the like. */
+  /** The access that each route requires, keyed by method and path, such as {@code GET /ping}. */
   public final SortedMap<String, Access> accessByRoute() {
     SortedMap<String, Access> all = new TreeMap<>();
     byPath.forEach(
@@ -237,7 +238,7 @@ public class RouteTable implements HttpSite {
     Route route = routeOf(request);
     Exchange exchange = exchange(request, route);
     answerInTime(exchange);
-    // unknown callers must not learn which paths exist
+    // unauthenticated callers must not discover which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
     Optional<HttpResponse> refusal = gate.refusal(exchange, access);
     if (refusal.isPresent()) {
@@ -257,10 +258,10 @@ public class RouteTable implements HttpSite {
   }
 
   /**
-   * Authorizes a request without handling it, before it is forwarded. A refusal is audited.
+   * Authorizes a request without handling it, before it is forwarded. A rejection is audited.
    *
-   * @param request one that this table {@link #has} a route for
-   * @return the refusal; empty if the caller may have the request forwarded
+   * @param request a request that this table {@link #has} a route for
+   * @return the error response; empty if the request may be forwarded
    */
   public final Optional<HttpResponse> refusal(HttpRequest request, Caller caller, byte[] body) {
     Route route = routeOf(request);
@@ -282,8 +283,8 @@ public class RouteTable implements HttpSite {
   /**
    * Audits a request that was forwarded to a server without an audit log.
    *
-   * @param request one that this table {@link #has} a route for
-   * @param status of that server's answer
+   * @param request a request that this table {@link #has} a route for
+   * @param status the status of that server's response
    */
   public final void auditForwarded(HttpRequest request, Caller caller, int status) {
     Route route = routeOf(request);
@@ -312,7 +313,7 @@ public class RouteTable implements HttpSite {
       HttpResponse answer = unrouted(exchange, patternOf(exchange.path()));
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
     }
-    if (route.access.mayAskAllPartitions()) {
+    if (route.access.mayFanOut()) {
       exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange));
     }
     if (!route.readsBody) {
@@ -320,7 +321,7 @@ public class RouteTable implements HttpSite {
           .thenApply(answer -> route.access.isAudited() ? answer : logged(exchange, answer));
     }
     return run(route.handler, exchange)
-        .thenCompose( // only now, because a body may have to wait for its turn
+        .thenCompose( // only now, because the body may have to wait for memory
             answer -> exchange.drainRest().handle((done, failure) -> answer));
   }
 
@@ -330,7 +331,7 @@ public class RouteTable implements HttpSite {
         .exceptionally(failure -> refuse(exchange, failure));
   }
 
-  /** Replaces Akka's own response to a request that takes too long. */
+  /** Replaces the default Akka HTTP response for a request that times out. */
   private static void answerInTime(Exchange exchange) {
     exchange
         .request()
@@ -339,14 +340,18 @@ public class RouteTable implements HttpSite {
             header ->
                 header
                     .timeoutAccess()
-                    .updateHandler(late -> exchange.refusal(HttpError.late(isQuestion(exchange)))));
+                    .updateHandler(
+                        late -> exchange.refusal(HttpError.timedOut(isQuery(exchange)))));
   }
 
-  private static boolean isQuestion(Exchange exchange) {
+  private static boolean isQuery(Exchange exchange) {
     return exchange.method().equals("GET");
   }
 
-  /** Logs a request as nsqd does, but at debug level: scrapers and consumers ask all the time. */
+  /**
+   * Logs a request as nsqd does, but at debug level, because scrapers and consumers poll
+   * constantly.
+   */
   private static HttpResponse logged(Exchange exchange, HttpResponse answer) {
     LOG.debug("{} {}", answer.status().intValue(), exchange);
     return answer;
@@ -364,32 +369,32 @@ public class RouteTable implements HttpSite {
   private static HttpResponse refuse(Exchange exchange, Throwable failure) {
     Throwable cause = HttpError.rootOf(failure);
     HttpError error = HttpError.of(cause);
-    boolean isGone = cause instanceof CancellationException; // the client no longer waits
+    boolean isGone = cause instanceof CancellationException; // the client is no longer waiting
     if (error.status() == 500 && !isGone) {
       LOG.error("{} failed", exchange, cause);
     }
     boolean isAnswer = cause instanceof HttpError || cause instanceof BrokerException;
-    boolean mayBeDone = error.status() == 503 && !isAnswer && !isQuestion(exchange);
-    return exchange.refusal(mayBeDone ? HttpError.late(false) : error);
+    boolean mayBeDone = error.status() == 503 && !isAnswer && !isQuery(exchange);
+    return exchange.refusal(mayBeDone ? HttpError.timedOut(false) : error);
   }
 
   private HttpResponse unrouted(Exchange exchange, String pattern) {
     String path = exchange.path();
     String method = exchange.method();
-    Optional<String> better = spelledRight(path).filter(right -> allows(patternOf(right), method));
+    Optional<String> better = canonicalPath(path).filter(right -> allows(patternOf(right), method));
     if (better.isPresent() && !path.equals("/")) {
       String query = exchange.request().getUri().rawQueryString().map(raw -> "?" + raw).orElse("");
-      return Answer.redirect(method.equals("GET") ? 301 : 307, better.get() + query);
+      return Responses.redirect(method.equals("GET") ? 301 : 307, better.get() + query);
     }
     if (!byPath.containsKey(pattern)) {
-      return Answer.error(new HttpError(404, "NOT_FOUND"));
+      return Responses.error(new HttpError(404, "NOT_FOUND"));
     }
     Set<String> methods = new TreeSet<>(byPath.get(pattern).keySet());
     methods.add("OPTIONS");
     RawHeader allow = RawHeader.create("Allow", String.join(", ", methods));
     return method.equals("OPTIONS")
         ? HttpResponse.create().addHeader(allow)
-        : Answer.error(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
+        : Responses.error(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
   }
 
   private boolean allows(String pattern, String method) {
@@ -405,8 +410,8 @@ public class RouteTable implements HttpSite {
         : path;
   }
 
-  /** The path as a route would spell it, if there is such a route. */
-  private Optional<String> spelledRight(String path) {
+  /** The canonical spelling of the path, if a route matches it. */
+  private Optional<String> canonicalPath(String path) {
     String clean = path.replaceAll("/{2,}", "/");
     String bare = clean.endsWith("/") ? clean.substring(0, clean.length() - 1) : clean;
     int lastSlash = bare.lastIndexOf('/');

@@ -1,6 +1,6 @@
 /**
- * From a request to its endpoint: {@link io.herald.http.route.RouteTable} finds it, {@link
- * io.herald.http.route.HttpGate} checks the caller, {@link io.herald.http.route.AuditLog} remembers
- * changes.
+ * Request routing: {@link io.herald.http.route.RouteTable} finds the endpoint, {@link
+ * io.herald.http.route.HttpGate} checks the caller, and {@link io.herald.http.route.AuditLog}
+ * records changes.
  */
 package io.herald.http.route;

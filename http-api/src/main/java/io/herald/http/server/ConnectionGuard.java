@@ -33,12 +33,12 @@ import java.util.OptionalLong;
 import java.util.function.UnaryOperator;
 
 /**
- * Sits between HTTP and the endpoints on each connection. Closes connections that are too slow with
- * their first request or body, adds the peer's address to each request, and lets a running request
- * finish when the node stops.
+ * Sits between Akka HTTP and the endpoints on each connection. Closes connections that send their
+ * first request or a body too slowly, adds the peer's address to each request, and lets an
+ * in-flight request finish when the node stops.
  *
  * <pre>
- * requestIn  ─► remote address, pace of the body ─► requestOut
+ * requestIn  ─► remote address, minimum body rate ─► requestOut
  * responseOut ◄─ Connection: close, if stopping ◄─ responseIn
  * </pre>
  */
@@ -82,7 +82,10 @@ final class ConnectionGuard
         .addAttribute(HttpConnection.OF_REQUEST, connection);
   }
 
-  /** Leaves short bodies alone that arrived with their head. */
+  /**
+   * Enforces the minimum rate on a request's body, except for small bodies that arrived with
+   * their head.
+   */
   private HttpRequest paced(HttpRequest request) {
     RequestEntity body = request.entity();
     if (body.isStrict()) {
@@ -100,7 +103,10 @@ final class ConnectionGuard
             : HttpEntities.createChunked(body.getContentType(), bytes));
   }
 
-  /** An answer that is a stream, as for an open page of the console, lasts as long as that. */
+  /**
+   * Tracks a response. A streamed response, such as the one for an open console page, is in
+   * progress until the stream ends.
+   */
   private HttpResponse watched(HttpResponse response) {
     ResponseEntity body = response.entity();
     if (body.isStrict()) {
@@ -108,7 +114,7 @@ final class ConnectionGuard
       connection.addUnread(body.getContentLengthOption().orElse(0));
       return response;
     }
-    // Events are made one at a time, and a page stays open for hours.
+    // Events are generated one at a time, and a page stays open for hours.
     connection.streams(!body.getContentType().mediaType().equals(MediaTypes.TEXT_EVENT_STREAM));
     Source<ByteString, Object> bytes =
         body.getDataBytes()
@@ -126,12 +132,12 @@ final class ConnectionGuard
 
   private final class Logic extends TimerGraphStageLogic {
     private static final String FIRST_REQUEST = "first request";
-    private static final String UNREAD = "unread answer";
+    private static final String UNREAD = "unread response";
     private static final Duration READ_TIME = Duration.ofSeconds(10);
 
     private boolean answering;
     private boolean stopping;
-    private boolean isStreaming; // whether the latest answer is a stream
+    private boolean isStreaming; // whether the latest response is a stream
     private long writes; // at the previous check
 
     Logic() {
@@ -141,8 +147,9 @@ final class ConnectionGuard
     }
 
     /**
-     * A pipelined request waits until its response can be passed on. Otherwise, the response would
-     * wait behind an unread one without being charged.
+     * Pulls the next request. A pipelined request is delayed until its response can be
+     * forwarded. Otherwise, the response would be queued after an unread one without being
+     * charged to the memory budget.
      */
     private void pullRequest() {
       if (isAvailable(requestOut) && isAvailable(responseOut) && !hasBeenPulled(requestIn)) {
@@ -165,21 +172,24 @@ final class ConnectionGuard
     public void onTimer(Object timer) {
       if (timer.equals(FIRST_REQUEST)) {
         connection.evict(Reason.FIRST_COMMAND);
-      } else if (isStalled() && (memory.isCrowded() || memory.isShort())) {
+      } else if (isStalled() && (memory.hasWaiters() || memory.isLow())) {
         connection.evict(Reason.MEMORY);
       } else {
         checkLater();
       }
     }
 
-    /** A stream may last long, as long as it moves. */
+    /**
+     * Whether a stream has stopped making progress. As long as it makes progress, it may stay
+     * open indefinitely.
+     */
     private boolean isStalled() {
-      return connection.hasUnreadAnswer() && (!isStreaming || connection.writeCount() == writes);
+      return connection.hasUnreadResponse() && (!isStreaming || connection.writeCount() == writes);
     }
 
     private void checkLater() {
       writes = connection.writeCount();
-      if (isStreaming || connection.hasUnreadAnswer()) {
+      if (isStreaming || connection.hasUnreadResponse()) {
         scheduleOnce(UNREAD, READ_TIME);
       }
     }
@@ -206,7 +216,7 @@ final class ConnectionGuard
       return stopping ? response.addHeader(Connection.create("close")) : response;
     }
 
-    /** Passes what comes in on, without ending the other direction when this one ends. */
+    /** Forwards elements without closing the other direction when this one completes. */
     private final class Passing<T> extends AbstractInOutHandler {
       private final Inlet<T> in;
       private final Outlet<T> out;
@@ -249,12 +259,13 @@ final class ConnectionGuard
   }
 
   /**
-   * Passes a body on and detects clients that send too slowly: the time spent waiting for their
-   * bytes exceeds a grace period plus what the slowest allowed rate would need. Time in which
-   * nobody reads does not count. While others wait for their turn, any pause is too long.
+   * Forwards a body and detects clients that send too slowly: the time spent waiting for their
+   * bytes exceeds a grace period plus the time needed at the minimum rate. Time in which the server
+   * is not reading does not count. While other clients are queued, any pause is too long.
    *
-   * <p>Fails a body that {@link RequestFraming} has found malformed. Akka's HTTP sees neither the
-   * failure nor that the rest stays unread: it could close the connection before the answer.
+   * <p>Fails a body that {@link RequestFraming} has found malformed. The failure and the unread
+   * remainder are hidden from Akka HTTP, which might otherwise close the connection before the
+   * response is sent.
    */
   private static final class BodyPace extends GraphStage<FlowShape<ChunkStreamPart, ByteString>> {
     private static final int CHECKS_PER_GRACE = 4;
@@ -283,7 +294,7 @@ final class ConnectionGuard
     private final class Timing extends TimerGraphStageLogic implements InHandler, OutHandler {
       private long bytes;
       private long newBytes =
-          connection.bodyRateMin(); // since the last pull; the first get a second
+          connection.bodyRateMin(); // since the last pull; the first bytes get one second
       private long waitedNanos;
       private long askedAt;
       private boolean asked;
@@ -327,7 +338,7 @@ final class ConnectionGuard
         if (!part.isLastChunk()) {
           push(out, part.data());
         } else if (part.extension().isEmpty()) {
-          // Akka's HTTP ends the body a little later, and an answer must not come before.
+          // Akka HTTP ends the body slightly later, and the response must not precede that.
           pull(in);
         } else {
           fail(out, new EntityStreamException(new ErrorInfo("malformed chunk", "")));

@@ -5,16 +5,18 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
 
 /**
- * The fast path for publishes over HTTP, which are the bulk of a busy node's requests: simple ones
- * go straight to the broker, without Akka's HTTP and the routes. See {@link FastPathConnection}.
+ * The fast path for HTTP publishes, which are the bulk of a busy node's requests. Simple publishes
+ * go straight to the broker, bypassing Akka HTTP and the routes. See {@link FastPathConnection}.
  */
 public record FastPath(Broker broker, BrokerSettings settings, ClientMemory memory) {
-  /** An HTTP header with this in front of its name, in any case, becomes one of the message. */
+  /**
+   * The case-insensitive prefix of HTTP headers that become message headers.
+   */
   public static final String HEADER_PREFIX = "x-nsqext-";
 
   /**
-   * These become headers of the message, too: programs that are traced send them with each request
-   * (W3C Trace Context).
+   * The W3C Trace Context headers, which instrumented clients send with each request, also become
+   * message headers.
    */
   public static final String TRACEPARENT = "traceparent";
 }

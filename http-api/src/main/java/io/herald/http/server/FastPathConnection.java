@@ -12,8 +12,8 @@ import io.herald.broker.request.Published;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.topic.Publisher;
 import io.herald.config.ClientMemory;
-import io.herald.http.answer.Answer;
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
@@ -33,23 +33,26 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves an HTTP connection for as long as it only sends simple publish requests. At the first
- * request that is different or invalid, or whose head is slow to arrive, Akka's HTTP takes the
- * connection over for good, together with all input that has not been handled. So this class never
- * has to reject an invalid request.
+ * request that is different or invalid, or whose head is slow to arrive, the connection and all
+ * unhandled input are handed off permanently to Akka HTTP. This class therefore never has to reject
+ * an invalid request.
  *
  * <pre>
- *   socket ─► PublishRun ─► Broker.publish ─► FastPathAnswer ─► socket
- *                 └─ other requests ─► SocketStage ─► Akka's HTTP ─► routes
+ *   socket ─► PublishRun ─► Broker.publish ─► FastPathResponse ─► socket
+ *                 └─ other requests ─► SocketStage ─► Akka HTTP ─► routes
  * </pre>
  *
- * <p>Runs on the event loop of its socket. Only one {@link PublishRun} is being stored at a time,
- * so that publishes keep their order. In the meantime, at most one more chunk of input is read.
+ * <p>Runs on the event loop of its socket. Only one {@link PublishRun} is stored at a time, which
+ * preserves publish order. In the meantime, at most one more chunk of input is read.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class FastPathConnection extends ChannelInboundHandlerAdapter {
   private static final Logger LOG = LoggerFactory.getLogger(FastPathConnection.class);
 
-  /** Longer bodies are left to Akka's HTTP, which is just as fast for them. */
+  /**
+   * The maximum body size on the fast path. Larger bodies are left to Akka HTTP, which handles
+   * them just as fast.
+   */
   private static final int BODY_BYTES_MAX = 1 << 20;
 
   /** How often a connection checks its timeouts. */
@@ -60,10 +63,10 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   /**
    * Timeouts in nanoseconds.
    *
-   * @param firstRequest from the start of the connection to the first request; also for the pauses
-   *     in a body
-   * @param idle from a response to the next request
-   * @param answer from a publish to the broker's answer; after that, the client gets a 504
+   * @param firstRequest the time allowed until the first request, and for pauses within a body
+   * @param idle the time allowed between a response and the next request
+   * @param answer the time allowed for the broker to reply to a publish; after that, the client
+   * gets a 504
    */
   record Timeouts(long firstRequest, long idle, long answer) {}
 
@@ -72,29 +75,29 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   private final Timeouts timeouts;
   private final PublishMetadata metadata;
   private final PublishRun run;
-  private Runnable fallback; // starts Akka's HTTP
+  private Runnable fallback; // starts Akka HTTP
   private ChannelHandlerContext context;
   private ByteBuf unread = Unpooled.EMPTY_BUFFER;
-  private long reservedBytes; // of the memory for clients
+  private long reservedBytes; // from the client memory budget
   private boolean isAnswering;
   private boolean isInputEnded;
   private boolean isStopping;
 
-  /** Whether the connection is closing or belongs to Akka's HTTP. */
+  /** Whether the connection is closing or belongs to Akka HTTP. */
   private boolean hasEnded;
 
   private Future<?> checks;
-  private long turns; // counts publishes and answers
+  private long turns; // counts publishes and responses
   private long turnsSeen; // at the previous check
-  private long sinceNanos = System.nanoTime(); // time of the first check with this number of turns
+  private long sinceNanos = System.nanoTime(); // time of the first check that saw this count
   private boolean wasIncomplete; // at the previous check
-  private long incompleteNanos; // time of the first check that can have found a part of the request
-  private int newBytes; // of a body, received since the last report to the connection
+  private long incompleteNanos; // time of the first check that may have seen a partial request
+  private int newBytes; // body bytes received since the last report to the connection
 
   FastPathConnection(FastPath fastPath, HttpConnection connection, Timeouts timeouts) {
     this.fastPath = fastPath;
     this.connection = connection;
-    this.newBytes = connection.bodyRateMin(); // a second for the first ones
+    this.newBytes = connection.bodyRateMin(); // the first bytes get one second
     this.timeouts = timeouts;
     this.metadata = PublishMetadata.of(SocketName.of(connection.peer()));
     this.run =
@@ -103,7 +106,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
             Math.min(fastPath.settings().maxBodySize(), BODY_BYTES_MAX));
   }
 
-  /** Sets the action that starts Akka's HTTP, which then calls {@link #leave}. */
+  /** Sets the action that starts Akka HTTP, which then calls {@link #leave}. */
   void fallBackTo(Runnable start) {
     fallback = start;
   }
@@ -150,7 +153,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Handles the input, unless a publish is still being stored or the client does not read its
+   * Handles the input, unless a publish is still being stored or the client is not reading its
    * responses.
    */
   private void serve() {
@@ -188,7 +191,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     if (!unread.isReadable()) {
       forgetUnread(); // an idle connection holds no buffer
     }
-    // Wait until the event loop has read all its sockets: then their messages are stored together.
+    // Wait until the event loop has read all its sockets, so that their messages are stored
+    // together.
     ((SingleThreadEventLoop) context.channel().eventLoop())
         .executeAfterEventLoopIteration(() -> send(topic, messages));
     if (!unread.isReadable() && !isInputEnded) {
@@ -214,14 +218,14 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     }
     boolean hasAskedAll = isInputEnded && !unread.isReadable();
     boolean isLast = isStopping || hasAskedAll || !run.keepAlive();
-    String open = run.isHttp10() ? FastPathAnswer.KEEP_ALIVE : "";
-    ByteBuf answers = context.alloc().ioBuffer(run.requests() * FastPathAnswer.OK_BYTES_MAX);
+    String open = run.isHttp10() ? FastPathResponse.KEEP_ALIVE : "";
+    ByteBuf answers = context.alloc().ioBuffer(run.requests() * FastPathResponse.OK_BYTES_MAX);
     for (int n = 0; n < run.requests(); n++) {
-      String header = isLast && n == run.requests() - 1 ? FastPathAnswer.CLOSE : open;
+      String header = isLast && n == run.requests() - 1 ? FastPathResponse.CLOSE : open;
       if (failure == null) {
-        FastPathAnswer.writeOk(answers, published.firstId() + run.first(n), header);
+        FastPathResponse.writeOk(answers, published.firstId() + run.first(n), header);
       } else {
-        answers.writeBytes(FastPathAnswer.bytes(refusal(failure), header));
+        answers.writeBytes(FastPathResponse.bytes(refusal(failure), header));
       }
     }
     run.forget();
@@ -242,7 +246,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
           metadata.publisher(),
           HttpError.rootOf(failure));
     }
-    return Answer.error(error);
+    return Responses.error(error);
   }
 
   /** Closes the connection after everything written has been sent. */
@@ -258,7 +262,10 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Called periodically, so that a request costs neither a timer nor a reading of the clock. */
+  /**
+   * Checks the timeouts. Called periodically, so that a request needs neither a timer nor a
+   * clock read.
+   */
   private void checkTimeouts() {
     boolean isIncomplete =
         !isAnswering && !hasEnded && unread.isReadable() && context.channel().isWritable();
@@ -275,7 +282,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     } else if (isIncomplete && !wasIncomplete) {
       incompleteNanos = now;
     } else if (isIncomplete && run.wantedBytes() == 0) {
-      handOver(); // Akka's HTTP limits how slow a head may be
+      handOver(); // Akka HTTP limits how slowly a head may arrive
     } else if (isIncomplete) {
       long waited = now - incompleteNanos;
       if (connection.isTooSlow(waited, unread.readableBytes(), timeouts.firstRequest())) {
@@ -286,13 +293,13 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
         connection.evict(Reason.FIRST_COMMAND);
       }
     } else if (stillNanos > timeouts.idle) {
-      connection.abort(); // at once: the client may not be reading its responses
+      connection.abort(); // immediately, because the client may not be reading its responses
     }
     wasIncomplete = isIncomplete;
   }
 
   private void answerLate() {
-    byte[] late = FastPathAnswer.bytes(Answer.error(HttpError.late(false)), "");
+    byte[] late = FastPathResponse.bytes(Responses.error(HttpError.timedOut(false)), "");
     context.writeAndFlush(Unpooled.wrappedBuffer(late), context.voidPromise());
     close();
   }
@@ -304,7 +311,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     fallback.run();
   }
 
-  /** Hands the connection over to Akka's HTTP. Returns the input that has not been handled. */
+  /** Hands the connection off to Akka HTTP and returns the unhandled input. */
   ByteString leave() {
     ByteString rest = ByteString.fromArrayUnsafe(ByteBufUtil.getBytes(unread));
     if (!context.isRemoved()) {
@@ -335,7 +342,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
   private boolean reserve(long bytes) {
     long more = bytes - reservedBytes;
-    if (more <= 0 || bytes <= ClientMemory.SHORT_BYTES) {
+    if (more <= 0 || bytes <= ClientMemory.SMALL_BYTES) {
       return true;
     }
     boolean isReserved = fastPath.memory().publishes().tryTake(more);
@@ -345,16 +352,16 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
   private void release() {
     if (reservedBytes > 0) {
-      fastPath.memory().publishes().giveBack(reservedBytes);
+      fastPath.memory().publishes().release(reservedBytes);
       reservedBytes = 0;
     }
   }
 
   /**
-   * Writes the responses of a {@link FastPathConnection}. They equal those of the routes, byte for
-   * byte, so a client cannot tell which of the two has handled its request.
+   * Writes the responses of a {@link FastPathConnection}. They are byte-for-byte identical to those
+   * of the routes, so a client cannot tell which path handled its request.
    */
-  private static final class FastPathAnswer {
+  private static final class FastPathResponse {
     private static final long MILLIS_PER_SECOND = 1000;
     private static final byte[] OK = "HTTP/1.1 200 OK\r\nHerald-Message-Id: ".getBytes(US_ASCII);
     private static final byte[] DATE =
@@ -365,7 +372,9 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     /** Maximum size of the response to a successful publish. */
     static final int OK_BYTES_MAX = 256;
 
-    /** An HTTP/1.0 client has to be told that the connection stays open. */
+    /**
+     * The header that HTTP/1.0 clients need in order to keep the connection open.
+     */
     static final String KEEP_ALIVE = "Connection: Keep-Alive\r\n";
 
     static final String CLOSE = "Connection: close\r\n";
@@ -380,7 +389,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
     private static volatile Now now = Now.of(0);
 
-    private FastPathAnswer() {}
+    private FastPathResponse() {}
 
     private static Now now() {
       long second = System.currentTimeMillis() / MILLIS_PER_SECOND;
@@ -392,7 +401,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
       return last;
     }
 
-    /** Writes 200 OK with the id of the first message. */
+    /** Writes 200 OK with the ID of the first message. */
     static void writeOk(ByteBuf out, long firstId, String connectionHeader) {
       byte[] id = new byte[MessageId.LENGTH];
       MessageId.encode(firstId, id, 0);
@@ -401,7 +410,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
       out.writeBytes(TEXT);
     }
 
-    /** Converts any response with a short body to bytes. */
+    /** Converts any response with a small body to bytes. */
     static byte[] bytes(HttpResponse answer, String connectionHeader) {
       HttpEntity.Strict body = (HttpEntity.Strict) answer.entity();
       StringBuilder text = new StringBuilder("HTTP/1.1 ");

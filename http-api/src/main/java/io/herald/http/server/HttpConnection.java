@@ -4,7 +4,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
-import io.herald.broker.connection.ClientTrouble;
+import io.herald.broker.connection.ClientErrorLog;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -22,16 +22,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * An open connection, as seen from outside of what serves it. Thread-safe.
+ * An open connection, independent of the code that serves it. Thread-safe.
  *
  * <pre>
- * accepted ─► handshaken (TLS only) ─► requests and answers ─► ended
- *     └────────────┴──────────────────────────┴─ given up: socket closed
+ * accepted ─► handshaken (TLS only) ─► requests and responses ─► ended
+ *     └────────────┴──────────────────────────┴─ aborted: socket closed
  * </pre>
  */
-@SuppressWarnings("FutureReturnValueIgnored") // of closing: "ended" says when it is done
+@SuppressWarnings("FutureReturnValueIgnored") // for close(); "ended" signals completion
 public final class HttpConnection {
-  /** The connection that a request came from; a node also asks itself without one. */
+  /** The connection that a request came from; absent if a node sends a request to itself. */
   public static final AttributeKey<HttpConnection> OF_REQUEST =
       AttributeKey.create("connection", HttpConnection.class);
 
@@ -54,7 +54,7 @@ public final class HttpConnection {
   private final int bodyRateMin;
   private final ClientMemory memory;
   private long headBytes;
-  private long unreadBytes; // of answers that have not been written to the socket
+  private long unreadBytes; // response bytes not yet written to the socket
   private long streamBytes;
   private long nextStreamBytes;
   private long writes;
@@ -67,20 +67,20 @@ public final class HttpConnection {
   private boolean isStopping;
   private volatile boolean hasAsked;
 
-  /** Whether the node has a request that it has not answered. */
+  /** Whether a request is awaiting its response. */
   private volatile boolean isServed;
 
-  private volatile long requestDue = opened; // since when the next request is awaited
-  private volatile long bodyDue = NEVER; // since when more of the present one is awaited
+  private volatile long requestDue = opened; // when the wait for the next request started
+  private volatile long bodyDue = NEVER; // when the wait for more of the current body started
   private long bodyCoveredUntil;
 
   private long unsent; // at the last call of waitedNanos()
   private long unsentSince;
 
   /**
-   * Takes a connection that was just accepted.
+   * Wraps a newly accepted connection.
    *
-   * @param bodyRateMin bytes a second that a client has to send to avoid eviction
+   * @param bodyRateMin bytes per second that a client must send to avoid eviction
    */
   HttpConnection(
       Channel socket, ConnectionCounters counters, int bodyRateMin, ClientMemory memory) {
@@ -109,7 +109,7 @@ public final class HttpConnection {
     return ended.isDone();
   }
 
-  /** Runs this if the client disconnects before the current request is answered. */
+  /** Runs this action if the client disconnects before the current request gets its response. */
   public synchronized void onDisconnect(Runnable action) {
     if (ended.isDone()) {
       action.run();
@@ -119,9 +119,9 @@ public final class HttpConnection {
   }
 
   /**
-   * Records the heap that the largest request head so far takes; the HTTP parser retains it. A
-   * client whose long head finds the memory overdrawn, or the share for heads full, is
-   * disconnected.
+   * Records the heap used by the largest request head so far, which the HTTP parser retains. The
+   * client is disconnected if a large head arrives while the budget is overdrawn or the share for
+   * heads is full.
    */
   synchronized void headParsed(long bytes) {
     if (bytes != headBytes) {
@@ -133,7 +133,7 @@ public final class HttpConnection {
     }
   }
 
-  /** Counts a new answer of this size as unread. */
+  /** Counts a new response of this size as unread. */
   synchronized void addUnread(long bytes) {
     hold(unreadBytes + bytes);
   }
@@ -145,23 +145,24 @@ public final class HttpConnection {
   }
 
   /**
-   * Not every answer has a reservation, and one can be too small. So a client whose long answer
-   * finds the memory overdrawn is disconnected.
+   * Updates the number of unread response bytes. The client is disconnected if a large response
+   * is added while the budget is overdrawn, because a response may have no reservation, or one
+   * that is too small.
    */
   private void hold(long unread) {
-    if (unread > Math.max(unreadBytes, ClientMemory.SHORT_BYTES) && memory.isOverdrawn()) {
+    if (unread > Math.max(unreadBytes, ClientMemory.SMALL_BYTES) && memory.isOverdrawn()) {
       evict(Reason.MEMORY);
     }
     unreadBytes = unread;
     count();
   }
 
-  /** A number that rises whenever a part of an answer is passed to the socket. */
+  /** A counter that increases whenever part of a response is passed to the socket. */
   synchronized long writeCount() {
     return writes;
   }
 
-  /** Counts the buffers of an answer that is a stream, while it lasts. */
+  /** Charges the buffers of a streamed response until it ends. */
   synchronized void streams(boolean isStreaming) {
     if (isStreaming && memory.isOverdrawn()) {
       evict(Reason.MEMORY);
@@ -171,15 +172,17 @@ public final class HttpConnection {
     count();
   }
 
-  /** Counts the bytes of heap that the next stream retains besides its buffers, until it ends. */
+  /**
+   * Charges the heap bytes that the next stream retains in addition to its buffers, until it ends.
+   */
   public synchronized void chargeStream(long bytes) {
     nextStreamBytes = bytes;
     count();
   }
 
-  /** Whether a long answer has not been read. */
-  synchronized boolean hasUnreadAnswer() {
-    return unreadBytes > ClientMemory.SHORT_BYTES;
+  /** Whether a large response is still unread. */
+  synchronized boolean hasUnreadResponse() {
+    return unreadBytes > ClientMemory.SMALL_BYTES;
   }
 
   private synchronized void count() {
@@ -198,7 +201,7 @@ public final class HttpConnection {
     return peer;
   }
 
-  /** Sets the action that ends the connection in an orderly way. The newest one counts. */
+  /** Sets the action that closes the connection gracefully, replacing any earlier one. */
   synchronized void stoppedBy(Runnable action) {
     stopping = action;
     if (isStopping) {
@@ -221,19 +224,19 @@ public final class HttpConnection {
     isServed = true;
   }
 
-  /** The request has been answered, and the next one may come. */
+  /** Records that the response has been sent and the next request may arrive. */
   void answered() {
     onDisconnect(() -> {});
     requestDue = now() + SEND_PAUSE_MAX;
     isServed = false;
   }
 
-  /** Bytes a second of a body that a client has to send to avoid eviction. */
+  /** The body rate, in bytes per second, that a client must maintain to avoid eviction. */
   int bodyRateMin() {
     return bodyRateMin;
   }
 
-  /** Waits for more of a request's body, of which so many bytes have come since the last call. */
+  /** Starts waiting for more of a request body; {@code bytes} have arrived since the last call. */
   void awaitBody(long bytes) {
     long now = now();
     long paid = (long) Math.min((double) SEND_PAUSE_MAX, bytes * NANOS_PER_SECOND / bodyRateMin);
@@ -248,20 +251,19 @@ public final class HttpConnection {
   }
 
   /**
-   * Whether the client is too slow with a body, in which case it loses its connection. While others
+   * Whether the client is sending a body too slowly and should be disconnected. While other clients
    * wait for memory, any pause is too long.
    *
-   * @param graceNanos allowed in addition to what the slowest rate takes
+   * @param graceNanos time allowed in addition to the time needed at the minimum rate
    */
   boolean isTooSlow(long waitedNanos, long bytes, long graceNanos) {
     double allowed = graceNanos + bytes * NANOS_PER_SECOND / bodyRateMin;
-    return waitedNanos > allowed || (now() > bodyDue && memory.isCrowded());
+    return waitedNanos > allowed || (now() > bodyDue && memory.hasWaiters());
   }
 
   /**
-   * For how long the client has kept the node waiting, with its next request, with the rest of one,
-   * or because it does not read its answer; 0 or less if it is the node's turn. Only for the thread
-   * that accepts connections.
+   * How long the node has been waiting for the client to send a request, complete one, or read a
+   * response; 0 or less if the client is waiting for the node. Call only from the accepting thread.
    */
   long waitedNanos() {
     long now = now();
@@ -294,16 +296,16 @@ public final class HttpConnection {
     }
   }
 
-  /** Notes a failed TLS handshake, which closes the connection by itself. */
+  /** Records a failed TLS handshake, which closes the connection automatically. */
   void handshakeFailed(Throwable failure) {
     counters.refuse(Reason.HANDSHAKE);
-    ClientTrouble.log(NetUtil.toSocketAddressString(peer), HandshakeFailure.describe(failure));
+    ClientErrorLog.log(NetUtil.toSocketAddressString(peer), HandshakeFailure.describe(failure));
   }
 
-  /** Closes the connection when everything written has gone out. */
+  /** Closes the connection after all written data has been sent. */
   void close() {
     if (socket.pipeline().get(HttpsStart.class) != null) {
-      abort(); // nothing can go out before the handshake is done
+      abort(); // nothing can be sent before the handshake completes
       return;
     }
     socket.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);

@@ -13,13 +13,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** An address that is bound by {@link HttpServer}, and its open connections. */
+/** An address bound by {@link HttpServer}, and its open connections. */
 public final class HttpListener {
 
   private final ActorSystem<?> system;
   private final ConnectionLimits limits;
 
-  /** Each with a stage that completes when it has ended and has been counted out. */
+  /**
+   * The open connections, each with a future that completes once it has closed and is no longer
+   * counted.
+   */
   private final Map<HttpConnection, CompletableFuture<Done>> open = new ConcurrentHashMap<>();
 
   private volatile Channel listening; // null while it is being bound
@@ -35,12 +38,12 @@ public final class HttpListener {
     return this;
   }
 
-  /** The actual port; -1 for a unix socket. */
+  /** The actual port; -1 for a Unix socket. */
   public int port() {
     return Listening.port(listening);
   }
 
-  /** Adds a connection until it ends; if it is refused, closes it and returns false. */
+  /** Tracks a connection until it closes. If it is refused, closes it and returns false. */
   boolean admit(HttpConnection connection) {
     if (stopping || limits.enter(connection.peer().getAddress()).isPresent()) {
       connection.abort();
@@ -57,8 +60,8 @@ public final class HttpListener {
   }
 
   /**
-   * Closes the connection whose client has kept the node waiting for longest. Does nothing if it is
-   * the node's turn on all of them.
+   * Closes the connection that has been idle longest. Does nothing if all clients are waiting for
+   * the node.
    */
   void closeIdlest() {
     HttpConnection idlest = null;
@@ -83,7 +86,7 @@ public final class HttpListener {
   }
 
   /**
-   * Stops accepting connections, lets running requests finish until the deadline, then closes
+   * Stops accepting connections, lets in-flight requests finish until the deadline, then closes
    * everything.
    */
   public CompletionStage<Done> stop(Duration deadline) {

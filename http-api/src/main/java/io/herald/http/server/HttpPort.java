@@ -6,28 +6,28 @@ import io.herald.config.TlsSettings.ClientAuthPolicy;
 import io.herald.config.TlsSettings.Required;
 
 /**
- * The HTTP ports of a node. What each demands of its clients follows from {@code --tls-…}, {@code
- * --http-auth} and {@code --auth-http-address} by one rule, {@link #demands}; {@code
- * port-matrix.csv} in the tests shows its result for every combination.
+ * The HTTP ports of a node. A single rule, {@link #requirements}, derives each port's client
+ * requirements from {@code --tls-…}, {@code --http-auth} and {@code --auth-http-address}. The test
+ * resource {@code port-matrix.csv} shows the result for every combination.
  *
- * <p>nsqd's API is as open as nsqd's. Consumers look topics up without TLS, as at nsqlookupd, but
- * changes at that port need TLS if NSQ clients do. No older program expects anything of the
- * console, so it is as closed as the port of NSQ clients.
+ * <p>The nsqd API is as open as it is in nsqd. Consumers look up topics without TLS, as with
+ * nsqlookupd, but changes on that port require TLS if NSQ clients do. The console has no
+ * compatibility constraints, so it is as restricted as the NSQ client port.
  */
 public enum HttpPort {
-  /** nsqd's API. */
+  /** The nsqd API. */
   NSQD("--http-address"),
-  /** The same over TLS. */
+  /** The nsqd API over TLS. */
   NSQD_TLS("--https-address"),
-  /** nsqlookupd's API. */
+  /** The nsqlookupd API. */
   LOOKUP("--lookup-http-address"),
-  /** The console and nsqadmin's API. */
+  /** The console and the nsqadmin API. */
   CONSOLE("--console-address");
 
-  private static final String NO_CERTIFICATE = "there is no --tls-cert";
-  private static final String NOBODY_ASKS =
-      "NSQ clients must AUTH (--auth-http-address), but the console would let everybody in; add"
-          + " --http-auth=token";
+  private static final String NO_CERTIFICATE = "--tls-cert is not set";
+  private static final String NO_CONSOLE_AUTH =
+      "NSQ clients must AUTH (--auth-http-address), but the console would allow"
+          + " unauthenticated access; add --http-auth=token";
 
   private final String flag;
 
@@ -39,21 +39,21 @@ public enum HttpPort {
   public enum Scheme {
     HTTP,
     HTTPS,
-    /** Both at the same port, but changes are refused without TLS. */
+    /** HTTP and HTTPS on the same port, but changes require TLS. */
     HTTPS_TO_CHANGE,
-    /** Without TLS, and every request is refused with the port of {@link #NSQD_TLS}. */
+    /** Plain HTTP; every request is rejected with the port of {@link #NSQD_TLS}. */
     HTTPS_ELSEWHERE,
     /** The port stays closed. */
     CLOSED
   }
 
   /**
-   * What a port demands.
+   * A port's requirements for clients.
    *
-   * @param certificate which one a client must show in its TLS handshake
-   * @param closedBecause for the operator; empty if the port is open
+   * @param certificate the certificate that a client must present in its TLS handshake
+   * @param closedBecause an explanation for the operator; empty if the port is open
    */
-  public record Demands(
+  public record Requirements(
       Scheme scheme, ClientAuthPolicy certificate, Auth callers, String closedBecause) {
 
     /** Whether the port is opened at all. */
@@ -67,8 +67,8 @@ public enum HttpPort {
     return flag;
   }
 
-  /** What the port demands under these settings. */
-  public Demands demands(Settings settings) {
+  /** The port's requirements under these settings. */
+  public Requirements requirements(Settings settings) {
     Auth callers = settings.http().httpAuth();
     Scheme scheme = scheme(settings, callers);
     if (scheme == Scheme.CLOSED) {
@@ -77,10 +77,11 @@ public enum HttpPort {
     boolean isTls = scheme == Scheme.HTTPS || scheme == Scheme.HTTPS_TO_CHANGE;
     ClientAuthPolicy certificate =
         isTls ? settings.tls().tlsClientAuthPolicy() : ClientAuthPolicy.NONE;
-    boolean isAnybodyLetIn = callers == Auth.NONE && certificate != ClientAuthPolicy.REQUIRE_VERIFY;
-    return this == CONSOLE && isAnybodyLetIn && settings.auth().isEnabled()
-        ? closed(NOBODY_ASKS)
-        : new Demands(scheme, certificate, callers, "");
+    boolean allowsAnonymous =
+        callers == Auth.NONE && certificate != ClientAuthPolicy.REQUIRE_VERIFY;
+    return this == CONSOLE && allowsAnonymous && settings.auth().isEnabled()
+        ? closed(NO_CONSOLE_AUTH)
+        : new Requirements(scheme, certificate, callers, "");
   }
 
   private Scheme scheme(Settings settings, Auth callers) {
@@ -99,7 +100,7 @@ public enum HttpPort {
     };
   }
 
-  private static Demands closed(String because) {
-    return new Demands(Scheme.CLOSED, ClientAuthPolicy.NONE, Auth.NONE, because);
+  private static Requirements closed(String because) {
+    return new Requirements(Scheme.CLOSED, ClientAuthPolicy.NONE, Auth.NONE, because);
   }
 }

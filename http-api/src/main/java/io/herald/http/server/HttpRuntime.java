@@ -11,11 +11,11 @@ import java.time.Duration;
 import java.util.concurrent.Executor;
 
 /**
- * The threads of HTTP: {@code herald.http-dispatcher}. Nothing of HTTP may run on the default
- * dispatcher, because that is the broker's event loop.
+ * The HTTP threads, {@code herald.http-dispatcher}. No HTTP work may run on the default dispatcher,
+ * because that is the broker's event loop.
  *
- * @param refusals how many refused requests the audit log takes
- * @param memory the account for what clients send and have not read
+ * @param refusals the rate limit for rejected requests in the audit log
+ * @param memory the budget for client input and unread responses
  */
 public record HttpRuntime(
     ActorSystem<?> system,
@@ -31,7 +31,7 @@ public record HttpRuntime(
     return of(system, ClientMemory.ofThisProcess());
   }
 
-  @SuppressWarnings("deprecation") // the only door to a materializer with another dispatcher
+  @SuppressWarnings("deprecation") // the only way to get a materializer on another dispatcher
   public static HttpRuntime of(ActorSystem<?> system, ClientMemory memory) {
     ActorMaterializerSettings settings =
         ActorMaterializerSettings.create(system.classicSystem()).withDispatcher(DISPATCHER);
@@ -44,7 +44,7 @@ public record HttpRuntime(
         memory);
   }
 
-  /** Whether new connections fail because the node stops. */
+  /** Whether new connections fail because the node is stopping. */
   boolean isStopping() {
     return CoordinatedShutdown.get(system).getShutdownReason().isPresent()
         || materializer.isShutdown();

@@ -50,20 +50,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves sites over HTTP/1.1, plain or with TLS, over TCP or a unix socket. Sockets have event
- * loops of their own, so that a node whose broker hangs still says so at {@code /alive}. Akka's own
- * server cannot limit connections before their first request. So this class accepts the connections
- * and runs Akka's HTTP layer on each:
+ * Serves sites over HTTP/1.1, with or without TLS, over TCP or a Unix socket. Sockets have
+ * dedicated event loops, so that {@code /alive} can still report a hung broker. The Akka HTTP
+ * server cannot limit connections before their first request, so this class accepts connections
+ * itself and runs the Akka HTTP layer on each:
  *
  * <pre>
  * TLS or nothing ◄─► SocketStage ◄─► RequestFraming ─┐
- *           site ◄─► ConnectionGuard ◄─► Akka's HTTP ◄─┘
+ *           site ◄─► ConnectionGuard ◄─► Akka HTTP ◄─┘
  * </pre>
  *
- * <p>A connection to a site that takes publishes begins as a {@link FastPathConnection}, and Akka's
- * HTTP takes it over only when it sends another kind of request.
+ * <p>A connection to a site that accepts publishes starts as a {@link FastPathConnection}, and is
+ * handed off to Akka HTTP only when it sends another kind of request.
  *
- * <p>Limits and timeouts without a command-line flag are in {@code herald.http.server} of
+ * <p>Limits and timeouts that have no command-line flag are under {@code herald.http.server} in
  * reference.conf.
  */
 public final class HttpServer {
@@ -118,17 +118,18 @@ public final class HttpServer {
   /**
    * Binds an address and serves plain HTTP.
    *
-   * @param address with port 0, a free port is used; see {@link HttpListener#port}
-   * @return fails if the address cannot be bound
+   * @param address the address to bind; port 0 selects a free port; see {@link
+   * HttpListener#port}
+   * @return a stage that fails if the address cannot be bound
    */
   public CompletionStage<HttpListener> bind(Endpoint address, HttpSite site) {
     return bind(address, Scheme.HTTP, () -> null, site);
   }
 
   /**
-   * Binds an address and serves it as the rule for its port says.
+   * Binds an address and serves it with the given scheme.
    *
-   * @param engines makes the server's side of TLS for each connection
+   * @param engines creates the server-side TLS engine for each connection
    */
   public CompletionStage<HttpListener> bind(
       Endpoint address, Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
@@ -145,14 +146,14 @@ public final class HttpServer {
                     ? NioServerDomainSocketChannel.class
                     : NioServerSocketChannel.class)
             .localAddress(listening)
-            // One at a time, or the limit would be exceeded.
+            // Accept one connection at a time, or the limit could be exceeded.
             .option(ChannelOption.RECVBUF_ALLOCATOR, new ServerChannelRecvByteBufAllocator())
             .handler(new ConnectionLimit(http.httpMaxConnections(), acceptor.open::closeIdlest));
     return Listening.start(server, listening, backlog, acceptor::accept)
         .thenApply(acceptor.open::listeningAt);
   }
 
-  /** A timeout of Akka's server, which may be infinite. */
+  /** An Akka HTTP server timeout, which may be infinite. */
   private static long nanos(Config server, String timeout) {
     return server.getString(timeout).equals("infinite")
         ? Long.MAX_VALUE
@@ -171,8 +172,8 @@ public final class HttpServer {
   }
 
   /**
-   * Passes the client's TLS session to Akka's HTTP; null without TLS. Akka's own layer for that
-   * would first read all certificates that Java trusts, which takes a tenth of a node's start.
+   * Passes the client's TLS session to Akka HTTP; null without TLS. The layer that Akka provides
+   * for this would load the JVM trust store, which takes a tenth of a node's startup time.
    */
   private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SslTlsInbound, NotUsed> security(
       Optional<SSLEngine> tls) {
@@ -210,7 +211,7 @@ public final class HttpServer {
     private final HttpSite site;
     private final Optional<FastPath> fastPath;
     private final Queue<Runnable> waiting = new ArrayDeque<>();
-    private int served; // connections that Akka's HTTP serves, some of which may be closed
+    private int served; // connections served by Akka HTTP, some of which may be closed
 
     Acceptor(Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
       this.scheme = scheme;
@@ -219,7 +220,9 @@ public final class HttpServer {
       this.fastPath = site.fastPath();
     }
 
-    /** Runs on the event loop of the socket. */
+    /**
+     * Sets up a newly accepted connection. Runs on the event loop of the socket.
+     */
     void accept(Channel socket) {
       HttpConnection connection =
           new HttpConnection(socket, counters, bodyRateMin, runtime.memory());
@@ -247,8 +250,9 @@ public final class HttpServer {
     }
 
     /**
-     * Starts Akka's HTTP, which takes too long for an event loop. If clients come and go faster
-     * than that, they wait, because each needs some memory until it has ended.
+     * Starts Akka HTTP, which is too slow to do on an event loop. If clients connect faster than
+     * this can serve them, they are queued, because each connection uses memory until it has been
+     * cleaned up.
      */
     private synchronized void serve(
         HttpConnection connection, Optional<SSLEngine> tls, Supplier<ByteString> received) {
@@ -306,8 +310,8 @@ public final class HttpServer {
   }
 
   /**
-   * Admits connections up to the limit. At the limit, it accepts one more, holds it until another
-   * has closed, and accepts no further ones in the meantime.
+   * Admits connections up to the limit. At the limit, it accepts one more and holds it until
+   * another closes, accepting no others in the meantime.
    */
   private static final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     private static final long ASK_AGAIN_MILLIS = 100;
@@ -315,7 +319,7 @@ public final class HttpServer {
     private final Runnable closeIdlest;
     private final LogLimit shortages = new LogLimit(Duration.ofMinutes(1));
     private int open;
-    private Channel waiting; // null if there is room
+    private Channel waiting; // null if below the limit
     private Future<?> askAgain;
 
     ConnectionLimit(int connectionsMax, Runnable closeIdlest) {
@@ -335,11 +339,11 @@ public final class HttpServer {
           listener
               .executor()
               .scheduleWithFixedDelay(closeIdlest, 0, ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
-      String ending = shortages.ending(System.nanoTime());
+      String ending = shortages.suffix(System.nanoTime());
       if (ending != null) {
         LOG.warn(
-            "all {} connections to {} are in use (--http-max-connections); closing idle ones for"
-                + " new clients, who wait while all are busy{}",
+            "all {} connections to {} are in use (--http-max-connections); closing idle"
+                + " connections to admit new clients, which must wait if none is idle{}",
             connectionsMax,
             listener.channel().localAddress(),
             ending);

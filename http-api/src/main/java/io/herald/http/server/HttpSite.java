@@ -6,19 +6,19 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The endpoints behind one address. */
+/** The endpoints served at one address. */
 @FunctionalInterface
 public interface HttpSite {
-  /** Answers one request; the stage does not fail. */
+  /** Handles one request; the stage never fails. */
   CompletionStage<HttpResponse> handle(HttpRequest request);
 
-  /** A site without a fast path, created at its first request. */
+  /** A site without a fast path, created on its first request. */
   static HttpSite lazy(Supplier<HttpSite> maker) {
     Lazy<HttpSite> site = new Lazy<>(maker);
     return request -> site.get().handle(request);
   }
 
-  /** Takes plain publishes over plain HTTP in place of {@link #handle}; empty if none may come. */
+  /** Handles simple publishes instead of {@link #handle}; empty if the site has no fast path. */
   default Optional<FastPath> fastPath() {
     return Optional.empty();
   }

@@ -18,26 +18,29 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 
 /**
- * Stands in front of a connection's TLS until the handshake is done, because some clients begin
- * with plain HTTP. They get an error, or are served if the port is about to change to HTTPS.
+ * Sits in front of the TLS handler until the handshake completes, because some clients start with
+ * plain HTTP. Those get an error, or are served if the port accepts both HTTP and HTTPS.
  *
  * <pre>
  *   socket ─► HttpsStart ─► SslHandler ─► FastPathConnection or SocketStage
  * </pre>
  */
-@SuppressWarnings("FutureReturnValueIgnored") // closing needs no answer
+@SuppressWarnings("FutureReturnValueIgnored") // the result of closing is irrelevant
 final class HttpsStart extends ByteToMessageDecoder {
-  /** GET and PUT are the shortest. */
+  /**
+   * The number of bytes examined to detect plain HTTP. The shortest methods, GET and PUT, have
+   * three letters.
+   */
   private static final int METHOD_LETTERS = 3;
 
-  /** As nsqd answers, byte for byte. */
+  /** The same response as nsqd's, byte for byte. */
   private static final String NOT_HTTPS =
       "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
   private final HttpConnection connection;
   private final SSLEngine engine;
   private final boolean mayBePlain;
-  private boolean isTls; // neither of them until the first bytes arrive
+  private boolean isTls; // both are false until the first bytes arrive
   private boolean isPlain;
 
   private HttpsStart(HttpConnection connection, SSLEngine engine, boolean mayBePlain) {
@@ -88,7 +91,7 @@ final class HttpsStart extends ByteToMessageDecoder {
     }
   }
 
-  /** Whether the first bytes are a method's letters; those of a TLS record are no letters. */
+  /** Whether the first bytes are letters, as in an HTTP method but not in a TLS record. */
   private static boolean beginsLikeHttp(ByteBuf in) {
     for (int i = in.readerIndex(); i < in.readerIndex() + METHOD_LETTERS; i++) {
       if (in.getByte(i) < 'A' || in.getByte(i) > 'Z') {
@@ -100,7 +103,7 @@ final class HttpsStart extends ByteToMessageDecoder {
 
   private void servePlain(ChannelHandlerContext context) {
     if (mayBePlain) {
-      context.pipeline().remove(this); // which passes on the buffered bytes
+      context.pipeline().remove(this); // this forwards the buffered bytes
       return;
     }
     connection.handshakeFailed(new NotSslRecordException());
@@ -116,7 +119,7 @@ final class HttpsStart extends ByteToMessageDecoder {
     }
   }
 
-  /** Closes the connection if the client ends it before the handshake can be done. */
+  /** Closes the connection if the client hangs up before the handshake completes. */
   @Override
   public void userEventTriggered(ChannelHandlerContext context, Object event) throws Exception {
     if (event != ChannelInputShutdownEvent.INSTANCE) {

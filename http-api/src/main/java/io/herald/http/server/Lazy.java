@@ -3,14 +3,16 @@ package io.herald.http.server;
 import java.util.function.Supplier;
 
 /**
- * A value that is created on first use and then kept. It shortens the start of a node, which need
- * not wait for objects that may never be used. Thread-safe.
+ * A value that is created on first use and then cached. This shortens node startup, which does not
+ * have to wait for objects that may never be used. Thread-safe.
  */
 public final class Lazy<T> implements Supplier<T> {
   private final Supplier<T> maker;
   private volatile T made;
 
-  /** {@code maker} is called once; if it throws, again at the next use. */
+  /**
+   * Creates a lazy value. {@code maker} is called once, or again on the next use if it throws.
+   */
   public Lazy(Supplier<T> maker) {
     this.maker = maker;
   }

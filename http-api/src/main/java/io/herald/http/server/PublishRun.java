@@ -14,14 +14,13 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * The simple publish requests at the beginning of a connection's input that can be stored as one
- * append. Usually that is one request; with a client that sends requests without waiting for the
- * responses, it is several to the same topic. The bodies stay in the input buffer until {@link
- * #layOut} copies them into message frames.
+ * The simple publish requests at the start of a connection's input that can be stored as one
+ * append. This is usually one request, but a pipelining client can send several to the same topic.
+ * The bodies stay in the input buffer until {@link #layOut} copies them into message frames.
  *
  * <pre>
  *   unread  |head|body|head|body|head|bo
- *           ^begin              ^taken   an incomplete request waits for its rest
+ *           ^begin              ^taken   an incomplete request waits for more input
  * </pre>
  */
 final class PublishRun {
@@ -33,7 +32,9 @@ final class PublishRun {
         }
       };
 
-  /** Larger arrays are released after each run. */
+  /**
+   * The largest array length that is retained. Larger arrays are released after each run.
+   */
   private static final int KEPT_MAX = 256;
 
   private final PublishHead head = new PublishHead();
@@ -56,7 +57,10 @@ final class PublishRun {
   private int messages;
   private int bodyBytes;
 
-  /** Requests beyond these sizes, of a message and of the body of an /mpub, are left to Akka. */
+  /**
+   * Creates an empty run. Requests that exceed the message size or the /mpub body size are left
+   * to Akka HTTP.
+   */
   PublishRun(int messageBytesMax, int batchBytesMax) {
     this.messageBytesMax = messageBytesMax;
     this.batchBytesMax = batchBytesMax;
@@ -203,7 +207,7 @@ final class PublishRun {
     return requests == 0;
   }
 
-  /** Whether the request after this run has to be handled by Akka's HTTP. */
+  /** Whether the request after this run has to be handled by Akka HTTP. */
   boolean needsFallback() {
     return needsFallback;
   }
@@ -221,7 +225,7 @@ final class PublishRun {
     return messages <= ClientMemory.PUBLISH_MESSAGES_MAX;
   }
 
-  /** The memory that its messages take until they are stored. */
+  /** The memory that the run's messages use until they are stored. */
   long heapBytes() {
     return ClientMemory.ofPublish(bytes(), messages);
   }
@@ -253,14 +257,16 @@ final class PublishRun {
    * Parses the request line and the headers of a simple publish: {@code POST /pub?topic=NAME},
    * {@code POST /mpub?topic=NAME} or {@code POST /mpub?topic=NAME&binary=true}, with a
    * Content-Length and without headers that would change how it is handled. All other requests,
-   * valid or not, are {@link Outcome#FALLBACK}: Akka's HTTP parses them again and the routes answer
+   * valid or not, are {@link Outcome#FALLBACK}: Akka HTTP parses them again and the routes handle
    * them.
    *
-   * <p>There is one per connection. It keeps the last topic name, because most clients publish to
-   * the same topic again.
+   * <p>There is one per connection. It caches the last topic name, because most clients keep
+   * publishing to the same topic.
    */
   private static final class PublishHead {
-    /** Requests with a longer head are left to Akka's HTTP. */
+    /**
+     * The maximum head size on the fast path. Requests with a longer head are left to Akka HTTP.
+     */
     static final int BYTES_MAX = 1024;
 
     private static final byte[] POST = "POST /".getBytes(US_ASCII);
@@ -271,7 +277,10 @@ final class PublishRun {
     private static final byte[] CLOSE = "close".getBytes(US_ASCII);
     private static final byte[] KEEP_ALIVE = "keep-alive".getBytes(US_ASCII);
 
-    /** Java's HTTP client offers HTTP/2 with every request; the server may ignore the offer. */
+    /**
+     * The Connection header value with which the JDK HTTP client offers HTTP/2 on every request.
+     * The server may ignore the offer.
+     */
     private static final byte[] UPGRADE = "upgrade, http2-settings".getBytes(US_ASCII);
 
     private static final byte[] HTTP2 = "h2c".getBytes(US_ASCII);
@@ -295,7 +304,7 @@ final class PublishRun {
     private static final int UPGRADE_TO = 3;
     private static final int UNKNOWN = -1;
 
-    /** Any header of proxies or tracing, such as X-Forwarded-For: ignored, and may be repeated. */
+    /** Any proxy or tracing header, such as X-Forwarded-For; it is ignored and may be repeated. */
     private static final int OTHER = HEADERS.length;
 
     private static final byte[] EXTENSION = "x-".getBytes(US_ASCII);
@@ -310,7 +319,7 @@ final class PublishRun {
     enum Outcome {
       /** The end of the head has not arrived yet. */
       INCOMPLETE,
-      /** Not a simple publish, so Akka's HTTP has to handle the request. */
+      /** Not a simple publish, so Akka HTTP has to handle the request. */
       FALLBACK,
       /** A simple publish, whose properties are in the fields. */
       PUBLISH
@@ -318,13 +327,13 @@ final class PublishRun {
 
     private byte[] in;
     private int at;
-    private int end; // of the head, in front of its empty line
+    private int end; // end of the head, before its empty line
     private byte[] topicBytes = {};
     private TopicName topic;
     private boolean isBatch; // the body holds several messages: /mpub
     private boolean isBinary; // in the format of MPUB, instead of one message per line
     private boolean isHttp10;
-    private boolean keepAlive; // the connection stays open after the answer
+    private boolean keepAlive; // the connection stays open after the response
     private int contentLength;
 
     /** Parses the first {@code length} bytes of an array, where a request begins. */
@@ -377,7 +386,7 @@ final class PublishRun {
 
     private boolean readTopic(int from) {
       if (topic == null || !Arrays.equals(in, from, at, topicBytes, 0, topicBytes.length)) {
-        // Names with characters that a URL escapes are left to Akka's HTTP, which decodes them.
+        // Names with percent-encoded characters are left to Akka HTTP, which decodes them.
         String name = new String(in, from, at - from, US_ASCII);
         if (!TopicName.isValid(name) || name.indexOf('#') >= 0) {
           return false;
@@ -498,7 +507,7 @@ final class PublishRun {
       return to > from && to - from <= LENGTH_DIGITS_MAX;
     }
 
-    /** Compares without regard to case. */
+    /** A case-insensitive comparison. */
     private boolean isWord(byte[] lowerCase, int from, int to) {
       if (to - from != lowerCase.length) {
         return false;

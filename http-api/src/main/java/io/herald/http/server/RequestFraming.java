@@ -14,10 +14,11 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLSession;
 
 /**
- * Decides where each request of a connection ends, before Akka's HTTP parses it. Akka is lenient:
- * it ignores an encoding that it does not understand, lets lengths overflow and takes line ends
- * that are none. A proxy in front of Herald that is strict, or lenient in another way, would then
- * see other requests than Herald does, and a client could hide one in the body of another.
+ * Determines where each request on a connection ends, before Akka HTTP parses it, to prevent
+ * request smuggling. Akka is lenient: it ignores unknown encodings, lets lengths overflow and
+ * accepts invalid line endings. A proxy that is strict, or lenient in a different way, would then
+ * see different requests than Herald does, and a client could hide one request in the body of
+ * another.
  *
  * <pre>
  *   ┌─► HEAD ── Content-Length ──► BODY ──┐
@@ -26,36 +27,53 @@ import javax.net.ssl.SSLSession;
  *   └──────── TRAILER ◄────┘ 0
  * </pre>
  *
- * <p>Whatever breaks a rule of RFC 9112 that concerns this is refused, even if its meaning could be
- * guessed: in place of a head, Akka gets one that it answers with 400; in place of a chunk, it gets
- * the last one with an extension, by which {@link ConnectionGuard} knows it. Akka gets nothing more
- * of the connection. Heads are passed on when they are complete. Bodies are passed on as they
- * arrive, chunks in pieces, so that Akka need not hold a whole chunk; their extensions and trailers
- * are dropped. {@link PublishRun} knows only requests that are right by these rules.
+ * <p>Input that violates the framing rules of RFC 9112 is rejected, even if its meaning could be
+ * guessed. A bad head is replaced with one to which Akka responds with 400. A bad chunk is replaced
+ * with a final chunk whose extension {@link ConnectionGuard} recognizes. No further input reaches
+ * Akka. Heads are forwarded once they are complete. Bodies are forwarded as they arrive, and chunks
+ * in pieces, so that Akka never holds a whole chunk; chunk extensions and trailers are dropped.
+ * {@link PublishRun} accepts only requests that follow these rules.
  */
 final class RequestFraming {
   /** Maximum size of a head, and of all trailers of a body. */
   static final int HEAD_BYTES_MAX = 64 << 10;
 
-  /** Akka keeps about 100 bytes for each segment of a path, however short it is. */
+  /**
+   * The maximum number of path segments. Akka retains about 100 bytes per segment, however short
+   * it is.
+   */
   private static final int SEGMENTS_MAX = 64;
 
-  /** Akka keeps a head as bytes and as strings, and a few objects for each line; measured. */
+  /**
+   * The measured ratio of a head's heap usage to its size. Akka retains a head as bytes and as
+   * strings, plus a few objects per line.
+   */
   private static final int HEAD_COPIES = 3;
 
   private static final int LINE_BYTES = 200;
 
-  /** Akka refuses more: max-header-count in reference.conf. */
+  /**
+   * The maximum number of header lines that Akka accepts (max-header-count in reference.conf).
+   */
   private static final int LINES_MAX = 128;
 
-  /** Akka answers 400, because the header Host is missing. */
+  /**
+   * The replacement for a malformed head. Akka responds to it with 400 because the Host header
+   * is missing.
+   */
   private static final byte[] MALFORMED = "GET / HTTP/1.1\r\n\r\n".getBytes(US_ASCII);
 
-  /** Akka answers 431, because the name of the header is too long. */
+  /**
+   * The replacement for an oversized head. Akka responds to it with 431 because the header name
+   * is too long.
+   */
   private static final byte[] TOO_LARGE =
       ("GET / HTTP/1.1\r\n" + "x".repeat(100)).getBytes(US_ASCII);
 
-  /** No client can send this, because its extensions are dropped. */
+  /**
+   * The replacement for a malformed chunk. Clients cannot forge it, because their chunk
+   * extensions are dropped.
+   */
   private static final byte[] MALFORMED_CHUNK = "0;malformed\r\n\r\n".getBytes(US_ASCII);
 
   private static final byte[] LINE_END = {'\r', '\n'};
@@ -69,10 +87,16 @@ final class RequestFraming {
   private static final long UNKNOWN = -1;
   private static final int LONG_BYTES = 4096;
 
-  /** Akka's parser recurses for each request in its input, and a stack overflow ends the node. */
+  /**
+   * The maximum number of requests passed to Akka in one piece. Its parser recurses for each
+   * request in its input, and a stack overflow would kill the node.
+   */
   private static final int HEADS_AT_ONCE_MAX = 64;
 
-  /** Too short for more than {@link #HEADS_AT_ONCE_MAX} requests. */
+  /**
+   * The size of the pieces that input is split into, which is too small to hold more than {@link
+   * #HEADS_AT_ONCE_MAX} requests.
+   */
   private static final int PIECE_BYTES = 1024;
 
   private enum Part {
@@ -86,26 +110,26 @@ final class RequestFraming {
   }
 
   private Part part = Part.HEAD;
-  private ByteArrayOutputStream line = new ByteArrayOutputStream(); // that has begun
+  private ByteArrayOutputStream line = new ByteArrayOutputStream(); // the current partial line
   private StringBuilder head = new StringBuilder(); // complete lines
   private long contentLength = UNKNOWN;
   private boolean isChunked;
-  private long left; // bytes of the body or chunk
+  private long left; // remaining bytes of the body or chunk
   private int headLines;
-  private int passedHeads; // by the last call of pass
+  private int passedHeads; // in the last call to pass
   private int headHeapBytes;
   private ByteArrayOutputStream passed;
-  private ByteString passedBefore; // ends with a part of a long body
+  private ByteString passedBefore; // ends with part of a large body
   private SSLSession session;
 
-  /** Returns what Akka's HTTP may know of the input so far; may be empty. */
+  /** Returns the input that can be forwarded to Akka HTTP so far; may be empty. */
   SessionBytes pass(SessionBytes input) {
     session = input.session();
     int size = input.bytes().size();
     passedHeads = 0;
     if (part == Part.BODY && size < left) {
       left -= size;
-      return input; // long bodies need no copy
+      return input; // large bodies are not copied
     }
     passed = new ByteArrayOutputStream();
     passedBefore = ByteString.emptyByteString();
@@ -130,7 +154,7 @@ final class RequestFraming {
     return pieces;
   }
 
-  /** The end of the input: refuses a head that is not complete. */
+  /** Handles the end of the input; rejects an incomplete head. */
   Optional<SessionBytes> end() {
     if (part != Part.HEAD || head.length() + line.size() == 0) {
       return Optional.empty();
@@ -141,7 +165,7 @@ final class RequestFraming {
     return Optional.of(takePassed());
   }
 
-  /** An estimate of the heap that the largest head so far takes, whether complete or not. */
+  /** Estimates the heap used by the largest head so far, complete or not. */
   int headHeapBytes() {
     return headHeapBytes;
   }
@@ -164,7 +188,7 @@ final class RequestFraming {
     if (part == Part.CHUNK) {
       passed.writeBytes((Integer.toHexString(count) + "\r\n").getBytes(US_ASCII));
     }
-    if (count > LONG_BYTES) { // apart from the head, which Akka keeps until the next request
+    if (count > LONG_BYTES) { // separate from the head, which Akka retains until the next request
       cutPassed();
       passedBefore = passedBefore.concat(ByteString.fromArrayUnsafe(bytes, from, count));
     } else {
@@ -180,7 +204,7 @@ final class RequestFraming {
     return from + count;
   }
 
-  /** Reads up to the end of a line or of the input. Returns where to go on. */
+  /** Reads to the end of the line or the input, and returns the next position. */
   private int readLine(byte[] bytes, int from) {
     int end = from;
     while (end < bytes.length && bytes[end] != '\n') {
@@ -202,7 +226,7 @@ final class RequestFraming {
   }
 
   private static int headBytesMax() {
-    return ClientMemory.ofThisProcess().isShort() ? ClientMemory.SHORT_BYTES : HEAD_BYTES_MAX;
+    return ClientMemory.ofThisProcess().isLow() ? ClientMemory.SMALL_BYTES : HEAD_BYTES_MAX;
   }
 
   private void refuse(byte[] inItsPlace) {
@@ -231,7 +255,7 @@ final class RequestFraming {
           begin(Part.HEAD);
           return true;
         }
-        head.append(text); // only to limit them
+        head.append(text); // only to enforce the size limit
         return valueAt(text) > 0;
       default:
         throw new AssertionError("no lines in " + part);
@@ -239,8 +263,8 @@ final class RequestFraming {
   }
 
   /**
-   * Whether there are neither control characters nor bytes that are no UTF-8: Akka takes the end of
-   * the line for a part of an incomplete character.
+   * Whether the text is free of control characters and invalid UTF-8. Akka would treat the line
+   * ending as part of an incomplete character.
    */
   private static boolean isText(String text) {
     for (int i = 0; i < text.length(); i++) {
@@ -262,7 +286,7 @@ final class RequestFraming {
     return text.isEmpty() ? endHead() : readHeader(text);
   }
 
-  /** Counts the slashes in front of the query. */
+  /** Counts the slashes before the query. */
   private static int segments(String requestLine) {
     int query = requestLine.indexOf('?');
     int end = query < 0 ? requestLine.lastIndexOf(' ') : query;
@@ -293,7 +317,7 @@ final class RequestFraming {
     return true;
   }
 
-  /** Where the value of a header begins; -1 if there is no proper name in front of it. */
+  /** The start of a header's value; -1 if the header has no valid name. */
   private static int valueAt(String text) {
     int colon = text.indexOf(':');
     return colon > 0 && HEADER_NAME.matcher(text).region(0, colon).matches() ? colon + 1 : -1;
@@ -314,7 +338,7 @@ final class RequestFraming {
   private void begin(Part next) {
     part = next;
     line =
-        new ByteArrayOutputStream(); // the old ones keep their size, and the connection may be idle
+        new ByteArrayOutputStream(); // the old buffers never shrink, and the connection may be idle
     head = new StringBuilder();
     headLines = 0;
     contentLength = UNKNOWN;

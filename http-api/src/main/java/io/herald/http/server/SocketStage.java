@@ -28,20 +28,21 @@ import io.netty.util.concurrent.Future;
 import java.util.function.Supplier;
 
 /**
- * A socket as a stream of bytes for Akka's HTTP, with backpressure both ways: it is read once per
- * pull, and written to only while its output buffer is below the high-water mark. The stage runs on
- * HTTP's threads and the socket on its event loop, so they only send each other messages.
+ * Exposes a socket to Akka HTTP as a byte stream with backpressure in both directions: the socket
+ * is read once per pull, and written to only while its output buffer is below the high-water mark.
+ * The stage runs on the HTTP threads and the socket on its event loop, so they communicate only by
+ * messages.
  *
- * <p>When {@code toSocket} completes, the socket is closed after everything written has been sent,
- * or after {@link #LINGER_MILLIS}. What the client still sends is dropped for a moment: with unread
- * input the system would reset the connection, and the client could lose the answer that says what
- * was wrong. When {@code toSocket} fails, the socket is closed immediately.
+ * <p>When {@code toSocket} completes, the socket is closed after all written data has been sent, or
+ * after {@link #LINGER_MILLIS}. Further input is briefly read and discarded, because closing with
+ * unread input resets the connection, and the client could lose the error response. When {@code
+ * toSocket} fails, the socket is closed immediately.
  */
 final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
   /** Time for the client to read the last bytes before the socket is closed anyway. */
   private static final long LINGER_MILLIS = 10_000;
 
-  /** Time for the client to stop sending when it has its last answer. */
+  /** Time for the client to stop sending after its last response. */
   private static final long HANG_UP_MILLIS = 500;
 
   private final Inlet<ByteString> toSocket = Inlet.create("toSocket");
@@ -72,7 +73,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     return new Logic();
   }
 
-  /** Whether the client will send nothing more, as this event of its socket says. */
+  /** Whether this socket event means that the client will send nothing more. */
   static boolean isInputEnd(Object event) {
     return event == ChannelInputShutdownEvent.INSTANCE || event == SslCloseCompletionEvent.SUCCESS;
   }
@@ -83,8 +84,8 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
         || (socket instanceof DuplexChannel duplex && duplex.isInputShutdown());
   }
 
-  /** Ends the output, and closes the socket a moment later. Runs on the event loop. */
-  @SuppressWarnings("FutureReturnValueIgnored") // closing needs no answer
+  /** Shuts down the output and closes the socket shortly afterward. Runs on the event loop. */
+  @SuppressWarnings("FutureReturnValueIgnored") // the result of closing is irrelevant
   static void hangUp(Channel socket) {
     if (isInputEnded(socket) || !(socket instanceof DuplexChannel duplex)) {
       socket.close();
@@ -100,7 +101,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     socket.eventLoop().schedule(() -> socket.close(), HANG_UP_MILLIS, MILLISECONDS);
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // a write that fails closes the channel
+  @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
   private final class Logic extends GraphStageLogic implements InHandler, OutHandler {
     private final AsyncCallback<ByteString> onRead =
         createAsyncCallback(bytes -> emit(fromSocket, bytes));
@@ -122,7 +123,9 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
       pull(toSocket);
     }
 
-    /** Runs on the event loop. */
+    /**
+     * Takes over the socket. Runs on the event loop.
+     */
     private void takeOver() {
       socket.pipeline().addLast(new Bridge());
       ByteString first = received.get();
@@ -154,7 +157,8 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     @Override
     public void onPush() {
       ByteString bytes = grab(toSocket);
-      ByteBuf output = socket.alloc().ioBuffer(bytes.size()); // or the event loop would copy it
+      ByteBuf output =
+          socket.alloc().ioBuffer(bytes.size()); // otherwise the event loop would copy it
       bytes.getByteBuffers().forEach(output::writeBytes);
       socket.writeAndFlush(output);
       written(bytes.size());
@@ -174,7 +178,9 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
           socket.eventLoop().schedule(() -> socket.close(), LINGER_MILLIS, MILLISECONDS);
       socket
           .closeFuture()
-          .addListener(closed -> linger.cancel(false)); // or it would keep this in memory
+          .addListener(
+              closed ->
+                  linger.cancel(false)); // otherwise the timer would keep this stage in memory
       completeStage();
     }
 
@@ -190,7 +196,9 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     @Override
     public void onDownstreamFinish(Throwable cause) {}
 
-    /** Runs on the event loop. */
+    /**
+     * Forwards socket events to the stage. Runs on the event loop.
+     */
     private final class Bridge extends ChannelInboundHandlerAdapter {
       @Override
       public void channelRead(ChannelHandlerContext context, Object chunk) {

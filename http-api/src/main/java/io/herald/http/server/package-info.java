@@ -1,2 +1,2 @@
-/** Sockets, TLS and HTTP/1.1, whatever the endpoints; begins at {@code HttpServer}. */
+/** Sockets, TLS and HTTP/1.1, independent of the endpoints. Start reading at {@code HttpServer}. */
 package io.herald.http.server;

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** The file: what it must be at the start, and what happens when it changes. */
+/** The callers file: validation at startup, and reloading. */
 @Tag("fast")
 @Isolated("reads or changes the log of the whole JVM")
 class CallerFileTest {
@@ -43,7 +43,7 @@ class CallerFileTest {
   }
 
   @Test
-  void newContentCountsOnceItHasStayedTheSame() throws Exception {
+  void newContentAppliesOnceItIsStable() throws Exception {
     CallerFile file = write("a", "first");
 
     write("a", "second");
@@ -56,7 +56,7 @@ class CallerFileTest {
   }
 
   @Test
-  void brokenContentChangesNothingAndIsToldOnce() throws Exception {
+  void invalidContentIsIgnoredAndLoggedOnce() throws Exception {
     CallerFile file = write("a", "first");
 
     Files.writeString(path, "a sha256:half");
@@ -74,7 +74,7 @@ class CallerFileTest {
   }
 
   @Test
-  void aFileThatIsGoneChangesNothing() throws Exception {
+  void aDeletedFileChangesNothing() throws Exception {
     CallerFile file = write("a", "first");
 
     Files.delete(path);
@@ -85,10 +85,10 @@ class CallerFileTest {
         .satisfies(line -> assertThat(line).endsWith("cannot be read (NoSuchFileException)"));
   }
 
-  /** Taking the last line out is how the last token is revoked. */
+  /** Removing the last line revokes the last token. */
   @ParameterizedTest
-  @ValueSource(strings = {"", "# nobody\n", "app cn:app read\n"})
-  void aFileWithoutTokensLetsNobodyIn(String content) throws Exception {
+  @ValueSource(strings = {"", "# no callers\n", "app cn:app read\n"})
+  void aFileWithoutTokensRejectsAllCallers(String content) throws Exception {
     CallerFile file = write("a", "first");
 
     Files.writeString(path, content);
@@ -112,14 +112,14 @@ class CallerFileTest {
   }
 
   @Test
-  void aFileThatCannotBeUsedAtTheStartIsAnError() throws Exception {
+  void anInvalidFileAtStartupIsAnError() throws Exception {
     assertThatThrownBy(() -> CallerFile.read(path, HttpSettings.Auth.TOKEN))
         .isInstanceOf(CallerFileException.class)
         .hasMessage("--http-auth-file " + path + " cannot be read (NoSuchFileException)");
   }
 
   @Test
-  void aMadeLineIsReadAgain() throws Exception {
+  void aGeneratedLineRoundTrips() throws Exception {
     String line =
         CallerFile.line("a", BearerToken.hashText("t"), "publish", List.of("orders.*", "b c"));
     Files.writeString(path, line);

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Lines of the file, and who is found by what. */
+/** Parsing the callers file, and looking up callers by credential. */
 @Tag("fast")
 class CallerListTest {
   private static final String TOKEN = "herald_5eCret";
@@ -27,7 +27,7 @@ class CallerListTest {
   }
 
   @Test
-  void theHashIsThatOfSha256sum() {
+  void theHashMatchesSha256sum() {
     assertThat(BearerToken.hashText("abc"))
         .isEqualTo("sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
   }
@@ -40,7 +40,7 @@ class CallerListTest {
   }
 
   @Test
-  void administratorsMayAllAndPublishersReadNothing() throws CallerFileException {
+  void administratorsHaveAllRolesAndPublishersCannotRead() throws CallerFileException {
     Caller publisher = caller("p " + HASH + " publish");
     Caller both = caller("b " + HASH + " Read,publish");
     Caller admin = caller("a " + HASH + " admin");
@@ -68,14 +68,14 @@ class CallerListTest {
   }
 
   @Test
-  void anExpressionThatBacktrackersDieOfIsHarmless() throws CallerFileException {
+  void aCatastrophicBacktrackingPatternIsHarmless() throws CallerFileException {
     Caller limited = caller("l " + HASH + " publish (a+)+b");
 
     assertThat(limited.mayUse("a".repeat(60))).isFalse();
   }
 
   @Test
-  void subjectsAreFoundByCommonOrWholeName() throws CallerFileException {
+  void subjectsAreFoundByCommonOrDistinguishedName() throws CallerFileException {
     CallerList list =
         list("app cn:orders-app publish", "\"ops\" \"dn:cn=Ops Team, o=Acme Inc\" admin");
 
@@ -104,7 +104,7 @@ class CallerListTest {
       delimiter = '|',
       value = {
         "a HASH|needs a name, a credential and roles",
-        "a b/c HASH|second field must begin with sha256:, cn: or dn:",
+        "a b/c HASH|second field must start with sha256:, cn: or dn:",
         "a! HASH read|the name may only contain",
         "a HASH write|roles must be publish, consume, read or admin",
         "a HASH read,|roles must be publish, consume, read or admin",
@@ -116,7 +116,7 @@ class CallerListTest {
         "a HASH \"read|a misplaced or unclosed double quote",
         "a HASH re\"ad\"|a misplaced or unclosed double quote"
       })
-  void aWrongLineIsNamedWithItsNumber(String line, String problem) {
+  void reportsTheNumberOfAnInvalidLine(String line, String problem) {
     assertThatThrownBy(() -> list("# first", line.replace("HASH", HASH)))
         .isInstanceOf(CallerFileException.class)
         .hasMessageStartingWith("line 2: ")
@@ -124,7 +124,7 @@ class CallerListTest {
   }
 
   @Test
-  void aTokenInPlaceOfItsHashIsNotToldToTheLog() {
+  void aTokenInPlaceOfItsHashIsNotLogged() {
     for (String line : List.of("app TOKEN publish", "app sha256:TOKEN publish")) {
       assertThatThrownBy(() -> list(line.replace("TOKEN", TOKEN)))
           .isInstanceOf(CallerFileException.class)
@@ -139,7 +139,7 @@ class CallerListTest {
   }
 
   @Test
-  void aNameMayHaveSeveralTokensWhileOneReplacesTheOther() throws CallerFileException {
+  void aNameMayHaveSeveralTokensDuringRotation() throws CallerFileException {
     CallerList list = list("a " + HASH + " read", "a " + BearerToken.hashText("new") + " read");
 
     assertThat(list.ofToken("new")).map(Caller::name).contains("a");

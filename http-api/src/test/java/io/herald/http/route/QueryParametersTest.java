@@ -3,7 +3,7 @@ package io.herald.http.route;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.http.answer.HttpError;
+import io.herald.http.response.HttpError;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -17,7 +17,7 @@ class QueryParametersTest {
   @CsvSource(
       delimiter = ' ',
       value = {"topic=a a", "topic=a&topic=b a", "x&topic=a%23b a#b", "&&topic=%e2%82%ac €"})
-  void theFirstValueCountsAndIsDecoded(String query, String topic) {
+  void theFirstValueWinsAndIsDecoded(String query, String topic) {
     assertThat(QueryParameters.parse(query).find("topic")).contains(topic);
   }
 
@@ -44,7 +44,7 @@ class QueryParametersTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a;b", "topic=%zz", "topic=%2", "%", "x=1&y=%4"})
-  void aBadEscapeOrASemicolonSpoilsAll(String query) {
+  void aBadEscapeOrASemicolonInvalidatesTheQuery(String query) {
     assertThatThrownBy(() -> QueryParameters.parse(query))
         .isInstanceOf(HttpError.class)
         .hasMessage("INVALID_REQUEST");
@@ -59,7 +59,7 @@ class QueryParametersTest {
     "f=false, false",
     "f=0, false"
   })
-  void aSwitchIsOffOnlyForFalseAndZero(String query, boolean on) {
+  void aFlagIsOffOnlyForFalseAndZero(String query, boolean on) {
     assertThat(QueryParameters.parse(query).flag("f", !on)).isEqualTo(on);
   }
 }

@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Who has to leave first when there are too many. */
+/** Which connection is evicted first when there are too many. */
 class HttpConnectionTest {
   private final EmbeddedChannel socket = new EmbeddedChannel();
   private final HttpConnection connection =
       new HttpConnection(socket, new ConnectionCounters(), 500, new ClientMemory(1 << 20));
 
   @Test
-  void whatAStreamRetainsIsChargedUntilItEnds() {
+  void aStreamsMemoryIsChargedUntilItEnds() {
     ClientMemory memory = new ClientMemory(8 << 20);
     var streaming = new HttpConnection(socket, new ConnectionCounters(), 500, memory);
     streaming.chargeStream(1 << 20);
@@ -28,7 +28,7 @@ class HttpConnectionTest {
   }
 
   @Test
-  void longHeadsLeaveMemoryForOtherClients() {
+  void largeHeadsLeaveMemoryForOtherClients() {
     ClientMemory memory = new ClientMemory(1 << 20);
     List<EmbeddedChannel> sockets = Stream.generate(EmbeddedChannel::new).limit(30).toList();
     for (EmbeddedChannel each : sockets) {
@@ -58,7 +58,7 @@ class HttpConnectionTest {
   }
 
   @Test
-  void aClientThatStillReadsItsAnswerDoesNotKeepTheNodeWaiting() {
+  void aClientThatIsReadingItsResponseIsNotIdle() {
     assertThat(connection.waitedNanos()).isPositive();
     var unused = socket.write(Unpooled.copyInt(1));
     assertThat(connection.waitedNanos()).isNegative();

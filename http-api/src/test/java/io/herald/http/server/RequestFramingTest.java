@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** What may reach Akka's HTTP, over raw bytes. */
+/** Which raw input may reach Akka HTTP. */
 public class RequestFramingTest {
   private static final String POST = "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\n";
   private static final String CHUNKED = POST + "Transfer-Encoding: chunked\r\n\r\n";
@@ -18,7 +18,7 @@ public class RequestFramingTest {
   private static final String MALFORMED = "GET / HTTP/1.1\r\n\r\n";
   private static final String LATE = "too late";
 
-  /** Requests whose end is not beyond doubt; all but the last three bytes of each are needed. */
+  /** Requests with ambiguous framing; all but the last three bytes of each are needed. */
   public static final List<String> AMBIGUOUS_HEADS =
       List.of(
           POST + "Content-Length: 18446744073709551618\r\n\r\n",
@@ -120,7 +120,7 @@ public class RequestFramingTest {
   }
 
   @Test
-  void whatIsRightPasses() {
+  void validRequestsPass() {
     for (String request :
         List.of(
             NEXT,
@@ -143,7 +143,7 @@ public class RequestFramingTest {
   }
 
   @Test
-  void itDoesNotMatterHowRequestsArrive() {
+  void fragmentationDoesNotMatter() {
     String input =
         CHUNKED + "3;a\r\nabc\r\n0\r\nX: y\r\n\r\n" + POST + "Content-Length: 2\r\n\r\nde";
     String whole = passed(input);
@@ -171,7 +171,7 @@ public class RequestFramingTest {
   }
 
   @Test
-  void aHeadThatEndsEarlyIsRefused() {
+  void aTruncatedHeadIsRejected() {
     RequestFraming framing = new RequestFraming();
     assertThat(framing.end()).isEmpty();
     pass(framing, POST);

@@ -23,15 +23,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * The actors that a node needs as long as it runs. A message that such an actor fails to handle
- * does not end it: the actor keeps its state and goes on with the next message. {@link #trouble}
- * tells whether all of them still answer.
+ * The actors that must run for a node's entire lifetime. If one fails to handle a message, it keeps
+ * its state and continues with the next message. {@link #checkHealth} checks whether all of them
+ * are still responsive.
  */
 public final class NodeActors implements Extension {
-  /** Time limit for an answer. */
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  /** Timeout for a response. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** How long a result is cached, so that frequent checks cost little. */
+  /** How long a result is cached, so that frequent checks are cheap. */
   private static final Duration FRESH = Duration.ofMillis(100);
 
   private static final ExtensionId<NodeActors> ID =
@@ -50,18 +50,20 @@ public final class NodeActors implements Extension {
 
   private NodeActors() {}
 
-  /** The instance of an ActorSystem. */
+  /** The instance for an ActorSystem. */
   public static NodeActors of(ActorSystem<?> system) {
     return system.registerExtension(ID);
   }
 
-  /** Starts an actor that must not end before its ActorSystem does. */
+  /** Starts an actor that must not stop before its ActorSystem does. */
   public static <M> ActorRef<M> start(
       ActorSystem<?> system, Behavior<M> behavior, String name, Props props) {
-    return needed(system, system.systemActorOf(lasting(behavior), name, props));
+    return monitored(system, system.systemActorOf(supervised(behavior), name, props));
   }
 
-  /** The actor that a node has started under this name; {@code node} is its cluster address. */
+  /**
+   * Looks up the actor with this name on the node whose cluster address is {@code node}.
+   */
   public static <M> ActorRef<M> on(ActorSystem<?> system, String node, String name) {
     return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
   }
@@ -71,19 +73,21 @@ public final class NodeActors implements Extension {
     return node.hasGlobalScope() ? node.getHost().get() + ":" + node.getPort().get() : "";
   }
 
-  /** Adds an actor to those that {@link #trouble} checks. */
-  public static <M> ActorRef<M> needed(ActorSystem<?> system, ActorRef<M> actor) {
+  /** Adds an actor to the {@link #checkHealth} check. */
+  public static <M> ActorRef<M> monitored(ActorSystem<?> system, ActorRef<M> actor) {
     of(system).actors.add(actor);
     return actor;
   }
 
-  /** An actor that survives the messages that it fails to handle. */
-  public static <M> Behavior<M> lasting(Behavior<M> behavior) {
+  /** Wraps a behavior so that it survives failures in message handling. */
+  public static <M> Behavior<M> supervised(Behavior<M> behavior) {
     return Behaviors.intercept(Survival::new, behavior);
   }
 
-  /** Completes within seconds, with an actor that does not answer; empty if all do. */
-  public synchronized CompletionStage<Optional<String>> trouble() {
+  /**
+   * Completes within seconds with a description of an unresponsive actor, or empty if all respond.
+   */
+  public synchronized CompletionStage<Optional<String>> checkHealth() {
     long now = System.nanoTime();
     if (newest.isDone() && now - askedAt >= FRESH.toNanos()) {
       askedAt = now;
@@ -96,25 +100,25 @@ public final class NodeActors implements Extension {
     return newest;
   }
 
-  /** What {@link #trouble} found last. Asks again, for the next caller. */
-  public Optional<String> lastTrouble() {
-    var unused = trouble();
+  /** The last result of {@link #checkHealth}. Also starts a new check for the next caller. */
+  public Optional<String> lastProblem() {
+    var unused = checkHealth();
     return last;
   }
 
   private static CompletableFuture<Optional<String>> ask(ActorRef<?> actor) {
-    return Patterns.ask(Adapter.toClassic(actor), new Identify(""), PATIENCE)
+    return Patterns.ask(Adapter.toClassic(actor), new Identify(""), TIMEOUT)
         .handleAsync(
             (answer, silence) ->
                 answer instanceof ActorIdentity identity && identity.getActorRef().isPresent()
                     ? Optional.<String>empty()
-                    : Optional.of(actor.path().name() + " does not answer; see the log"),
-            Runnable::run) // else in Java's common pool
+                    : Optional.of(actor.path().name() + " is not responding; see the log"),
+            Runnable::run) // otherwise it runs in the common pool
         .toCompletableFuture();
   }
 
   private static final class Survival<M> extends BehaviorInterceptor<M, M> {
-    @SuppressWarnings("unchecked") // takes all messages
+    @SuppressWarnings("unchecked") // accepts all messages
     Survival() {
       super((Class<M>) Object.class);
     }
@@ -129,7 +133,7 @@ public final class NodeActors implements Extension {
             .asJava()
             .getLog()
             .error(
-                "{}: dropped a message that failed ({}); continuing with the next one",
+                "{}: failed to handle a message ({}); dropping it and continuing",
                 context.asJava().getSelf().path().name(),
                 message.getClass().getSimpleName(),
                 failure);

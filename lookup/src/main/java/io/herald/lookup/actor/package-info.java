@@ -1,2 +1,5 @@
-/** How a node starts the actors that it needs as long as it runs; for all modules above. */
+/**
+ * Starts and monitors the actors that run for a node's entire lifetime. Shared by all higher-level
+ * modules.
+ */
 package io.herald.lookup.actor;

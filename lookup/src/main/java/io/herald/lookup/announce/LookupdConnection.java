@@ -44,9 +44,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps this node registered with one nsqlookupd. Commands are sent in batches; the next batch
- * follows when all commands of the last one are answered. When the connection fails, it is opened
- * again after a pause that doubles each time, and everything is registered anew.
+ * Keeps this node registered with one nsqlookupd. Commands are sent in batches, each after the
+ * previous batch has been fully acknowledged. If the connection fails, it reconnects with
+ * exponential backoff and registers everything again.
  */
 final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnection.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(LookupdConnection.class);
@@ -70,7 +70,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     INSTANCE
   }
 
-  /** An event of a connection, which may already have been replaced. */
+  /** An event from a connection, which may already have been replaced. */
   private sealed interface LinkEvent extends Command {
     int link();
   }
@@ -120,7 +120,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
 
   /**
    * {@code httpAddress} receives the address of nsqlookupd's HTTP API, or an empty value if
-   * nsqlookupd cannot be reached; first when the first attempt to connect has succeeded or failed.
+   * nsqlookupd is unreachable. It is first called when the first connection attempt completes.
    */
   static Behavior<Command> create(
       Endpoint address,
@@ -145,7 +145,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
       registrations.remove(unregister.registration());
       sendChanges();
     } else if (command instanceof LinkEvent event && (event.link() != link || commands == null)) {
-      return this; // of a connection that has ended
+      return this; // from a closed connection
     } else if (command instanceof Replied replied) {
       onReply(replied.reply());
     } else if (command instanceof Ended ended) {
@@ -157,7 +157,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
         send(ByteString.fromString(PING + "\n"), List.of(PING));
       }
     } else if (command == Tick.ANSWER_IS_LATE) {
-      onLost("no answer within " + GoDuration.format(timing.answerMax()));
+      onLost("no response within " + GoDuration.format(timing.responseTimeout()));
     } else if (command == Close.INSTANCE) {
       disconnect();
       return Behaviors.stopped();
@@ -210,7 +210,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
 
   private void sendChanges() {
     if (commands == null || !unanswered.isEmpty()) {
-      return; // sent when the connection is open, or after the answer
+      return; // sent once connected, or after the response
     }
     List<String> changes = registrations.next(BATCH);
     if (!changes.isEmpty()) {
@@ -222,7 +222,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
 
   private void send(ByteString bytes, List<String> sent) {
     unanswered.addAll(sent);
-    timers.startSingleTimer(Tick.ANSWER_IS_LATE, timing.answerMax());
+    timers.startSingleTimer(Tick.ANSWER_IS_LATE, timing.responseTimeout());
     if (commands.offer(bytes) != QueueOfferResult.enqueued()) {
       getContext().getSelf().tell(new Ended(link, "the connection was closed"));
     }
@@ -231,7 +231,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
   private void onReply(String reply) {
     String command = unanswered.poll();
     if (command == null) {
-      onLost("unexpected answer: " + reply);
+      onLost("unexpected response: " + reply);
     } else if (command.equals(IDENTIFY)) {
       onIdentified(reply);
     } else if (!reply.equals("OK")) {
@@ -262,15 +262,15 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     isRegistered = true;
     isFailureLogged = false;
     pause = timing.retryMin();
-    LOG.info("nsqlookupd {}: this node is registered there", address);
+    LOG.info("nsqlookupd {}: registered this node", address);
   }
 
   private void onLost(String reason) {
     disconnect();
     if (!isFailureLogged) {
       LOG.warn(
-          "nsqlookupd {}: {}. Retrying; until then, consumers that ask only this nsqlookupd do"
-              + " not find this node",
+          "nsqlookupd {}: {}. Retrying; in the meantime, consumers that query only"
+              + " this nsqlookupd cannot find this node",
           address,
           reason);
       isFailureLogged = true;
@@ -292,7 +292,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     }
   }
 
-  /** Akka describes the failed command at length and ends with the cause. */
+  /** Extracts the cause from the end of Akka's verbose description of the failed command. */
   private static String reason(Throwable failure) {
     if (failure == null) {
       return "the connection was closed";

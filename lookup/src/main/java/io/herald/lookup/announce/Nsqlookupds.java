@@ -13,7 +13,7 @@ import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.WholeAnswer;
+import io.herald.protocol.http.ResponseDeadline;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.UntrustedJson;
@@ -39,8 +39,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The separate nsqlookupds that list this node's topics and channels. Connects to them once the
- * node is {@link #announce announced}. Thread-safe, and never blocks.
+ * The external nsqlookupds that list this node's topics and channels. Connects to them once the
+ * node is {@link #announce announced}. Thread-safe and non-blocking.
  */
 public final class Nsqlookupds {
   /** Enough for the names of 4,000 channels of one topic. */
@@ -51,7 +51,7 @@ public final class Nsqlookupds {
 
   private final ActorSystem<?> system;
   private final Timing timing;
-  private HttpClient http; // made for the first question
+  private HttpClient http; // created for the first query
   private final Map<Endpoint, Peer> peers = new LinkedHashMap<>();
   private final Set<Registration> registrations = new LinkedHashSet<>();
   private List<Endpoint> addresses;
@@ -59,22 +59,22 @@ public final class Nsqlookupds {
   private int started;
 
   /**
-   * Durations of the exchange with an nsqlookupd.
+   * Timeouts and intervals for communicating with an nsqlookupd.
    *
-   * @param pingInterval time between two PINGs
-   * @param answerMax how long nsqlookupd may take to accept a connection, and to answer
-   * @param retryMin the first pause after a connection has failed; it doubles each time
-   * @param retryMax the longest pause
+   * @param pingInterval time between PINGs
+   * @param responseTimeout connect and response timeout
+   * @param retryMin initial backoff after a connection failure; doubles each time
+   * @param retryMax maximum backoff
    * @param queryMax how long a new topic waits for its channels from nsqlookupd's HTTP API
    */
   public record Timing(
       Duration pingInterval,
-      Duration answerMax,
+      Duration responseTimeout,
       Duration retryMin,
       Duration retryMax,
       Duration queryMax) {
 
-    /** nsqd's interval for PING and retries, but more than its 1 s for answers. */
+    /** Uses nsqd's PING and retry intervals, but a longer response timeout than its 1 s. */
     public static Timing of(Duration queryMax) {
       return new Timing(
           Duration.ofSeconds(15),
@@ -85,7 +85,7 @@ public final class Nsqlookupds {
     }
   }
 
-  /** A connection, and the address of the HTTP API behind it, once that is known. */
+  /** A connection, and the address of that nsqlookupd's HTTP API once it is known. */
   private static final class Peer {
     private volatile CompletableFuture<Optional<Endpoint>> httpAddress = new CompletableFuture<>();
     private ActorRef<LookupdConnection.Command> connection;
@@ -125,20 +125,20 @@ public final class Nsqlookupds {
     return addresses;
   }
 
-  /** Replaces the addresses. Connections to those that remain stay open. */
+  /** Replaces the addresses. Connections to unchanged addresses stay open. */
   public synchronized void moveTo(List<Endpoint> others) {
     addresses = List.copyOf(others);
     connect();
   }
 
-  /** This node has a new topic or channel. */
+  /** Registers a new topic or channel of this node. */
   public synchronized void register(Registration registration) {
     if (registrations.add(registration)) {
       tellAll(new LookupdConnection.Register(registration));
     }
   }
 
-  /** This node no longer has a channel, or a topic with its channels. */
+  /** Unregisters a channel, or a topic and its channels. */
   public synchronized void unregister(Registration registration) {
     registrations.remove(registration);
     if (!registration.isChannel()) {
@@ -169,7 +169,7 @@ public final class Nsqlookupds {
     Peer peer = new Peer();
     peer.connection =
         system.systemActorOf(
-            NodeActors.lasting(
+            NodeActors.supervised(
                 LookupdConnection.create(
                     address,
                     self.orElseThrow(),
@@ -191,8 +191,8 @@ public final class Nsqlookupds {
 
   /**
    * The durable channels that the nsqlookupds list for a topic. A new topic starts with them, so
-   * that they miss no message that is published here before their consumers connect. Never fails:
-   * an nsqlookupd that does not answer is left out, with a warning.
+   * that they do not miss messages published here before their consumers connect. Never fails: an
+   * unresponsive nsqlookupd is skipped with a warning.
    */
   public CompletionStage<Set<ChannelName>> channels(TopicName topic) {
     Collection<Peer> asked;
@@ -212,7 +212,7 @@ public final class Nsqlookupds {
             address
                 .map(known -> query(topic, known))
                 .orElseGet(() -> CompletableFuture.completedFuture(Set.of())),
-        blocking()); // may look up a name
+        blocking()); // may do a DNS lookup
   }
 
   private CompletableFuture<Set<ChannelName>> query(TopicName topic, Endpoint lookupd) {
@@ -222,7 +222,7 @@ public final class Nsqlookupds {
             .header("Accept", "application/vnd.nsq; version=1.0")
             .timeout(timing.queryMax())
             .build();
-    return WholeAnswer.to(http(), request, BoundedBody.upTo(CHANNELS_BYTES_MAX))
+    return ResponseDeadline.to(http(), request, BoundedBody.upTo(CHANNELS_BYTES_MAX))
         .thenApply(Nsqlookupds::durableChannels)
         .orTimeout(timing.queryMax().toMillis(), TimeUnit.MILLISECONDS)
         .exceptionally(

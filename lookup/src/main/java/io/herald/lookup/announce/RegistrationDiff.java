@@ -11,9 +11,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The difference between the topics and channels of this node and those that one nsqlookupd lists
- * for it, as commands of nsqlookupd's protocol. A topic that comes and goes between two calls costs
- * no command.
+ * The difference between this node's topics and channels and the ones registered with an
+ * nsqlookupd, as lookup protocol commands. A topic that is created and deleted between two calls
+ * produces no commands.
  */
 final class RegistrationDiff {
   private final Map<String, Set<String>> ownChannels = new HashMap<>();
@@ -42,14 +42,17 @@ final class RegistrationDiff {
     changedTopics.add(registration.topic());
   }
 
-  /** The connection has ended, upon which nsqlookupd removes what was registered through it. */
+  /** Called when the connection closes, which makes nsqlookupd drop all of its registrations. */
   void disconnected() {
     registeredChannels.clear();
     changedTopics.clear();
     changedTopics.addAll(ownChannels.keySet());
   }
 
-  /** The next commands, which count as carried out; ends after the topic that reaches enough. */
+  /**
+   * Returns the next commands and marks them as applied. Stops after the first topic at which
+   * the number of commands reaches {@code enough}.
+   */
   List<String> next(int enough) {
     List<String> commands = new ArrayList<>();
     Iterator<String> topics = changedTopics.iterator();
@@ -60,7 +63,10 @@ final class RegistrationDiff {
     return commands;
   }
 
-  /** Registering a channel also registers its topic, and unregistering a topic its channels. */
+  /**
+   * Registering a channel also registers its topic, and unregistering a topic also unregisters its
+   * channels.
+   */
   private void update(String topic, List<String> commands) {
     Set<String> own = ownChannels.get(topic);
     Set<String> registered = registeredChannels.get(topic);

@@ -1,6 +1,6 @@
 /**
- * Registers this node with separate nsqlookupds ({@code --lookupd-tcp-address}), as an nsqd does.
+ * Registers this node with external nsqlookupds ({@code --lookupd-tcp-address}), as nsqd does.
  * {@link io.herald.lookup.announce.Nsqlookupds} has one connection to each of them, and each
- * connection sends the difference between what the node has and what that nsqlookupd has been told.
+ * connection sends the difference between the node's state and what is registered there.
  */
 package io.herald.lookup.announce;

@@ -5,22 +5,24 @@ import java.time.Instant;
 
 /**
  * Limits how many bytes are sent as deltas. The replicator puts all pending deltas into one
- * message, which is lost if it exceeds Artery's maximum frame size (256 KiB). Changes beyond the
- * budget travel by gossip of whole parts, which splits its messages and is a little slower.
+ * message, which is lost if it exceeds the Artery maximum frame size (256 KiB). Changes beyond the
+ * budget are gossiped as whole parts, which is slightly slower but splits large messages.
  */
 final class DeltaBudget {
   static final int BYTES_MAX = 96 * 1024;
 
-  /** Long enough to send a delta to all nodes, a few of which are served every 0.4 s. */
+  /** Long enough for a delta to reach all nodes; it is sent to a few of them every 0.4 s. */
   static final Duration WINDOW = Duration.ofSeconds(2);
 
   private Instant windowEnd = Instant.MIN;
   private int bytesLeft;
 
-  /** Whether a change of this size may be sent as a delta; if so, deducts it. */
+  /**
+   * Whether a change of this size may be sent as a delta. If so, it is deducted from the budget.
+   */
   boolean take(int bytes, Instant now) {
     if (!now.isBefore(windowEnd)
-        || now.plus(WINDOW).plus(WINDOW).isBefore(windowEnd)) { // or a step back
+        || now.plus(WINDOW).plus(WINDOW).isBefore(windowEnd)) { // or the clock went backward
       windowEnd = now.plus(WINDOW);
       bytesLeft = BYTES_MAX;
     }

@@ -1,14 +1,14 @@
 package io.herald.lookup.registry;
 
-import io.herald.lookup.registry.LookupRegistry.NodeAnswer;
-import io.herald.lookup.registry.LookupRegistry.TopicAnswer;
+import io.herald.lookup.registry.LookupRegistry.NodeResponse;
+import io.herald.lookup.registry.LookupRegistry.TopicResponse;
 import java.util.List;
 import java.util.Optional;
 
 /** The known nsqds and their topics. */
 public interface Directory {
   /** The producers that have a topic. */
-  Optional<TopicAnswer> lookup(String topic);
+  Optional<TopicResponse> lookup(String topic);
 
   /** The names of all topics, sorted. */
   List<String> topics();
@@ -17,7 +17,7 @@ public interface Directory {
   List<String> channels(String topic);
 
   /** All producers with their topics. */
-  List<NodeAnswer> nodes();
+  List<NodeResponse> nodes();
 
   /** All producers without their topics, which is faster if there are many. */
   List<ProducerInfo> producers();

@@ -36,9 +36,9 @@ import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 
 /**
- * The lookup registry of this node, for the broker, the HTTP routes and port 4160. Queries read
- * this node's copy directly, without a message to an actor. A change completes when this node can
- * read it, and reaches the other nodes by gossip.
+ * This node's lookup registry, used by the broker, the HTTP routes and port 4160. Queries read the
+ * local replica directly, without messaging an actor. A change completes when it is visible on this
+ * node, and reaches the other nodes by gossip.
  */
 public final class LookupRegistry implements Directory {
   /** The dispatcher of the registry and port 4160, separate from the broker's event loops. */
@@ -48,10 +48,10 @@ public final class LookupRegistry implements Directory {
   private static final Duration LEARN_TIMEOUT = Duration.ofSeconds(15);
   private static final Duration READ_TIMEOUT = Duration.ofSeconds(3);
 
-  /** Time limit for other nodes during a request; NSQ's clients wait 2 s for a lookup. */
+  /** Timeout for other nodes during a request. NSQ clients wait 2 s for a lookup. */
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(1);
 
-  /** Time in which a repeated deletion succeeds; see {@link #isJustDeleted}. */
+  /** The window in which a repeated deletion succeeds; see {@link #isJustDeleted}. */
   private static final Duration REPEATED_DELETION = Duration.ofSeconds(10);
 
   /** An actor that exists until its node stops accepting clients, for other nodes to probe. */
@@ -95,18 +95,18 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * Starts the registry of a node that exchanges it with others by {@link #changesSince}, {@link
-   * #merge} and {@link #members}, not by the cluster's gossip.
+   * Starts a registry that is synchronized through {@link #changesSince}, {@link #merge} and {@link
+   * #members} instead of cluster gossip.
    */
-  public static LookupRegistry startApart(ActorSystem<?> system, RegistryRules rules) {
+  public static LookupRegistry startStandalone(ActorSystem<?> system, RegistryRules rules) {
     return new LookupRegistry(system, rules, false);
   }
 
   /**
-   * Reads the registry of the other nodes, for a node that has just joined and accepts no messages
-   * yet. Gives up after 15 s, or after one try if a node is known to be unreachable.
+   * Fetches the registry from the other nodes after this node has joined and before it accepts
+   * messages. Gives up after 15 s, or after one attempt if a node is known to be unreachable.
    */
-  public CompletionStage<Done> learnAll() {
+  public CompletionStage<Done> fetchAll() {
     boolean allCanAnswer = !Cluster.get(system).state().getUnreachable().iterator().hasNext();
     long tries = allCanAnswer ? LEARN_TIMEOUT.dividedBy(READ_TIMEOUT) : 1;
     return awaitReplicas(REPLICA_POLLS_MAX)
@@ -120,10 +120,10 @@ public final class LookupRegistry implements Directory {
         .thenCompose(read -> apply(List.of())) // completes when all parts can be read
         .toCompletableFuture()
         .orTimeout(LEARN_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-        .handle((learned, slow) -> Done.getInstance()); // gossip brings the rest
+        .handle((learned, slow) -> Done.getInstance()); // gossip delivers the rest
   }
 
-  /** Waits until the replicator knows all members, which it does later than the cluster. */
+  /** Waits until the replicator has seen all members, because it lags behind the cluster. */
   private CompletionStage<Void> awaitReplicas(int pollsLeft) {
     long members =
         StreamSupport.stream(Cluster.get(system).state().getMembers().spliterator(), false)
@@ -142,7 +142,7 @@ public final class LookupRegistry implements Directory {
                         .thenCompose(pause -> awaitReplicas(pollsLeft - 1)));
   }
 
-  /** A read is tried again, because a busy node may answer too late. */
+  /** Reads are retried because a busy node may time out. */
   private CompletableFuture<Void> learn(int index, Replicator.ReadConsistency from, long tries) {
     return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
             DistributedData.get(system).replicator(),
@@ -162,33 +162,40 @@ public final class LookupRegistry implements Directory {
         .toCompletableFuture();
   }
 
-  /** The revision of this node's registry; rises with every change. */
+  /** The revision of this node's registry, which increases with every change. */
   public long revision() {
     return shared.revisions().get().latest();
   }
 
-  /** The oldest changes after a revision of this node, until they exceed {@code bytesMax}. */
+  /** The oldest changes after the given revision, stopping once they exceed {@code bytesMax}. */
   public Changes changesSince(long revision, int bytesMax) {
     return shared.revisions().get().since(revision, bytesMax);
   }
 
-  /** Merges parts of another node's registry; completes when this node can read them. */
+  /** Merges parts of another node's registry. Completes when they are visible on this node. */
   public CompletionStage<Done> merge(Map<Integer, byte[]> parts) {
     return ask(replyTo -> new Registry.Merge(parts, replyTo))
         .thenApply(merged -> Done.getInstance());
   }
 
-  /** Sets the nodes whose producers are listed; {@code serving} can be reached now. */
+  /**
+   * Sets the nodes whose producers are listed. {@code serving} is the currently reachable subset.
+   */
   public void members(Set<NodeId> present, Set<NodeId> serving) {
     registry.tell(new Registry.MembersAre(present, serving));
   }
 
-  /** Announces this node's broker, once its ports are bound; before, its topics are not listed. */
+  /**
+   * Announces this node's broker once its ports are bound. Its topics are not listed until then.
+   */
   public void announce(ProducerInfo self) {
     tell(List.of(new RegistryChange.Connect(ProducerId.OWN_BROKER, self)));
   }
 
-  /** This node stops accepting clients. With a shared store, lookups name another node from now. */
+  /**
+   * Called when this node stops accepting clients. With a shared store, lookups then return another
+   * node.
+   */
   public void withdraw() {
     isWithdrawn = true;
     accepting.tell(Done.getInstance());
@@ -199,14 +206,14 @@ public final class LookupRegistry implements Directory {
     tell(List.of(new RegistryChange.Register(ProducerId.OWN_BROKER, registration)));
   }
 
-  /** Rises after each change of the registry, before the change is answered. */
+  /** A counter that increases after each registry change, before the change is acknowledged. */
   public LongSupplier version() {
     return shared.version()::get;
   }
 
   /**
-   * Lists a topic of this node's broker again that has taken messages since {@link #deleteTopic}.
-   * Cheap for a topic that is listed.
+   * Re-registers a local topic that has received messages since {@link #deleteTopic}. Cheap if the
+   * topic is already listed.
    */
   public void registerPublished(TopicName topic, Supplier<Set<ChannelName>> channels) {
     if (!view().isOwn(topic)) {
@@ -215,10 +222,13 @@ public final class LookupRegistry implements Directory {
     }
   }
 
-  /** Removes a topic that this node's broker has deleted with all its channels, or a channel. */
+  /**
+   * Unregisters a channel, or a topic and all its channels, after this node's broker has deleted
+   * it.
+   */
   public void unregisterOwn(Registration registration) {
     RegistryChange own = new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration);
-    boolean isEverywhere = // an ephemeral channel ends in each partition separately
+    boolean isEverywhere = // an ephemeral channel is removed from each partition separately
         isStoreShared()
             && !(registration.isChannel()
                 && TopicRows.isEphemeral(registration.topic(), registration.channel()));
@@ -226,8 +236,8 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * Removes a topic that no longer runs on this node. A node that is stopping stays registered: its
-   * consumers may look the topic up before the next owner is listed, and must get a standby.
+   * Removes a topic that no longer runs on this node. A stopping node stays registered, so that
+   * consumers that look up the topic before the next owner is listed are directed to a standby.
    */
   public void unregisterMoved(TopicName topic) {
     if (!isWithdrawn) {
@@ -240,18 +250,20 @@ public final class LookupRegistry implements Directory {
   }
 
   @Override
-  public Optional<TopicAnswer> lookup(String topic) {
+  public Optional<TopicResponse> lookup(String topic) {
     return view().lookup(topic, NodeClock.instant());
   }
 
   /**
    * {@code GET /lookup?topic=}; empty means 404 TOPIC_NOT_FOUND. With a shared store, another node
-   * is added if no owner confirms within a second that it accepts clients. go-nsq looks a topic up
-   * as soon as its connection closes, before the cluster has noticed, and then not for a minute.
+   * is added if no owner confirms within a second that it accepts clients. This matters because
+   * go-nsq looks up a topic as soon as its connection closes, before the cluster has detected the
+   * failure, and then waits a minute before the next lookup.
    *
-   * @param withStandby whether to name at least two nodes in any case
+   * @param withStandby whether to always return at least two nodes
    */
-  public CompletionStage<Optional<TopicAnswer>> whereToConsume(String topic, boolean withStandby) {
+  public CompletionStage<Optional<TopicResponse>> whereToConsume(
+      String topic, boolean withStandby) {
     List<NodeId> owners = isStoreShared() ? view().owners(topic, NodeClock.instant()) : List.of();
     Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
     return CompletableFuture.allOf(
@@ -275,13 +287,13 @@ public final class LookupRegistry implements Directory {
               }
               return Done.getInstance();
             },
-            Runnable::run) // else in Java's common pool
+            Runnable::run) // otherwise it runs in the common pool
         .toCompletableFuture();
   }
 
   /**
-   * With a shared store, completes when queries include all changes of a topic that a lookup port
-   * of any reachable node has answered. Asks no other node, and does not fail.
+   * With a shared store, completes when queries reflect every change to a topic that the lookup
+   * port of any reachable node has acknowledged. Does not query other nodes and never fails.
    */
   public CompletionStage<Done> refresh(String topic) {
     return !isStoreShared()
@@ -293,7 +305,8 @@ public final class LookupRegistry implements Directory {
 
   /**
    * With a shared store, whether this node is tombstoned for a topic. nsqadmin removes a topic from
-   * one node with a tombstone and a deletion, which here would delete it from all nodes.
+   * one node by sending a tombstone and then a deletion, which would otherwise delete it from all
+   * nodes.
    */
   public boolean isRemovedFromThisNode(TopicName topic) {
     ProducerId own = ProducerId.broker(shared.self());
@@ -310,10 +323,10 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * {@code GET /lookup?topic=&access=w}: the same for publishers, without producers whose node is
-   * down, unreachable or stopping.
+   * {@code GET /lookup?topic=&access=w}: the lookup for publishers. Excludes producers whose node
+   * is down, unreachable or stopping.
    */
-  public Optional<TopicAnswer> whereToPublish(String topic) {
+  public Optional<TopicResponse> whereToPublish(String topic) {
     return view().whereToPublish(topic, NodeClock.instant());
   }
 
@@ -328,20 +341,20 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * The channels with which a new topic starts on this node, because they exist on others. Leaves
-   * out ephemeral channels and those that this node has deleted itself.
+   * The topic's channels on other nodes, which are also created when the topic is created on
+   * this node. Excludes ephemeral channels and channels that this node has deleted.
    */
   public Set<ChannelName> channelsElsewhere(TopicName topic) {
     return view().channelsElsewhere(topic);
   }
 
   @Override
-  public List<NodeAnswer> nodes() {
+  public List<NodeResponse> nodes() {
     return view().nodes(NodeClock.instant());
   }
 
-  /** {@code GET /nodes?access=w}: those that accept publishes now. */
-  public List<NodeAnswer> nodesToPublish() {
+  /** {@code GET /nodes?access=w}: the nodes that currently accept publishes. */
+  public List<NodeResponse> nodesToPublish() {
     return view().nodesToPublish(NodeClock.instant());
   }
 
@@ -351,7 +364,7 @@ public final class LookupRegistry implements Directory {
   }
 
   /** {@code GET /debug}: producers by {@code category:key:subkey}. */
-  public NavigableMap<String, List<DebugAnswer>> debug() {
+  public NavigableMap<String, List<DebugResponse>> debug() {
     return view().debug(NodeClock.instant());
   }
 
@@ -360,14 +373,14 @@ public final class LookupRegistry implements Directory {
     return apply(topic.value(), new RegistryChange.Create(Registration.of(topic)));
   }
 
-  /** {@code POST /channel/create}, which creates the topic too; false if the registry is full. */
+  /** {@code POST /channel/create}, which also creates the topic; false if the registry is full. */
   public CompletionStage<Boolean> createChannel(TopicName topic, ChannelName channel) {
     return apply(topic.value(), new RegistryChange.Create(Registration.of(topic, channel)));
   }
 
   /**
    * {@code POST /topic/delete}; ignores an unknown topic. As with nsqlookupd, brokers keep the
-   * topic, and it is listed again when one of them registers it again; Herald's do so with the next
+   * topic, and it reappears when one of them re-registers it. Herald brokers do that on the next
    * publish.
    */
   public CompletionStage<Done> deleteTopic(String topic) {
@@ -387,12 +400,12 @@ public final class LookupRegistry implements Directory {
         .thenApply(found -> Done.getInstance());
   }
 
-  /** A new number for a producer that connects to this node. */
+  /** A new serial number for a producer that connects to this node. */
   public long nextSerial() {
     return serials.incrementAndGet();
   }
 
-  /** Applies changes in order; completes when this node can read them. */
+  /** Applies changes in order. Completes when they are visible on this node. */
   public CompletionStage<Registry.Applied> apply(List<RegistryChange> changes) {
     return ask(replyTo -> new Registry.Apply(changes, replyTo));
   }
@@ -402,7 +415,7 @@ public final class LookupRegistry implements Directory {
     return AskPattern.<Registry.Command, Registry.Applied>ask(
             registry, command::apply, ASK_TIMEOUT, system.scheduler())
         .thenApplyAsync(
-            Function.identity(), Runnable::run); // else callers go on in Java's common pool
+            Function.identity(), Runnable::run); // otherwise callers continue in the common pool
   }
 
   /** Applies changes in order, without waiting for the result. */
@@ -410,7 +423,7 @@ public final class LookupRegistry implements Directory {
     registry.tell(new Registry.Apply(changes, system.ignoreRef()));
   }
 
-  /** Records a PING of a producer that is connected to this node. */
+  /** Records a PING from a producer that is connected to this node. */
   public void heard(long serial) {
     registry.tell(new Registry.Heard(serial));
   }
@@ -419,14 +432,14 @@ public final class LookupRegistry implements Directory {
     return shared.newest().get();
   }
 
-  /** Applies an operator's change of a topic, whose next request may go to any node. */
+  /** Applies an operator's change to a topic. The operator's next request may go to any node. */
   private CompletionStage<Boolean> apply(String topic, RegistryChange change) {
     return refresh(topic)
         .thenCompose(fresh -> apply(List.of(change)))
         .thenCompose(applied -> spread(topic).thenApply(sent -> applied.found().get(0)));
   }
 
-  /** Sends a topic's part to all nodes. Gossip reaches those that do not confirm it in time. */
+  /** Sends a topic's part to all nodes. Nodes that do not confirm in time receive it by gossip. */
   private CompletionStage<?> spread(String topic) {
     return !isStoreShared()
         ? CompletableFuture.completedFuture(Done.getInstance())
@@ -443,37 +456,41 @@ public final class LookupRegistry implements Directory {
             system.scheduler());
   }
 
-  /** Changes of a node's registry up to a revision, as parts by number. */
+  /**
+   * The changes to a node's registry up to a revision, keyed by part number.
+   */
   public record Changes(long upTo, Map<Integer, byte[]> parts) {}
 
-  /** The answer to {@code GET /lookup?topic=}; producers are active and not tombstoned. */
-  public record TopicAnswer(List<String> channels, List<ProducerInfo> producers) {}
+  /** The response to {@code GET /lookup?topic=}; producers are active and not tombstoned. */
+  public record TopicResponse(List<String> channels, List<ProducerInfo> producers) {}
+
+  /** One producer in {@code GET /nodes}, with its topics and a tombstone flag for each. */
+  public record NodeResponse(
+      ProducerInfo producer, List<String> topics, List<Boolean> tombstones) {}
 
   /**
-   * One producer of {@code GET /nodes}: its topics, and for each whether it is tombstoned there.
-   */
-  public record NodeAnswer(ProducerInfo producer, List<String> topics, List<Boolean> tombstones) {}
-
-  /**
-   * One producer in one row of {@code GET /debug}; the id is the producer's remote address.
+   * One producer in one row of {@code GET /debug}. The ID is the producer's remote address.
    *
    * @param producer the nsqd
    * @param lastUpdate time of the last PING; approximate for producers connected to another node
    * @param tombstonedAt when it was tombstoned in this row, even if the tombstone has expired
    */
-  public record DebugAnswer(
+  public record DebugResponse(
       ProducerInfo producer, Instant lastUpdate, Optional<Instant> tombstonedAt) {
     /** Go's zero time in nanoseconds, which nsqlookupd prints for a time that was never set. */
     private static final long GO_ZERO_TIME_NANOS = -6795364578871345152L;
 
-    /** The value of {@code last_update}: nanoseconds since 1970. */
+    /** The value of {@code last_update}: nanoseconds since the epoch. */
     public long lastUpdateNanos() {
       return nanos(lastUpdate);
     }
 
-    /** The value of {@code tombstoned_at}: nanoseconds since 1970, or Go's zero time if never. */
+    /**
+     * The value of {@code tombstoned_at}: nanoseconds since the epoch, or Go's zero time if never
+     * set.
+     */
     public long tombstonedAtNanos() {
-      return tombstonedAt.map(DebugAnswer::nanos).orElse(GO_ZERO_TIME_NANOS);
+      return tombstonedAt.map(DebugResponse::nanos).orElse(GO_ZERO_TIME_NANOS);
     }
 
     private static long nanos(Instant instant) {

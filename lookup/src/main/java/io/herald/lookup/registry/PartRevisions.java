@@ -8,7 +8,7 @@ import java.util.stream.IntStream;
 
 /**
  * The registry with the revision at which each part last changed, so that another node can be sent
- * just what it has not seen. Revisions count the changes of this node's copy. Immutable.
+ * only what it has not seen. Revisions count the changes to the local replica. Immutable.
  */
 record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
   static final PartRevisions NONE =
@@ -18,7 +18,10 @@ record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
     changedAt = changedAt.clone();
   }
 
-  /** The oldest changes after a revision, until they exceed {@code bytesMax}; at least one. */
+  /**
+   * The oldest changes after a revision, stopping once they exceed {@code bytesMax}. Includes at
+   * least one.
+   */
   LookupRegistry.Changes since(long revision, int bytesMax) {
     Map<Integer, byte[]> changed = new LinkedHashMap<>();
     List<Integer> newer =

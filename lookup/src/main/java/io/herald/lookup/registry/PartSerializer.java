@@ -18,10 +18,10 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Serializes a {@link ReplicatedPart} between nodes. A record is its components, one after the
- * other, big-endian; {@code n x} is an int32 count and that many x; a node is written in full the
- * first time and as its number, counted from 0, afterwards. Maps are written in key order, because
- * replicas compare digests and equal parts must have equal bytes.
+ * Serializes a {@link ReplicatedPart} between nodes. A record is written as its components in
+ * order, big-endian. {@code n x} means an int32 count followed by that many x. A node is written in
+ * full the first time, and as its zero-based index after that. Maps are written in key order,
+ * because replicas compare digests and equal parts must have equal bytes.
  *
  * <pre>
  *   part       horizon:int64  n topic  n producers
@@ -91,7 +91,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
     }
   }
 
-  /** Writes one part; {@code nodes} has the numbers of those that are written. */
+  /** Writes one part. {@code nodes} maps the nodes written so far to their indexes. */
   private record Writer(DataOutputStream out, Map<NodeId, Integer> nodes) {
 
     void write(Object value) throws IOException {
@@ -131,7 +131,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
     }
   }
 
-  /** Reads one part; {@code nodes} has those that are read, by their numbers. */
+  /** Reads one part. {@code nodes} holds the nodes read so far, by index. */
   private record Reader(DataInputStream in, List<NodeId> nodes) {
 
     private Object read(Type type) throws IOException {
@@ -176,7 +176,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
     private NodeId node() throws IOException {
       int number = in.readInt();
       if (number < 0 || number > nodes.size()) {
-        throw new IOException("invalid node number " + number + ", known are " + nodes.size());
+        throw new IOException("invalid node number " + number + "; known nodes: " + nodes.size());
       }
       if (number == nodes.size()) {
         nodes.add(new NodeId(in.readUTF().intern(), in.readLong()));

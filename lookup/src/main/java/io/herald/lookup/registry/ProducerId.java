@@ -1,11 +1,11 @@
 package io.herald.lookup.registry;
 
 /**
- * A producer's connection: the node to whose port 4160 it is connected, and a number unique on that
- * node. nsqlookupd uses the remote address instead, which is not unique across nodes.
+ * Identifies a producer's connection to port 4160 by the node and a serial number that is unique on
+ * that node. nsqlookupd uses the remote address instead, which is not unique across nodes.
  *
  * @param owner the only node that may write this producer's registrations
- * @param serial 0 for the node's own broker, which has no connection; others count from 1
+ * @param serial 0 for the node's own broker, which has no connection; others start at 1
  */
 public record ProducerId(NodeId owner, long serial) implements Comparable<ProducerId> {
 

@@ -3,10 +3,11 @@ package io.herald.lookup.registry;
 import io.herald.config.Endpoint;
 
 /**
- * An nsqd as IDENTIFY described it (nsqlookupd's PeerInfo): what {@code /lookup} and {@code /nodes}
- * answer. Absent strings are empty.
+ * An nsqd's self-description from IDENTIFY (nsqlookupd's PeerInfo), as returned by {@code /lookup}
+ * and {@code /nodes}. Absent strings are empty.
  *
- * @param remoteAddress {@code host:port} its connection came from; also its id in {@code /debug}
+ * @param remoteAddress the source {@code host:port} of its connection; also its ID in {@code
+ *     /debug}
  * @param version a semantic version, as nsqadmin expects
  */
 public record ProducerInfo(
@@ -20,15 +21,15 @@ public record ProducerInfo(
     String topologyRegion) {
 
   /**
-   * Whether a tombstone for {@code broadcast_address:http_port} is meant for it. nsqadmin writes
-   * brackets around IPv6 addresses, which nsqlookupd does not expect.
+   * Whether a tombstone for {@code broadcast_address:http_port} applies to this producer. nsqadmin
+   * writes brackets around IPv6 addresses, which nsqlookupd does not expect.
    */
   boolean isNode(String node) {
     return node.equals(broadcastAddress + ":" + httpPort)
         || node.equals(new Endpoint(broadcastAddress, httpPort).toString());
   }
 
-  /** Identifies the nsqd for clients, whichever node it is connected to. */
+  /** Identifies the nsqd to clients, regardless of which node it is connected to. */
   String clientAddress() {
     return broadcastAddress + ":" + tcpPort + ":" + httpPort;
   }

@@ -27,8 +27,8 @@ record ProducerSlot(long version, Map<Long, ProducerState> producers) {
    * The replicated state of a connected producer.
    *
    * @param producer the nsqd
-   * @param lastSeenMillis approximate time of the last PING, epoch milliseconds; the owner knows it
-   *     exactly
+   * @param lastSeenMillis approximate time of the last PING, in epoch milliseconds; only the owner
+   *     has the exact value
    * @param silent whether it has sent no PING for the inactive-producer timeout
    */
   record ProducerState(ProducerInfo producer, long lastSeenMillis, boolean silent) {}

@@ -3,7 +3,7 @@ package io.herald.lookup.registry;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 
-/** One row of the registry (nsqlookupd's Registration); that of a topic has an empty channel. */
+/** One row of the registry (nsqlookupd's Registration). A topic's row has an empty channel. */
 public record Registration(String topic, String channel) {
 
   public static Registration of(TopicName topic) {
@@ -14,7 +14,7 @@ public record Registration(String topic, String channel) {
     return new Registration(topic.value(), channel.value());
   }
 
-  /** Whether this is the row of a channel rather than of a topic. */
+  /** Whether this is a channel row rather than a topic row. */
   public boolean isChannel() {
     return !channel.isEmpty();
   }

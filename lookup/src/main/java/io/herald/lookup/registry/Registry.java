@@ -37,10 +37,10 @@ import org.slf4j.LoggerFactory;
  * Applies this node's changes to the registry, replicates them, merges the changes of other nodes,
  * and publishes the {@link RegistryView} that all queries read. There is one per node.
  *
- * <p>A change is applied to the {@link Replica} at once. The new view, replication and replies
- * follow when the mailbox has been worked off, so thousands of registrations cause one view and at
- * most one write per part. Nothing survives a restart of the node, because producers register
- * again. If this actor fails, it restarts from the replicator's data.
+ * <p>A change is applied to the {@link Replica} immediately. The new view, replication and replies
+ * follow once the mailbox is drained, so thousands of registrations cause one view and at most one
+ * write per part. Nothing survives a node restart, because producers re-register. If this actor
+ * fails, it restarts from the replicator's data.
  */
 public final class Registry extends AbstractOnMessageBehavior<Registry.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Registry.class);
@@ -49,19 +49,19 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   public sealed interface Command {}
 
-  /** Applies changes in order; replies when they can be read on this node. */
+  /** Applies changes in order and replies when they are visible on this node. */
   public record Apply(List<RegistryChange> changes, ActorRef<Applied> replyTo) implements Command {}
 
   /** A producer connected to this node sent a PING. */
   public record Heard(long serial) implements Command {}
 
-  /** Merges parts that another node has sent; replies when they can be read on this node. */
+  /** Merges parts from another node and replies when they are visible on this node. */
   record Merge(Map<Integer, byte[]> parts, ActorRef<Applied> replyTo) implements Command {}
 
   /** Replaces the members of a registry that is not gossiped by the cluster. */
   record MembersAre(Set<NodeId> present, Set<NodeId> serving) implements Command {}
 
-  /** A part read from another node by {@link LookupRegistry#learnAll}. */
+  /** A part read from another node by {@link LookupRegistry#fetchAll}. */
   record PartRead(int index, RegistryPart part) implements Command {}
 
   private record PartChanged(Replicator.SubscribeResponse<ReplicatedPart> response)
@@ -77,15 +77,15 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     TICK
   }
 
-  /** For each change of {@link Apply}, whether its target existed and the registry had room. */
+  /** For each change of {@link Apply}, whether its target existed and the registry had capacity. */
   public record Applied(List<Boolean> found) {}
 
   private record Waiting(ActorRef<Applied> replyTo, Applied applied) {}
 
   /**
-   * What the actor shares with {@link LookupRegistry}. A registry that the cluster does not gossip
-   * is exchanged by {@link Merge} and {@link MembersAre}, and restarts from the revisions that it
-   * last published.
+   * The state that the actor shares with {@link LookupRegistry}. A registry that the cluster does
+   * not gossip is synchronized through {@link Merge} and {@link MembersAre}, and restarts from the
+   * revisions that it last published.
    */
   record Setup(
       NodeId self,
@@ -263,8 +263,8 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private void onPartUpdated(Replicator.UpdateResponse<ReplicatedPart> response) {
     if (!(response instanceof Replicator.UpdateSuccess<ReplicatedPart>)) {
       LOG.error(
-          "Lookup registry: a change could not be sent to the other nodes, which may answer"
-              + " /lookup with outdated producers: {}",
+          "Lookup registry: could not send a change to the other nodes, so their"
+              + " /lookup responses may list stale producers: {}",
           response);
     }
   }
@@ -276,7 +276,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
   }
 
-  /** Queues a flush behind all commands that are already in the mailbox. */
+  /** Queues a flush after all commands that are already in the mailbox. */
   private void flushSoon() {
     if (!flushIsDue) {
       flushIsDue = true;
@@ -323,7 +323,10 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
   }
 
-  /** Replicates when a producer falls silent or returns, and its last PING once in a while. */
+  /**
+   * Replicates a producer's transitions between active and inactive and, periodically, the time of
+   * its last PING.
+   */
   private void replicateLiveness(long serial, Instant last, Instant now) {
     ProducerSlot.ProducerState replicated =
         replica.parts().producer(new ProducerId(setup.self(), serial));
@@ -345,13 +348,13 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     replica.tidy(upTo, now);
     if (replica.hasTooManyMarkers()) {
       LOG.warn(
-          "Lookup registry: too many topics and channels were deleted recently. New ephemeral ones,"
-              + " and new ones of registered nsqds, are not listed until the deletions expire; that"
-              + " requires all nodes to be reachable");
+          "Lookup registry: too many topics and channels were deleted recently. New"
+              + " ephemeral ones and new ones from registered nsqds will not be listed"
+              + " until the deletions expire, which requires all nodes to be reachable");
     }
     if (membership.isSettled(rules.settleAfter(), now)) {
       if (writer.isEmpty()) {
-        replica.settleApart(upTo);
+        replica.settleStandalone(upTo);
       } else if (membership.isLeader()) {
         for (int index : replica.settle(upTo)) {
           writer.get().settle(index, upTo, replica::isGone);

@@ -1,6 +1,6 @@
 package io.herald.lookup.registry;
 
-/** Changes of the registry, by nsqlookupd's commands and POST routes or this node's broker. */
+/** Changes to the registry, from nsqlookupd commands, POST routes or this node's broker. */
 public sealed interface RegistryChange {
 
   /** A producer has sent IDENTIFY, or this node's broker has bound its ports. */
@@ -16,8 +16,8 @@ public sealed interface RegistryChange {
   record Unregister(long serial, Registration registration) implements RegistryChange {}
 
   /**
-   * A topic or channel has been deleted from a shared store, and so on all nodes. Removes it from
-   * the registry, unless an nsqd has it, too.
+   * A topic or channel was deleted from a shared store, and therefore from all nodes. Removes it
+   * from the registry unless an nsqd also has it.
    */
   record Purge(Registration registration) implements RegistryChange {}
 

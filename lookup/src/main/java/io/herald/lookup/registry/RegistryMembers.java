@@ -19,7 +19,7 @@ final class RegistryMembers {
   private Optional<String> leader = Optional.empty();
   private Instant lastChange;
 
-  /** This node counts as serving until a cluster event says otherwise. */
+  /** This node is considered to be serving until a cluster event indicates otherwise. */
   RegistryMembers(NodeId self, Instant now) {
     this.self = self;
     this.up.add(self);
@@ -36,17 +36,19 @@ final class RegistryMembers {
     return new Nodes(self, members, serving);
   }
 
-  /** Whether this node is the leader, which does cleanup for all. */
+  /** Whether this node is the leader, which performs cleanup for the whole cluster. */
   boolean isLeader() {
     return leader.map(self.address()::equals).orElse(false);
   }
 
-  /** Whether all members have been reachable, without a change, for this long. */
+  /** Whether membership has been stable, with all members reachable, for this long. */
   boolean isSettled(Duration settleAfter, Instant now) {
     return unreachable.isEmpty() && !lastChange.plus(settleAfter).isAfter(now);
   }
 
-  /** Replaces all members, for nodes that know each other without a cluster; see {@link #apply}. */
+  /**
+   * Replaces all members, for nodes that are connected without Akka Cluster; see {@link #apply}.
+   */
   boolean replace(Set<NodeId> present, Set<NodeId> serving, Instant now) {
     if (members.equals(present) && up.equals(serving)) {
       return false;
@@ -97,7 +99,7 @@ final class RegistryMembers {
   }
 
   /**
-   * The nodes of the cluster as one of them sees them.
+   * One node's view of the cluster membership.
    *
    * @param self the node whose view this is
    * @param members nodes whose entries count; includes unreachable ones until the cluster removes

@@ -5,11 +5,9 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * One of the parts into which the registry is divided by hash (see the package description).
- * Immutable.
+ * One hash partition of the registry, called a part (see the package description). Immutable.
  *
- * @param horizon entries up to this stamp that are missing here have been removed for good; 0 in a
- *     change
+ * @param horizon missing entries up to this stamp have been removed permanently; 0 in a delta
  * @param topics by topic name
  * @param producers by owning node
  */
@@ -57,7 +55,7 @@ record RegistryPart(
     return count - rowCount();
   }
 
-  /** The number of pairs of a producer and a topic or channel in which it is registered. */
+  /** The number of registrations, counted per producer and topic or channel. */
   int registrationCount() {
     int count = 0;
     for (TopicRows topic : topics.values()) {
@@ -98,8 +96,8 @@ record RegistryPart(
   }
 
   /**
-   * This part without removed rows, empty slots, expired tombstones and slots of departed nodes
-   * that are so old that every node has seen them. A removed row stays while a slot still holds
+   * Drops removed rows, empty slots, expired tombstones and slots of departed nodes, once they are
+   * old enough for every node to have seen them. A removed row stays while a slot still holds
    * registrations from before its removal; otherwise they would reappear with the row.
    */
   RegistryPart settled(long upTo, Predicate<NodeId> gone) {

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 
-/** The whole registry, cut into {@link #COUNT} parts by hash. Immutable. */
+/** The whole registry, split into {@link #COUNT} parts by hash. Immutable. */
 final class RegistryParts {
   /** The number of parts. It must never change, because all nodes derive the keys from it. */
   static final int COUNT = 1024;

@@ -3,17 +3,17 @@ package io.herald.lookup.registry;
 import java.time.Duration;
 
 /**
- * The registry's timeouts and limits; the first two are nsqlookupd's flags of these names.
+ * The registry's timeouts and limits. The first two correspond to the nsqlookupd flags with the
+ * same names.
  *
  * @param inactiveProducerTimeout time without a PING after which a producer is hidden
  * @param tombstoneLifetime how long a tombstone hides a producer from consumers
  * @param lastSeenInterval how often the time of a producer's last PING is sent to other nodes
  * @param settleAfter how long the marker of a removed entry is kept; must exceed any gossip delay,
  *     clock difference and the tombstone lifetime
- * @param rowsMax limit of topics and channels; Distributed Data is designed for up to 100,000
- *     entries
- * @param everyNodeServes whether each node of the cluster serves every topic, because they share
- *     their store
+ * @param rowsMax maximum number of topics and channels; Distributed Data is designed for up to
+ *     100,000 entries
+ * @param everyNodeServes whether every node serves every topic because the store is shared
  */
 public record RegistryRules(
     Duration inactiveProducerTimeout,
@@ -23,7 +23,7 @@ public record RegistryRules(
     int rowsMax,
     boolean everyNodeServes) {
 
-  /** nsqlookupd's defaults, and Herald's where it has none. */
+  /** The nsqlookupd defaults, plus Herald's defaults for the other settings. */
   public static final RegistryRules DEFAULT =
       new RegistryRules(
           Duration.ofSeconds(300),
@@ -54,7 +54,7 @@ public record RegistryRules(
         DEFAULT.everyNodeServes);
   }
 
-  /** The same for a cluster whose nodes share their store. */
+  /** Returns a copy for a cluster with a shared store. */
   public RegistryRules withSharedStore() {
     return new RegistryRules(
         inactiveProducerTimeout, tombstoneLifetime, lastSeenInterval, settleAfter, rowsMax, true);

@@ -20,11 +20,11 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * An immutable snapshot of the registry, with nsqlookupd's rules for reading it. HTTP threads read
- * it directly instead of sending a message to the {@link Registry}. Lists are sorted so that all
- * nodes give the same answer; nsqlookupd's order is random.
+ * An immutable snapshot of the registry, with nsqlookupd's query semantics. HTTP threads read it
+ * directly instead of sending a message to the {@link Registry}. Lists are sorted so that all nodes
+ * return the same response; nsqlookupd's order is random.
  *
- * <p>An nsqd may be connected to several nodes. Answers list it once, by its connection to the
+ * <p>An nsqd may be connected to several nodes. Responses list it once, using its connection to the
  * first of these nodes in node order.
  */
 public final class RegistryView {
@@ -36,8 +36,8 @@ public final class RegistryView {
   private volatile TopicIndex index; // null until first used
 
   /**
-   * {@code heard} has the last PINGs of this node's producers by serial, and {@code ownDeletions}
-   * the stamps of the channels that its broker has deleted.
+   * {@code heard} holds the time of each local producer's last PING, by serial. {@code
+   * ownDeletions} holds the stamps of the channels that the local broker has deleted.
    */
   RegistryView(
       RegistryParts parts,
@@ -53,7 +53,7 @@ public final class RegistryView {
   }
 
   /** The producers that have a topic; empty if there is no such topic. */
-  public Optional<LookupRegistry.TopicAnswer> lookup(String topic, Instant now) {
+  public Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
     return whereToConsume(topic, now, Set.of(), 0);
   }
 
@@ -61,21 +61,22 @@ public final class RegistryView {
    * {@code GET /lookup}. With a shared store, a {@link #standby} is added if fewer than {@code
    * wanted} of the listed Herald nodes accept clients.
    *
-   * @param refusing nodes that do not accept clients, although the cluster may not know it yet
+   * @param refusing nodes that do not accept clients, although the cluster may not have detected
+   *     that yet
    */
-  Optional<LookupRegistry.TopicAnswer> whereToConsume(
+  Optional<LookupRegistry.TopicResponse> whereToConsume(
       String topic, Instant now, Set<NodeId> refusing, int wanted) {
     return answer(topic, now, listed(topic, now), refusing, wanted);
   }
 
-  /** {@code GET /lookup?access=w}: leaves out producers of nodes that are down or stopping. */
-  Optional<LookupRegistry.TopicAnswer> whereToPublish(String topic, Instant now) {
+  /** {@code GET /lookup?access=w}: excludes producers on nodes that are down or stopping. */
+  Optional<LookupRegistry.TopicResponse> whereToPublish(String topic, Instant now) {
     Set<ProducerId> listed = listed(topic, now);
     listed.removeIf(id -> !nodes.serving().contains(id.owner()));
     return answer(topic, now, listed, Set.of(), 2);
   }
 
-  /** The listed Herald nodes of a topic that the cluster takes for up and reachable. */
+  /** The listed Herald nodes of a topic that the cluster considers up and reachable. */
   List<NodeId> owners(String topic, Instant now) {
     return listed(topic, now).stream()
         .filter(this::isServingBroker)
@@ -100,7 +101,7 @@ public final class RegistryView {
     return listed;
   }
 
-  private Optional<LookupRegistry.TopicAnswer> answer(
+  private Optional<LookupRegistry.TopicResponse> answer(
       String topic, Instant now, Set<ProducerId> listed, Set<NodeId> refusing, int wanted) {
     if (!parts.topic(topic).isListed(TopicRows.TOPIC)) {
       return Optional.empty();
@@ -113,13 +114,13 @@ public final class RegistryView {
       standby(topic, listed, now).ifPresent(id -> found.put(id, producer(id)));
     }
     List<ProducerInfo> producers = eachOnce(found).values().stream().toList();
-    return Optional.of(new LookupRegistry.TopicAnswer(channels(topic), producers));
+    return Optional.of(new LookupRegistry.TopicResponse(channels(topic), producers));
   }
 
   /**
-   * Another node that serves a topic: the next one after its owner, so that all nodes choose the
-   * same. The owner may be gone. Empty if no Herald node has registered the topic, because a
-   * consumer would create it.
+   * Picks a standby node for a topic. All nodes make the same choice: the node that follows the
+   * owner, even if the owner has left. Empty if no Herald node has registered the topic, because
+   * a consumer would create it.
    */
   private Optional<ProducerId> standby(String topic, Set<ProducerId> listed, Instant now) {
     NavigableSet<ProducerId> others =
@@ -133,13 +134,16 @@ public final class RegistryView {
         .map(owner -> Objects.requireNonNullElse(others.higher(owner), others.first()));
   }
 
-  /** Whether a producer has been tombstoned for a topic since that was last deleted in lookup. */
+  /**
+   * Whether a producer has been tombstoned for a topic since the topic was last deleted from the
+   * registry.
+   */
   boolean hasTombstone(String topic, ProducerId id, Instant now) {
     TopicRows rows = parts.topic(topic);
     return isTombstoned(rows.tombstone(id, rows.life(TopicRows.TOPIC).removed()), now);
   }
 
-  /** Whether a topic or channel has been removed after this time, and not been listed again. */
+  /** Whether a topic or channel was removed after this time and has not been listed again. */
   boolean isRemovedSince(Registration registration, Instant time) {
     TopicRows.RowLife life = parts.topic(registration.topic()).life(registration.channel());
     return !life.isLive() && life.removed() > time.toEpochMilli();
@@ -174,9 +178,9 @@ public final class RegistryView {
   }
 
   /**
-   * The channels of a topic, except ephemeral ones, that exist on other nodes. A channel without
-   * producers counts too, because its node may be down or it may have been created over HTTP,
-   * unless this node's broker deleted it.
+   * The non-ephemeral channels of a topic that exist on other nodes. Channels without producers are
+   * included unless this node's broker deleted them, because their node may be down or they may
+   * have been created over HTTP.
    */
   Set<ChannelName> channelsElsewhere(TopicName topic) {
     TopicRows rows = parts.topic(topic.value());
@@ -191,13 +195,13 @@ public final class RegistryView {
     ProducerId own = ProducerId.broker(nodes.self());
     String row = registration.channel();
     if (rules.everyNodeServes()) {
-      // The topic is new to all Herald nodes. What they have listed belongs to a deleted topic,
-      // whose removal from the registry has not arrived here yet.
+      // The topic is new to all Herald nodes. Their entries belong to a deleted topic whose removal
+      // has not been replicated here yet.
       return !rows.producers(row, ProducerId::isBroker).containsValue(rows.life(row).added())
           || !rows.producers(row, id -> !id.isBroker() && isPresent(id)).isEmpty();
     }
     boolean isOwn =
-        rows.isRegistered(own, row) // the broker still has it only while deleting it
+        rows.isRegistered(own, row) // registered only while the broker is deleting it
             || ownDeletions.getOrDefault(registration, 0L) >= rows.life(row).added();
     return !isOwn || !rows.producers(row, id -> !id.equals(own) && isPresent(id)).isEmpty();
   }
@@ -217,23 +221,23 @@ public final class RegistryView {
   }
 
   /** {@code GET /nodes}: the active producers, including tombstoned ones. */
-  public List<LookupRegistry.NodeAnswer> nodes(Instant now) {
+  public List<LookupRegistry.NodeResponse> nodes(Instant now) {
     return nodes(now, id -> true);
   }
 
-  /** {@code GET /nodes?access=w}: without producers of nodes that are down or stopping. */
-  List<LookupRegistry.NodeAnswer> nodesToPublish(Instant now) {
+  /** {@code GET /nodes?access=w}: excludes producers on nodes that are down or stopping. */
+  List<LookupRegistry.NodeResponse> nodesToPublish(Instant now) {
     return nodes(now, id -> nodes.serving().contains(id.owner()));
   }
 
-  private List<LookupRegistry.NodeAnswer> nodes(Instant now, Predicate<ProducerId> isWanted) {
-    List<LookupRegistry.NodeAnswer> nodes = new ArrayList<>();
+  private List<LookupRegistry.NodeResponse> nodes(Instant now, Predicate<ProducerId> isWanted) {
+    List<LookupRegistry.NodeResponse> nodes = new ArrayList<>();
     active(now, isWanted)
         .forEach(
             (id, producer) -> {
               List<TopicIndex.Produced> topics = index().of(id);
               nodes.add(
-                  new LookupRegistry.NodeAnswer(
+                  new LookupRegistry.NodeResponse(
                       producer,
                       topics.stream().map(TopicIndex.Produced::topic).toList(),
                       topics.stream().map(topic -> isTombstoned(topic.tombstone(), now)).toList()));
@@ -242,11 +246,11 @@ public final class RegistryView {
   }
 
   /** {@code GET /debug}: each row that has producers, as {@code category:key:subkey}. */
-  public NavigableMap<String, List<LookupRegistry.DebugAnswer>> debug(Instant now) {
-    NavigableMap<String, List<LookupRegistry.DebugAnswer>> rows = new TreeMap<>();
+  public NavigableMap<String, List<LookupRegistry.DebugResponse>> debug(Instant now) {
+    NavigableMap<String, List<LookupRegistry.DebugResponse>> rows = new TreeMap<>();
     for (ProducerId id : presentProducers()) {
-      LookupRegistry.DebugAnswer answer =
-          new LookupRegistry.DebugAnswer(producer(id), lastUpdate(id, now), Optional.empty());
+      LookupRegistry.DebugResponse answer =
+          new LookupRegistry.DebugResponse(producer(id), lastUpdate(id, now), Optional.empty());
       rows.computeIfAbsent("client::", any -> new ArrayList<>()).add(answer);
     }
     for (RegistryPart part : parts.all()) {
@@ -258,17 +262,17 @@ public final class RegistryView {
   }
 
   private void debug(
-      String name, String row, Instant now, Map<String, List<LookupRegistry.DebugAnswer>> rows) {
+      String name, String row, Instant now, Map<String, List<LookupRegistry.DebugResponse>> rows) {
     TopicRows topic = parts.topic(name);
     String key = row.isEmpty() ? "topic:" + name + ":" : "channel:" + name + ":" + row;
-    List<LookupRegistry.DebugAnswer> answers = new ArrayList<>();
+    List<LookupRegistry.DebugResponse> answers = new ArrayList<>();
     new TreeMap<>(topic.producers(row, this::isPresent))
         .forEach(
             (id, registered) -> {
               TopicRows.Tombstone tombstone =
                   row.isEmpty() ? topic.tombstone(id, registered) : null;
               answers.add(
-                  new LookupRegistry.DebugAnswer(
+                  new LookupRegistry.DebugResponse(
                       producer(id),
                       lastUpdate(id, now),
                       Optional.ofNullable(tombstone)
@@ -295,8 +299,8 @@ public final class RegistryView {
   }
 
   /**
-   * Leaves out a second registration of the same broker: with another node, or with its own node,
-   * which happens if it was started with an nsqd's flags.
+   * Omits duplicate registrations of the same broker. A broker may have registered with another
+   * node or, if it was started with nsqd flags, with its own node.
    */
   private static NavigableMap<ProducerId, ProducerInfo> eachOnce(
       NavigableMap<ProducerId, ProducerInfo> all) {
@@ -329,8 +333,8 @@ public final class RegistryView {
   }
 
   /**
-   * Whether a producer is active. Its own node knows the last PING; other nodes rely on the
-   * replicated flag.
+   * Whether a producer is active. Its own node has the time of the last PING; other nodes rely on
+   * the replicated flag.
    */
   private boolean isActive(ProducerId id, Instant now) {
     if (!id.owner().equals(nodes.self())) {

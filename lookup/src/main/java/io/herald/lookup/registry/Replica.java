@@ -13,15 +13,16 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * This node's copy of the registry and the rules for changing it (nsqlookupd's RegistrationDB). It
- * collects the parts that changed, for the other nodes to merge into theirs. Not thread-safe; owned
- * by the {@link Registry} actor.
+ * This node's replica of the registry and the rules for changing it (nsqlookupd's
+ * RegistrationDB). It collects the parts that changed, for the other nodes to merge into theirs.
+ * Not thread-safe; owned by the {@link Registry} actor.
  *
- * <p>Stamps are epoch milliseconds, raised above every stamp in the topic. So a change wins over
- * all changes that it has seen; between concurrent changes the clocks decide.
+ * <p>Stamps are epoch milliseconds, adjusted to exceed every existing stamp in the topic. A
+ * change therefore overrides all changes already in this replica, and concurrent changes are
+ * ordered by wall clock time.
  */
 final class Replica {
-  /** Registrations are limited to this multiple of the row limit; each takes about 60 bytes. */
+  /** Registrations are limited to this multiple of the row limit; each uses about 60 bytes. */
   static final int REGISTRATIONS_PER_ROW = 5;
 
   private final NodeId self;
@@ -40,7 +41,7 @@ final class Replica {
     this(self, rowsMax, PartRevisions.NONE, 0);
   }
 
-  /** A replica that continues an earlier one, with a higher revision. */
+  /** Resumes from an earlier replica, with a higher revision. */
   Replica(NodeId self, int rowsMax, PartRevisions earlier, long revision) {
     this.self = self;
     this.rowsMax = rowsMax;
@@ -67,14 +68,16 @@ final class Replica {
 
   /**
    * Topics and channels that this node's broker has deleted but that are still listed, because a
-   * row outlives its producers. Without these stamps, the broker would take its own deleted channel
-   * for one that exists on another node. Not replicated.
+   * row outlives its producers. Without these stamps, the broker would mistake its own deleted
+   * channel for one that exists on another node. Not replicated.
    */
   Map<Registration, Long> ownDeletions() {
     return Map.copyOf(ownDeletions);
   }
 
-  /** Takes the changes since the last call, by part, for the other replicas to merge. */
+  /**
+   * Removes and returns the changes since the last call, by part, for the other replicas to merge.
+   */
   Map<Integer, RegistryPart> takeWritten() {
     Map<Integer, RegistryPart> taken = Map.copyOf(written);
     written.clear();
@@ -128,16 +131,16 @@ final class Replica {
     write(topic, change);
   }
 
-  /** Drops markers of removals before {@code upTo}; returns the parts that changed. */
+  /** Drops removal markers older than {@code upTo}; returns the parts that changed. */
   List<Integer> settle(long upTo) {
     return settle(part -> part.settled(upTo, this::isGone));
   }
 
   /**
-   * Like {@link #settle}, but does not raise the horizon. For nodes that may have been separated
-   * for any time: entries that this node has never seen are new, however old they are.
+   * Like {@link #settle}, but does not raise the horizon. Used for nodes that may have been
+   * disconnected indefinitely, where any unseen entry counts as new regardless of its age.
    */
-  void settleApart(long upTo) {
+  void settleStandalone(long upTo) {
     settle(part -> part.settled(upTo, this::isGone).withHorizon(part.horizon()));
   }
 
@@ -158,7 +161,7 @@ final class Replica {
     return !node.equals(self) && !members.contains(node);
   }
 
-  /** Applies a change; returns whether its target existed and there was room. */
+  /** Applies a change; returns whether its target existed and there was capacity. */
   boolean apply(RegistryChange change, Instant now) {
     if (change instanceof RegistryChange.Register register) {
       return register(register.serial(), register.registration(), now);
@@ -184,7 +187,7 @@ final class Replica {
     throw new AssertionError("unhandled " + change);
   }
 
-  /** Writes a producer's state, which also tells the other nodes about its last PING. */
+  /** Writes a producer's state, which also replicates the time of its last PING. */
   boolean write(long serial, ProducerSlot.ProducerState state, Instant now) {
     int index = RegistryParts.index(id(serial));
     ProducerSlot slot = parts.part(index).slot(self);
@@ -216,7 +219,7 @@ final class Replica {
         TopicRows.isEphemeral(registration.topic(), TopicRows.TOPIC)
             || TopicRows.isEphemeral(registration.topic(), registration.channel());
     if (isEphemeral
-        && isBlockedByMarkers(registration)) { // clients create these faster than they settle
+        && isBlockedByMarkers(registration)) { // clients can create these faster than their markers expire
       return false;
     }
     TopicChange change = change(registration.topic(), now);
@@ -265,7 +268,7 @@ final class Replica {
             && !parts.topic(registration.topic()).isListed(registration.channel()));
   }
 
-  /** Whether the markers of removed rows have reached their limit, half of the row limit. */
+  /** Whether the removal markers have reached their limit, which is half the row limit. */
   boolean hasTooManyMarkers() {
     return markerCount >= rowsMax / 2;
   }

@@ -75,7 +75,7 @@ final class ReplicatedPart extends AbstractDeltaReplicatedData<ReplicatedPart, R
     return "ReplicatedPart(" + part.topics().size() + " topics)";
   }
 
-  /** The name under which Distributed Data keeps one {@link RegistryPart}. */
+  /** The Distributed Data key of one {@link RegistryPart}. */
   static final class PartKey extends Key<ReplicatedPart> {
     private static final long serialVersionUID = 1L;
     private static final String PREFIX = "herald-lookup-";

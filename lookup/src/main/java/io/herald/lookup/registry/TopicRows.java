@@ -54,7 +54,9 @@ record TopicRows(
     return registered != null && registered > life(row).removed();
   }
 
-  /** The newest stamp; a change needs a later one to win over all that it has seen. */
+  /**
+   * The newest stamp. A change must have a later stamp to override the existing entries.
+   */
   long latest() {
     long latest = 0;
     for (RowLife life : rows.values()) {
@@ -107,7 +109,7 @@ record TopicRows(
 
   /**
    * The union of two replicas' maps. An entry that only one side has is dropped if it is not newer
-   * than the other side's horizon, because the other side knew it and has removed it for good.
+   * than the other side's horizon, because the other side has seen it and removed it permanently.
    */
   static <K, V> Map<K, V> union(
       Map<K, V> left,
@@ -136,7 +138,7 @@ record TopicRows(
   }
 
   /**
-   * When a row was last added and removed. The later one decides, and a removal wins a tie. Merging
+   * When a row was last added and removed. The later stamp wins, and a removal wins a tie. Merging
    * takes the later of each, so replicas agree regardless of the order of updates.
    *
    * @param added stamp, 0 if never
@@ -159,7 +161,7 @@ record TopicRows(
   }
 
   /**
-   * Hides a producer from consumers of a topic for a while ({@code /topic/tombstone}).
+   * Hides a producer from consumers of a topic temporarily ({@code /topic/tombstone}).
    *
    * @param stamp orders it relative to registrations; registering again lifts the tombstone
    * @param atMillis when it was set, epoch milliseconds; the lifetime counts from here
@@ -228,7 +230,7 @@ record TopicRows(
     }
   }
 
-  /** Collects the writes of one change to a topic, in the form that is merged and replicated. */
+  /** Collects the writes from one change to a topic, in the form that is merged and replicated. */
   static final class TopicChange {
     private final TopicRows before;
     private final long stamp;
@@ -245,7 +247,7 @@ record TopicRows(
       return stamp;
     }
 
-    /** Lists a row. A listed one gets a new stamp, to win over a concurrent removal. */
+    /** Lists a row. An existing row gets a new stamp, to override a concurrent removal. */
     void addRow(String row) {
       rows.put(row, new RowLife(stamp, before.life(row).removed()));
     }
@@ -267,7 +269,7 @@ record TopicRows(
       }
     }
 
-    /** Ends a producer's registration in a row; the row stays. */
+    /** Removes a producer's registration from a row, but keeps the row. */
     void unregister(ProducerId id, String row) {
       OwnerSlot slot = slots.getOrDefault(id.owner(), before.slot(id.owner()));
       if (slot.producers(row).containsKey(id.serial())) {
@@ -275,7 +277,7 @@ record TopicRows(
       }
     }
 
-    /** Drops an owner's registrations that ended with the removal of their row. */
+    /** Drops an owner's registrations that were invalidated by the removal of their row. */
     void forgetCovered(NodeId owner) {
       before
           .slot(owner)

@@ -11,37 +11,37 @@
  *                 |-> publishes a RegistryView, which HTTP threads read directly
  *                 |-> Replicator: one update per changed part -> gossip of deltas -> other nodes
  *                 '-> replies
- *   changes of other nodes:  Replicator -> Registry -> Replica.merge -> publishes a RegistryView
+ *   changes from other nodes:  Replicator -> Registry -> Replica.merge -> publishes a RegistryView
  * </pre>
  *
  * <p><b>Keys.</b> Topics and producers are distributed by hash over 1,024 parts, each of which is
- * one key in Distributed Data. A key per topic would not do: Distributed Data never frees a key,
+ * one key in Distributed Data. A key per topic would not work: Distributed Data never frees a key,
  * and 5,000 topics would be 5,000 writes. Even with 100,000 topics, a part stays far below the
- * maximum frame size (256 KiB). A delta contains only the topics that changed; large bursts travel
- * as whole parts ({@link io.herald.lookup.registry.DeltaBudget}).
+ * maximum frame size (256 KiB). A delta contains only the topics that changed; large bursts are
+ * sent as whole parts ({@link io.herald.lookup.registry.DeltaBudget}).
  *
  * <p><b>Writers.</b> Only a node itself writes its producers and their registrations ({@link
  * io.herald.lookup.registry.TopicRows.OwnerSlot}, {@link io.herald.lookup.registry.ProducerSlot}).
  * The higher version wins, so removed entries stay removed. Any node may add and remove rows and
- * set tombstones: the later stamp wins, and a removal wins a tie. A removed row takes all
- * registrations with earlier stamps with it. When a node leaves the cluster, its producers are
- * hidden at once; the topics and channels stay listed, as in nsqlookupd.
+ * set tombstones: the later stamp wins, and a removal wins a tie. Removing a row also removes all
+ * registrations with earlier stamps. When a node leaves the cluster, its producers are hidden
+ * immediately; the topics and channels stay listed, as in nsqlookupd.
  *
  * <p><b>Cleanup.</b> Once all nodes have been reachable for ten minutes, the leader drops the
  * markers of entries that were removed before that and raises the part's horizon. Replicas that
  * still have them drop them when they merge.
  *
- * <p><b>Without a common cluster.</b> Nodes with their own disks do not replicate by Distributed
+ * <p><b>Independent nodes.</b> Nodes with the embedded store do not replicate through Distributed
  * Data. Each part has the revision of its last change ({@link
  * io.herald.lookup.registry.PartRevisions}), and a node sends another one the parts that it has not
- * merged yet. Each node tidies up for itself and never raises a horizon, because a node that served
- * apart may have entries of any age that are new here.
+ * merged yet. Each node does its own cleanup and never raises a horizon, because a node that ran in
+ * isolation may have entries of any age that are new here.
  *
- * <p><b>PING.</b> Pings are not replicated. Only the node to which a producer is connected keeps
- * the time of its last PING. Other nodes learn when it falls silent or returns, and the time of its
- * last PING once a minute: 1,000 nsqds send 67 pings a second, but cause 17 small deltas.
+ * <p><b>PING.</b> Pings are not replicated. Only the node that a producer is connected to tracks
+ * its last PING. Other nodes are notified when it becomes inactive or active, and receive the time
+ * of its last PING once a minute: 1,000 nsqds send 67 pings a second, but cause 17 small deltas.
  *
- * <p><b>Configuration.</b> The node must set {@code akka.actor.provider = cluster} and Artery's
+ * <p><b>Configuration.</b> The node must set {@code akka.actor.provider = cluster} and the Artery
  * host and port, and join a cluster. For changes to reach ten nodes within a second: {@code
  * akka.cluster.distributed-data.gossip-interval = 1s} and {@code notify-subscribers-interval =
  * 100ms}. Without a downing provider, lost nodes stay listed.

@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Parses the JSON body of IDENTIFY by the rules of Go's decoder, and writes the answer. */
+/** Parses the JSON body of IDENTIFY the way Go's decoder does, and writes the response. */
 final class IdentifyBody {
   private static final ObjectMapper JSON =
       new ObjectMapper(UntrustedJson.factory())
@@ -27,7 +27,7 @@ final class IdentifyBody {
   private static final String BAD_ADDRESS =
       "E_BAD_BODY IDENTIFY broadcast_address, tcp_port or http_port is not valid";
 
-  /** Answers repeat these fields for each topic and channel of the producer. */
+  /** Responses repeat these fields for each of the producer's topics and channels. */
   private static final int TEXT_LENGTH_MAX = 255;
 
   /** Herald only. */
@@ -36,10 +36,10 @@ final class IdentifyBody {
 
   private IdentifyBody() {}
 
-  /** An {@code Identify}, or the {@code Refused} that nsqlookupd would answer. */
+  /** An {@code Identify}, or the {@code Refused} that nsqlookupd would return. */
   static LookupCommand parse(byte[] body, String remoteAddress) {
     try {
-      // Decoded as text first: Go replaces invalid UTF-8, which Jackson would refuse.
+      // Decoded as text first: Go replaces invalid UTF-8, which Jackson would reject.
       JsonNode json = JSON.readTree(new String(body, StandardCharsets.UTF_8));
 
       if (!json.isObject() && !json.isNull()) {
@@ -78,7 +78,7 @@ final class IdentifyBody {
     return number >= UNIX_SOCKET && number <= ServerAddress.PORT_MAX;
   }
 
-  /** The answer to IDENTIFY, with sorted keys as Go writes them. */
+  /** The response to IDENTIFY, with sorted keys as Go writes them. */
   static byte[] answer(LookupListener.Identity identity, int tcpPort) {
     return JSON.createObjectNode()
         .put("broadcast_address", identity.broadcastAddress())
@@ -118,7 +118,7 @@ final class IdentifyBody {
     return value.intValue();
   }
 
-  /** Finds a field as Go does: regardless of case, and the last one wins. */
+  /** Finds a field as Go does: case-insensitively, with the last occurrence winning. */
   private static JsonNode field(JsonNode json, String name) {
     JsonNode found = JSON.nullNode();
     for (Map.Entry<String, JsonNode> field : json.properties()) {

@@ -18,6 +18,6 @@ public sealed interface LookupCommand {
   /** PING, the only command that may come before IDENTIFY. */
   record Ping() implements LookupCommand {}
 
-  /** An invalid command: the error is sent, one char for each byte, and the connection closed. */
+  /** An invalid command. The error is sent with one byte per char, and the connection is closed. */
   record Refused(String error) implements LookupCommand {}
 }

@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Decodes the commands of one connection and validates them in nsqlookupd's order, with its errors.
- * Never throws on invalid input, and buffers at most one line or body.
+ * Decodes the commands of one connection and validates them in nsqlookupd's order, with the same
+ * errors. Never throws on invalid input, and buffers at most one line or body.
  *
  * <pre>
  *   connection  magic "  V1"  command*
- *   command     word ( ' ' parameter )* '\n'        surrounding white space is ignored
+ *   command     word ( ' ' parameter )* '\n'        surrounding whitespace is ignored
  *   IDENTIFY    '\n'  size:int32  JSON of that size
  * </pre>
  *
@@ -26,14 +26,14 @@ public final class LookupCommandDecoder {
   /** The longest line; valid ones have at most 142 bytes. nsqlookupd has no limit. */
   public static final int LINE_BYTES_MAX = 4096;
 
-  /** The largest IDENTIFY body; nsqd's has some 200 bytes. nsqlookupd has no limit. */
+  /** The largest IDENTIFY body; nsqd sends about 200 bytes. nsqlookupd has no limit. */
   public static final int BODY_BYTES_MAX = 16 * 1024;
 
   private static final int MAGIC = 0x20205631; // "  V1"
   private static final int SIZE_BYTES = 4;
   private static final String BODY_UNREAD = "E_BAD_BODY IDENTIFY failed to read body";
 
-  /** ASCII white space, as Go trims it; Java's trim would also remove control characters. */
+  /** ASCII whitespace, as Go trims it. {@code String.trim} would also remove control characters. */
   private static final Pattern SURROUNDING_SPACE = Pattern.compile("\\A\\s+|(?<!\\s)\\s+\\z");
 
   private enum Expecting {
@@ -50,12 +50,15 @@ public final class LookupCommandDecoder {
   private int bodyBytes;
   private boolean identified;
 
-  /** Decodes the connection from this {@code host:port}. */
+  /** Creates a decoder for the connection from this {@code host:port}. */
   public LookupCommandDecoder(String remoteAddress) {
     this.remoteAddress = remoteAddress;
   }
 
-  /** The commands that these bytes complete, in order; nothing after a {@code Refused}. */
+  /**
+   * Returns the commands completed by these bytes, in order. Decoding stops after a {@code
+   * Refused}.
+   */
   public List<LookupCommand> decode(ByteBuffer bytes) {
     List<LookupCommand> commands = new ArrayList<>();
     while (bytes.hasRemaining() && expecting != Expecting.NOTHING) {
@@ -64,7 +67,9 @@ public final class LookupCommandDecoder {
     return commands;
   }
 
-  /** Handles the end of input: an error within IDENTIFY, otherwise nothing. */
+  /**
+   * Handles the end of input. Returns an error in the middle of an IDENTIFY, and otherwise nothing.
+   */
   public List<LookupCommand> end() {
     Expecting missing = expecting;
     expecting = Expecting.NOTHING;
@@ -98,7 +103,9 @@ public final class LookupCommandDecoder {
     }
   }
 
-  /** Buffers input until {@code count} bytes are held; returns whether they are. */
+  /**
+   * Buffers input until {@code count} bytes are available; returns true once they are.
+   */
   private boolean hold(ByteBuffer bytes, int count) {
     while (held.size() < count && bytes.hasRemaining()) {
       held.write(bytes.get());
@@ -176,7 +183,7 @@ public final class LookupCommandDecoder {
     if (bytes < 0 || bytes > BODY_BYTES_MAX) {
       refuse(BODY_UNREAD, commands);
     } else if (bytes == 0) {
-      refuse(IdentifyBody.UNDECODED, commands); // no JSON has no bytes
+      refuse(IdentifyBody.UNDECODED, commands); // an empty body is not valid JSON
     } else {
       bodyBytes = bytes;
       expecting = Expecting.BODY;

@@ -8,9 +8,11 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 
-/** Translates commands of one connection into registry changes, and results into reply bytes. */
+/** Translates a connection's commands into registry changes, and results into reply bytes. */
 record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) {
-  /** The replies to a chunk of commands; after the last one, the connection is closed. */
+  /**
+   * The replies to a chunk of commands. If {@code isLast} is set, the connection is then closed.
+   */
   record Answer(byte[] bytes, boolean isLast) {}
 
   /** The registry changes that these commands request, in order. */
@@ -28,7 +30,9 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
     return changes;
   }
 
-  /** {@code found} has for each of their changes whether the registry applied it. */
+  /**
+   * {@code found} indicates, for each of the commands' changes, whether the registry applied it.
+   */
   Answer answer(List<LookupCommand> commands, List<Boolean> found) {
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     Iterator<Boolean> made = found.iterator();

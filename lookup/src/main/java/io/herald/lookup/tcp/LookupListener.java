@@ -44,8 +44,8 @@ public final class LookupListener {
   private final Limits limits;
   private final SharedKillSwitch connections = KillSwitches.shared("lookup-connections");
   private final AtomicInteger open = new AtomicInteger();
-  private final Newcomers newcomers = new Newcomers();
-  private long nextWarningNanos = System.nanoTime(); // only the stream of connections uses it
+  private final PendingConnections pending = new PendingConnections();
+  private long nextWarningNanos = System.nanoTime(); // used only by the connection stream
 
   private LookupListener(
       ActorSystem<?> system, LookupRegistry lookup, Identity identity, Limits limits) {
@@ -70,7 +70,7 @@ public final class LookupListener {
     }
   }
 
-  /** Binds the port, 0 for a free one; completes when a connection is answered without delay. */
+  /** Binds the port (0 selects a free one). Completes when connections are served without delay. */
   public static CompletionStage<Bound> bind(
       ActorSystem<?> system,
       String host,
@@ -112,12 +112,12 @@ public final class LookupListener {
         .thenCompose(answered -> lookup.apply(List.of()))
         .handle(
             (answered, failure) ->
-                Done.getInstance()); // only a slower first connection, so ignored
+                Done.getInstance()); // ignored: a failure only slows down the first connection
   }
 
   private void accept(Tcp.IncomingConnection connection) {
     String remote = SocketName.of(connection.remoteAddress());
-    if (open.incrementAndGet() > limits.connectionsMax() && !newcomers.closeOldest()) {
+    if (open.incrementAndGet() > limits.connectionsMax() && !pending.closeOldest()) {
       warnOfRefusal(remote);
       open.decrementAndGet();
       run(connection, Flow.fromSinkAndSource(Sink.cancelled(), Source.empty()));
@@ -129,7 +129,7 @@ public final class LookupListener {
         connection,
         Flow.fromGraph(
                 new LookupSession(
-                    lookup, exchange, limits.idleMax(), newcomers, open::decrementAndGet))
+                    lookup, exchange, limits.idleMax(), pending, open::decrementAndGet))
             .via(connections.flow()));
   }
 
@@ -138,8 +138,8 @@ public final class LookupListener {
     if (now - nextWarningNanos >= 0) {
       nextWarningNanos = now + WARNING_INTERVAL.toNanos();
       LOG.warn(
-          "Lookup port: refused a connection from {}, because {} are open, which is the limit; not"
-              + " logging others for a minute",
+          "Lookup port: refused a connection from {} because the limit of {}"
+              + " connections is reached; suppressing this warning for a minute",
           remote,
           limits.connectionsMax());
     }
@@ -152,7 +152,10 @@ public final class LookupListener {
     graph.withAttributes(DISPATCHER).run(system);
   }
 
-  /** A session handles one piece after the other: commands take ten times the memory of input. */
+  /**
+   * Splits the input into pieces that a session handles one at a time, because decoded commands
+   * use ten times as much memory as their input.
+   */
   private static Iterable<ByteString> pieces(ByteString chunk) {
     return () ->
         IntStream.rangeClosed(0, (chunk.size() - 1) / PIECE_BYTES)
@@ -160,19 +163,22 @@ public final class LookupListener {
             .iterator();
   }
 
-  /** How this node describes itself in the answer to IDENTIFY; nsqds then query its HTTP port. */
+  /** How this node describes itself in the response to IDENTIFY; nsqds then query its HTTP port. */
   public record Identity(String broadcastAddress, String hostname, int httpPort, String version) {}
 
   /**
-   * Limits of port 4160; nsqlookupd has none.
+   * Limits for port 4160; nsqlookupd has none.
    *
-   * @param connectionsMax connections at the same time; for further ones, the oldest is closed that
-   *     has not sent IDENTIFY, or else they are closed themselves
-   * @param idleMax silence after which a connection is closed, at the latest after twice that time;
-   *     nsqd sends a PING every 15 seconds
+   * @param connectionsMax maximum number of concurrent connections. A new connection beyond it
+   *     evicts the oldest one that has not sent IDENTIFY, or is closed if there is none
+   * @param idleMax idle timeout, enforced within twice this time; nsqd sends a PING every 15
+   *     seconds
    */
   public record Limits(int connectionsMax, Duration idleMax) {
-    /** Up to 4096 connections, by the heap; twice nsqlookupd's inactive-producer timeout. */
+    /**
+     * Up to 4096 connections, depending on the heap, and twice nsqlookupd's inactive-producer
+     * timeout.
+     */
     public static final Limits DEFAULT =
         new Limits(
             (int) Math.min(4096, ClientMemory.ofThisProcess().bytesMax() / CHUNK_BYTES),

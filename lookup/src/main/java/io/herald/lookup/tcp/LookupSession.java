@@ -23,12 +23,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A connection of an nsqd to port 4160. All commands of a chunk form one request to the registry,
- * and the next chunk is read after the replies are written, so a connection buffers one chunk at
- * most. When the connection ends for any reason, the nsqd's registrations are removed.
+ * An nsqd's connection to port 4160. All commands in a chunk form one request to the registry, and
+ * the next chunk is read after the replies are written, so a connection buffers at most one chunk.
+ * When the connection ends for any reason, the nsqd's registrations are removed.
  *
- * <p>After an error, the output is closed and further input discarded for a moment. Closing a
- * socket with unread input would reset the connection, and the peer might never see the error.
+ * <p>After an error, the output is closed and further input is briefly discarded. Closing a socket
+ * with unread input would reset the connection, and the peer might never see the error.
  */
 final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> {
   private static final Logger LOG = LoggerFactory.getLogger(LookupSession.class);
@@ -47,20 +47,20 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
   private final LookupRegistry lookup;
   private final LookupExchange exchange;
   private final Duration idleMax;
-  private final Newcomers newcomers;
+  private final PendingConnections pending;
   private final Runnable ended;
 
-  /** {@code newcomers} has the connection until it has sent IDENTIFY; {@code ended} runs once. */
+  /** {@code pending} tracks the connection until it has sent IDENTIFY. {@code ended} runs once. */
   LookupSession(
       LookupRegistry lookup,
       LookupExchange exchange,
       Duration idleMax,
-      Newcomers newcomers,
+      PendingConnections pending,
       Runnable ended) {
     this.lookup = lookup;
     this.exchange = exchange;
     this.idleMax = idleMax;
-    this.newcomers = newcomers;
+    this.pending = pending;
     this.ended = ended;
   }
 
@@ -92,13 +92,13 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
     @Override
     public void preStart() {
-      newcomers.add(closer);
+      pending.add(closer);
       scheduleWithFixedDelay(IDLE, idleMax, idleMax);
     }
 
     @Override
     public void postStop() {
-      newcomers.remove(closer);
+      pending.remove(closer);
       disconnect();
       ended.run();
     }
@@ -172,7 +172,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       }
       if (!connected) { // changes imply that IDENTIFY has succeeded
         connected = true;
-        newcomers.remove(closer);
+        pending.remove(closer);
         LOG.info("Lookup port: nsqd {} connected", exchange.remoteAddress());
       }
       phase = Phase.ANSWERING;
@@ -188,8 +188,8 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
     private void onApplied(List<LookupCommand> commands, Optional<List<Boolean>> found) {
       if (found.isEmpty()) {
         LOG.warn(
-            "Lookup port: closed the connection from nsqd {}, because the registry did not answer"
-                + " in time; the nsqd will reconnect and register again",
+            "Lookup port: closed the connection from nsqd {} because the registry did"
+                + " not respond in time; the nsqd will reconnect and register again",
             exchange.remoteAddress());
         completeStage();
         return;

@@ -1,6 +1,6 @@
 /**
- * Port 4160: nsqlookupd's TCP protocol V1, with which nsqds register. Bytes go through {@link
+ * Port 4160: nsqlookupd's TCP protocol V1, which nsqds use to register. Bytes go through {@link
  * io.herald.lookup.tcp.LookupCommandDecoder} and {@link io.herald.lookup.tcp.LookupSession} to the
- * registry; replies are an int32 size and that many bytes, with no frame type.
+ * registry. Replies are an int32 size followed by that many bytes, with no frame type.
  */
 package io.herald.lookup.tcp;

@@ -41,16 +41,16 @@ class NodeActorsTest {
 
   private Optional<String> trouble() throws Exception {
     return NodeActors.of(kit.system())
-        .trouble()
+        .checkHealth()
         .toCompletableFuture()
         .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
   @Test
-  void aMessageThatFailsCostsNothingElse() throws Exception {
+  void aFailedMessageDoesNotAffectOthers() throws Exception {
     ActorRef<Integer> adder = NodeActors.start(kit.system(), adding(0), "adder", Props.empty());
     adder.tell(2);
-    LoggingTestKit.error("adder: dropped a message that failed (Integer)")
+    LoggingTestKit.error("adder: failed to handle a message (Integer)")
         .withOccurrences(2)
         .expect(
             kit.system(),
@@ -66,7 +66,7 @@ class NodeActorsTest {
   }
 
   @Test
-  void anActorThatHasEndedIsNamed() throws Exception {
+  void aStoppedActorIsReported() throws Exception {
     ActorRef<Integer> adder = NodeActors.start(kit.system(), adding(0), "adder", Props.empty());
     NodeActors.start(kit.system(), adding(0), "other", Props.empty());
     assertThat(trouble()).isEmpty();
@@ -78,28 +78,28 @@ class NodeActorsTest {
             Duration.ofSeconds(20),
             this::trouble,
             Optional::isPresent);
-    assertThat(found).contains("adder does not answer; see the log");
-    assertThat(NodeActors.of(kit.system()).lastTrouble()).isPresent();
+    assertThat(found).contains("adder is not responding; see the log");
+    assertThat(NodeActors.of(kit.system()).lastProblem()).isPresent();
   }
 
   @Test
-  void whoDoesNotWaitForAnswersHearsOfItTheNextTime() {
+  void aNonBlockingCallerSeesTheProblemOnTheNextCall() {
     ActorRef<Integer> adder = NodeActors.start(kit.system(), adding(0), "adder", Props.empty());
     Adapter.toClassic(adder).tell(PoisonPill.getInstance(), akka.actor.ActorRef.noSender());
     Await.until(
         "the actor is missed",
         Duration.ofSeconds(20),
-        NodeActors.of(kit.system())::lastTrouble,
+        NodeActors.of(kit.system())::lastProblem,
         Optional::isPresent);
   }
 
   @Test
-  void manyQuestionsCostAsMuchAsOne() {
+  void concurrentChecksShareOneProbe() {
     NodeActors.start(kit.system(), adding(0), "adder", Props.empty());
     Set<Object> rounds = new HashSet<>();
     long begun = System.nanoTime();
     for (int n = 0; n < 10_000; n++) {
-      rounds.add(NodeActors.of(kit.system()).trouble());
+      rounds.add(NodeActors.of(kit.system()).checkHealth());
     }
     long tenths = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun) / 100;
     assertThat(rounds).hasSizeLessThanOrEqualTo((int) tenths + 1);

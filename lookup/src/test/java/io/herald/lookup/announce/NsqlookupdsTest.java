@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
-/** A node registers over real sockets at port 4160 of another one. */
+/** A node registers with another node's port 4160 over real sockets. */
 @Order(1)
 class NsqlookupdsTest {
   private static final TopicName TOPIC = new TopicName("topic");
@@ -81,7 +81,7 @@ class NsqlookupdsTest {
   }
 
   @Test
-  void whatTheNodeHasIsListedAndWhatItDeletesIsNot() {
+  void existingTopicsAreListedAndDeletedOnesAreNot() {
     lookupds.register(Registration.of(TOPIC));
     lookupds.register(Registration.of(TOPIC, new ChannelName("early")));
     lookupds.announce(SELF);
@@ -101,7 +101,7 @@ class NsqlookupdsTest {
   }
 
   @Test
-  void aMisspeltHostIsCalledUnknown() {
+  void aMisspelledHostIsReportedAsUnknown() {
     LoggingTestKit.warn("nsqlookupd no-such-host.invalid:4160: unknown host. Retrying")
         .expect(
             lookupd.system(),
@@ -141,7 +141,7 @@ class NsqlookupdsTest {
   }
 
   @Test
-  void anNsqlookupdThatComesBackIsToldEverythingAgain() {
+  void everythingIsReregisteredWhenAnNsqlookupdReturns() {
     lookupds.register(Registration.of(TOPIC));
     lookupds.announce(SELF);
     awaitProducers("topic", 1);
@@ -174,10 +174,11 @@ class NsqlookupdsTest {
   }
 
   /**
-   * As with {@code my_nsqlookupd_1}: Java refuses such a name, and every machine knows this one.
+   * Like {@code my_nsqlookupd_1}, this name is rejected by the JDK, but it resolves on every
+   * machine.
    */
   @Test
-  void anNsqlookupdMayCallItselfByANameThatJavaRefuses() {
+  void anNsqlookupdMayAdvertiseAHostnameThatTheJdkRejects() {
     broadcastAddress = "127.1";
     outcome(listener.close());
     listener = listen();
@@ -186,7 +187,7 @@ class NsqlookupdsTest {
   }
 
   @Test
-  void aNewTopicDoesNotWaitForAnNsqlookupdThatIsAway() {
+  void aNewTopicDoesNotWaitForAnUnavailableNsqlookupd() {
     outcome(listener.close());
     lookupds.announce(SELF);
     assertThat(outcome(lookupds.channels(TOPIC))).isEmpty();

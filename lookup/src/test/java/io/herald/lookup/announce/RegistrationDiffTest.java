@@ -18,7 +18,7 @@ class RegistrationDiffTest {
   private final RegistrationDiff diff = new RegistrationDiff();
 
   @Test
-  void aTopicIsRegisteredByItselfOnlyIfItHasNoChannel() {
+  void aTopicIsRegisteredSeparatelyOnlyIfItHasNoChannel() {
     add("bare");
     add("topic");
     add("topic", "a");
@@ -44,14 +44,14 @@ class RegistrationDiffTest {
   }
 
   @Test
-  void whatComesAndGoesBetweenTwoCallsIsNotSent() {
+  void anEntryCreatedAndDeletedBetweenTwoCallsIsNotSent() {
     add("topic", "a");
     remove("topic");
     assertThat(diff.next(ALL)).isEmpty();
   }
 
   @Test
-  void aNewConnectionIsToldEverythingThatThereIsNow() {
+  void aNewConnectionReceivesTheFullCurrentState() {
     add("topic", "a");
     add("gone");
     diff.next(ALL);
@@ -61,7 +61,7 @@ class RegistrationDiffTest {
   }
 
   @Test
-  void commandsComeInPortions() {
+  void commandsAreBatched() {
     for (int topic = 0; topic < 5; topic++) {
       add("topic" + topic);
     }
@@ -70,9 +70,9 @@ class RegistrationDiffTest {
     assertThat(diff.next(2)).containsExactly("REGISTER topic4");
   }
 
-  /** nsqlookupd's rules, applied to the commands, give the node's topics and channels. */
+  /** Applying the commands with nsqlookupd's rules yields the node's topics and channels. */
   @Test
-  void theCommandsLeadToWhatTheNodeHas() {
+  void theCommandsReproduceTheNodesState() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     Map<String, Set<String>> node = new TreeMap<>();

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class DeltaBudgetTest {
   @Test
-  void aWindowTakesSoManyBytesAndTheNextAsManyAgain() {
+  void eachWindowHasTheSameByteBudget() {
     DeltaBudget budget = new DeltaBudget();
     Instant now = Instant.parse("2026-01-01T00:00:00Z");
     assertThat(budget.take(DeltaBudget.BYTES_MAX - 10, now)).isTrue();

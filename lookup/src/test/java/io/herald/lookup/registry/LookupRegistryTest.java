@@ -27,7 +27,7 @@ class LookupRegistryTest {
   }
 
   @Test
-  void theOwnBrokersTopicsAreFoundOnceItIsAnnounced() {
+  void theLocalBrokersTopicsAreFoundOnceItIsAnnounced() {
     try (LookupNode fresh = LookupNode.alone()) {
       LookupRegistry lookup = fresh.lookup();
       lookup.registerOwn(Registration.of(new TopicName("orders"), new ChannelName("billing")));
@@ -64,7 +64,7 @@ class LookupRegistryTest {
     assertThat(outcome(lookup.createChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).containsExactly("x");
     assertThat(lookup.lookup("c1"))
-        .contains(new LookupRegistry.TopicAnswer(List.of("x"), List.of()));
+        .contains(new LookupRegistry.TopicResponse(List.of("x"), List.of()));
 
     assertThat(outcome(lookup.deleteChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).isEmpty();
@@ -94,7 +94,7 @@ class LookupRegistryTest {
         .filteredOn(answer -> answer.producer().broadcastAddress().equals("host-t1"))
         .singleElement()
         .satisfies(answer -> assertThat(answer.tombstones()).containsExactly(true));
-    LookupRegistry.DebugAnswer debug = lookup.debug().get("topic:t1:").get(0);
+    LookupRegistry.DebugResponse debug = lookup.debug().get("topic:t1:").get(0);
     assertThat(debug.tombstonedAt()).isPresent();
     assertThat(lookup.debug().get("client::").get(0).tombstonedAtNanos())
         .as("what Go prints for no time")
@@ -102,7 +102,7 @@ class LookupRegistryTest {
   }
 
   @Test
-  void fiveThousandTopicsRegisteredAtOnceAreThereSoon() {
+  void aBurstOfFiveThousandTopicsIsRegisteredQuickly() {
     LookupRegistry lookup = node.lookup();
     for (int i = 0; i < 5_000; i++) {
       lookup.registerOwn(Registration.of(new TopicName("bulk" + i), new ChannelName("ch")));
@@ -112,11 +112,11 @@ class LookupRegistryTest {
   }
 
   @Test
-  void afterAFailureTheRegistryHasAllThatItHad() {
+  void theRegistryKeepsItsDataAfterAFailure() {
     LookupRegistry lookup = node.lookup();
     long serial = lookup.nextSerial();
     connect(lookup, serial, "lasting");
-    lookup.tell(null); // what no caller does: the actor fails on it
+    lookup.tell(null); // invalid input that makes the actor fail
     outcome(lookup.createTopic(new TopicName("after-failure")));
     Await.until(
         "the topic has one producer",

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class PartSerializerTest {
   private static final NodeId NODE = new NodeId("n", 5);
 
-  /** Fixes version P1 of the format, which other nodes of this version read. */
+  /** Pins version P1 of the format, which other nodes of this version read. */
   private static final String GOLDEN =
       "0000000000000007" // horizon
           + "00000001" // one topic
@@ -36,14 +36,14 @@ class PartSerializerTest {
   private final PartSerializer serializer = new PartSerializer();
 
   @Test
-  void theFormatIsAsItWas() throws NotSerializableException {
+  void theFormatIsUnchanged() throws NotSerializableException {
     assertThat(HexFormat.of().formatHex(serializer.toBinary(example()))).isEqualTo(GOLDEN);
     byte[] golden = HexFormat.of().parseHex(GOLDEN);
     assertThat(serializer.fromBinary(golden, "P1")).isEqualTo(example());
   }
 
   @Test
-  void equalPartsAreEqualBytesHoweverTheyCameAbout() throws NotSerializableException {
+  void equalPartsSerializeToEqualBytes() throws NotSerializableException {
     Replica replica = busyReplica();
     for (RegistryPart part : replica.parts().all()) {
       byte[] bytes = serializer.toBinary(ReplicatedPart.of(part));
@@ -54,7 +54,7 @@ class PartSerializerTest {
   }
 
   @Test
-  void brokenBytesAreRefusedAndNothingElseHappens() {
+  void corruptBytesAreRejectedCleanly() {
     Random random = new Random(3);
     byte[] whole = HexFormat.of().parseHex(GOLDEN);
     for (int length = 0; length < whole.length; length++) {

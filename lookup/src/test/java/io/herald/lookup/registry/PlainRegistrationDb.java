@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * nsqlookupd's RegistrationDB and handlers written down plainly, to compare with. One rule is ours:
- * an ephemeral row goes whenever its last producer does, also by disconnecting.
+ * A simple reference model of nsqlookupd's RegistrationDB and handlers. One rule is specific to
+ * Herald: an ephemeral row is removed with its last producer, even on a disconnect.
  */
 final class PlainRegistrationDb {
   private record Row(String category, String key, String subKey) {}
@@ -115,7 +115,7 @@ final class PlainRegistrationDb {
     }
   }
 
-  Optional<LookupRegistry.TopicAnswer> lookup(String topic, Instant now) {
+  Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
     Row row = new Row("topic", topic, "");
     if (!rows.containsKey(row)) {
       return Optional.empty();
@@ -126,7 +126,7 @@ final class PlainRegistrationDb {
             .filter(entry -> !entry.isTombstoned(rules.tombstoneLifetime(), now))
             .map(entry -> entry.peer.info)
             .toList();
-    return Optional.of(new LookupRegistry.TopicAnswer(channels(topic), producers));
+    return Optional.of(new LookupRegistry.TopicResponse(channels(topic), producers));
   }
 
   List<String> topics() {
@@ -141,8 +141,8 @@ final class PlainRegistrationDb {
     return channelRows(topic).stream().map(Row::subKey).sorted().toList();
   }
 
-  List<LookupRegistry.NodeAnswer> nodes(Instant now) {
-    List<LookupRegistry.NodeAnswer> nodes = new ArrayList<>();
+  List<LookupRegistry.NodeResponse> nodes(Instant now) {
+    List<LookupRegistry.NodeResponse> nodes = new ArrayList<>();
     for (Entry client : entries(CLIENTS)) {
       if (!isActive(client, now)) {
         continue;
@@ -156,19 +156,19 @@ final class PlainRegistrationDb {
             }
           });
       nodes.add(
-          new LookupRegistry.NodeAnswer(
+          new LookupRegistry.NodeResponse(
               client.peer.info, List.copyOf(topics.keySet()), List.copyOf(topics.values())));
     }
     return nodes;
   }
 
-  Map<String, List<LookupRegistry.DebugAnswer>> debug() {
-    Map<String, List<LookupRegistry.DebugAnswer>> debug = new LinkedHashMap<>();
+  Map<String, List<LookupRegistry.DebugResponse>> debug() {
+    Map<String, List<LookupRegistry.DebugResponse>> debug = new LinkedHashMap<>();
     for (Row row : rows.keySet()) {
-      List<LookupRegistry.DebugAnswer> answers = new ArrayList<>();
+      List<LookupRegistry.DebugResponse> answers = new ArrayList<>();
       for (Entry entry : entries(row)) {
         answers.add(
-            new LookupRegistry.DebugAnswer(
+            new LookupRegistry.DebugResponse(
                 entry.peer.info, entry.peer.lastUpdate, Optional.ofNullable(entry.tombstonedAt)));
       }
       if (!answers.isEmpty()) {

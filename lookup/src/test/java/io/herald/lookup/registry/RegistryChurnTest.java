@@ -24,7 +24,7 @@ class RegistryChurnTest {
     assertThat(registerOwn(new Registration("durable", "c"))).isTrue();
     assertThat(registerOwn(new Registration("durable", "c#ephemeral"))).isFalse();
 
-    replica.settleApart(NOW.plusSeconds(600).toEpochMilli());
+    replica.settleStandalone(NOW.plusSeconds(600).toEpochMilli());
 
     assertThat(registerOwn(new Registration("durable", "c#ephemeral"))).isTrue();
   }

@@ -87,7 +87,7 @@ class RegistryClusterTest {
         () -> one.lookup().lookup("deleted"),
         Optional::isEmpty);
 
-    // Other writes of the same producer and to the same topic's part must not bring it back.
+    // Other writes by the same producer or to the same part must not bring it back.
     connect(one, "10.0.0.3", "marker");
     Await.until(
         "node two knows the producer",
@@ -105,23 +105,23 @@ class RegistryClusterTest {
   }
 
   @Test
-  void aTombstoneSetAtOneNodeHoldsAtTheOther() {
-    connect(one, "10.0.0.4", "buried");
+  void aTombstoneSetAtOneNodeAppliesAtTheOther() {
+    connect(one, "10.0.0.4", "hidden");
     Await.until(
         "node two knows the producer",
         SEEN_WITHIN,
-        () -> producersAt(two, "buried"),
+        () -> producersAt(two, "hidden"),
         count -> count == 1);
-    outcome(two.lookup().tombstone("buried", "10.0.0.4:4151"));
+    outcome(two.lookup().tombstone("hidden", "10.0.0.4:4151"));
     Await.until(
         "node one knows no producer",
         SEEN_WITHIN,
-        () -> producersAt(one, "buried"),
+        () -> producersAt(one, "hidden"),
         count -> count == 0);
   }
 
   @Test
-  void anNsqdConnectedToBothNodesIsNamedOnceByBoth() {
+  void anNsqdConnectedToBothNodesIsListedOnceByBoth() {
     connect(one, "10.0.0.5", "twice");
     connect(two, "10.0.0.5", "twice");
     Await.until(
@@ -134,7 +134,7 @@ class RegistryClusterTest {
   }
 
   @Test
-  void whatANodeRegisteredGoesWhenItLeaves() {
+  void aNodesRegistrationsAreRemovedWhenItLeaves() {
     LookupNode leaving = LookupNode.joining(one);
     connect(leaving, "10.0.0.6", "leaving");
     leaving
@@ -169,13 +169,13 @@ class RegistryClusterTest {
   }
 
   @Test
-  void aNodeThatJoinsLearnsAllThatTheOthersKnowWithoutWaitingForGossip() {
+  void aJoiningNodeFetchesTheRegistryWithoutWaitingForGossip() {
     for (int i = 0; i < 1_000; i++) {
       one.lookup().registerOwn(Registration.of(new TopicName("before" + i), new ChannelName("ch")));
     }
     outcome(one.lookup().createTopic(new TopicName("before-all")));
     try (LookupNode late = LookupNode.joining(one)) {
-      outcome(late.lookup().learnAll());
+      outcome(late.lookup().fetchAll());
       assertThat(late.lookup().topics())
           .filteredOn(name -> name.startsWith("before"))
           .hasSize(1_001);
@@ -186,16 +186,16 @@ class RegistryClusterTest {
   }
 
   @Test
-  void aNodeThatJoinsAsksAgainIfItsFirstReadsAreNotAnswered() {
+  void aJoiningNodeRetriesIfItsFirstReadsTimeOut() {
     try (LookupNode late = LookupNode.joining(one)) {
       late.cutOff(one);
-      var learning = late.lookup().learnAll().toCompletableFuture();
-      Await.pass(Duration.ofSeconds(5)); // a read ends after 3 s
-      boolean hasGivenUp = learning.isDone();
+      var learning = late.lookup().fetchAll().toCompletableFuture();
+      Await.pass(Duration.ofSeconds(5)); // a read times out after 3 s
+      boolean hasTimedOut = learning.isDone();
       late.reconnect(one);
       outcome(learning);
       late.leave();
-      assertThat(hasGivenUp).isFalse();
+      assertThat(hasTimedOut).isFalse();
     }
   }
 

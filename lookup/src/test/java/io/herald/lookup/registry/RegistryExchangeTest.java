@@ -10,7 +10,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Two registries that served apart and are exchanged page by page. */
+/** Two registries that ran in isolation and are synchronized page by page. */
 @Tag("fast")
 class RegistryExchangeTest {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
@@ -33,7 +33,7 @@ class RegistryExchangeTest {
     replica.apply(new RegistryChange.Register(ProducerId.OWN_BROKER, registration), at);
   }
 
-  /** Sends everything after a revision; returns the one that has been merged then. */
+  /** Sends everything after a revision and returns the last merged revision. */
   private static long exchange(Replica from, Replica to, long since) throws IOException {
     long merged = since;
     while (merged < from.revisions().latest()) {
@@ -52,7 +52,7 @@ class RegistryExchangeTest {
   }
 
   @Test
-  void eachLearnsAllOfTheOtherAndThenOnlyWhatIsNew() throws IOException {
+  void theFirstExchangeIsCompleteAndLaterOnesAreIncremental() throws IOException {
     for (int i = 0; i < 500; i++) {
       register(one, "of-one-" + i, START);
       register(two, "of-two-" + i, START);
@@ -65,7 +65,7 @@ class RegistryExchangeTest {
         assertThat(producers(each, "of-two-" + i)).isEqualTo(1);
       }
     }
-    long settled = exchange(one, two, seen); // what one had from two is nothing new to two
+    long settled = exchange(one, two, seen); // data that came from two is not new to two
     long revision = two.revisions().latest();
     register(one, "late", START);
     assertThat(one.revisions().since(settled, PAGE_BYTES).parts()).hasSize(1);
@@ -74,15 +74,15 @@ class RegistryExchangeTest {
     assertThat(two.revisions().latest()).isEqualTo(revision + 1);
   }
 
-  /** One has tidied up for a day when it first meets the other. */
+  /** One registry has been running cleanup for a day when it first connects to the other. */
   @Test
-  void whatIsOldButWasNeverSeenHereIsNotTakenForRemoved() throws IOException {
+  void anOldUnseenEntryIsNotTreatedAsRemoved() throws IOException {
     register(one, "kept", START);
     register(one, "removed", START);
     one.apply(new RegistryChange.DeleteTopic("removed"), START.plusSeconds(1));
     one.tidy(0, START.plusSeconds(2));
     register(two, "older", START);
-    one.settleApart(START.plusSeconds(86_400).toEpochMilli());
+    one.settleStandalone(START.plusSeconds(86_400).toEpochMilli());
     assertThat(one.parts().topic("removed").isEmpty()).isTrue();
     exchange(one, two, 0);
     exchange(two, one, 0);
@@ -94,7 +94,7 @@ class RegistryExchangeTest {
   }
 
   @Test
-  void aCopyThatGoesOnFromAnEarlierOneSendsEverythingAgain() {
+  void aResumedReplicaResendsEverything() {
     register(one, "topic", START);
     PartRevisions before = one.revisions();
     Replica next = new Replica(new NodeId("one", 1), 100_000, before, before.latest() + 1);

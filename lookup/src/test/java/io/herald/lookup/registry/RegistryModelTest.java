@@ -30,7 +30,7 @@ class RegistryModelTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void answersAreThoseOfNsqlookupd(long seed) {
+  void responsesMatchNsqlookupd(long seed) {
     Random random = new Random(seed);
     for (int step = 0; step < STEPS; step++) {
       now = now.plusMillis(random.nextInt(10) == 0 ? random.nextInt(60_000) : random.nextInt(20));

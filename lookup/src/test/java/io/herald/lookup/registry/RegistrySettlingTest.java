@@ -43,7 +43,7 @@ class RegistrySettlingTest {
   }
 
   @Test
-  void aSilentProducerIsHiddenAtTheOtherNodeTooAndAPingBringsItBack() {
+  void anInactiveProducerIsHiddenOnBothNodesUntilItsNextPing() {
     long serial = one.lookup().nextSerial();
     ProducerInfo producer = new ProducerInfo("r:1", "h", "quiet", 4150, 4151, "1.3.0", "", "");
     one.lookup()

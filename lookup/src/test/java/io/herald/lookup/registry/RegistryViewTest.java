@@ -31,7 +31,7 @@ class RegistryViewTest {
   private RegistryRules rules = RULES;
 
   @Test
-  void aProducerNotHeardOfForTheTimeoutIsHidden() {
+  void aProducerIsHiddenAfterTheInactivityTimeout() {
     connect(here, 1, "host", "t");
     heard.put(1L, START);
     Instant timeout = START.plus(RULES.inactiveProducerTimeout());
@@ -57,7 +57,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aTombstoneHoldsForItsLifetimeAndNoLonger() {
+  void aTombstoneExpiresAfterItsLifetime() {
     connect(here, 1, "host", "t");
     apply(here, new RegistryChange.TombstoneTopic("t", "host:4151"));
     Instant end = START.plus(RULES.tombstoneLifetime());
@@ -68,7 +68,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aRemoteProducerIsHiddenWhenItsNodeSaysItIsSilentHoweverOldItsLastSign() {
+  void aRemoteProducerIsHiddenOnlyWhenItsNodeReportsItInactive() {
     connect(there, 1, "host", "t");
     exchange();
     Instant muchLater = START.plus(Duration.ofDays(1));
@@ -91,7 +91,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void anNsqdAtTwoNodesIsNamedOnceAndByTheOtherWhenTheFirstConnectionFallsSilent() {
+  void anNsqdAtTwoNodesIsListedOnceAndFallsBackToItsSecondConnection() {
     connect(here, 1, "host", "t");
     connect(there, 1, "host", "t");
     exchange();
@@ -123,7 +123,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void withASharedStoreANewTopicGetsNoChannelOfADeletedOne() {
+  void aNewTopicInASharedStoreInheritsNoChannelsFromADeletedOne() {
     rules = RULES.withSharedStore();
     here.members(members);
     there.members(members);
@@ -145,7 +145,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void anEphemeralRowGoesWithItsLastProducerAtWhicheverNodeThatIs() {
+  void anEphemeralRowIsRemovedWithItsLastProducerOnAnyNode() {
     connect(here, 1, "one", "e#ephemeral");
     connect(there, 1, "two", "e#ephemeral");
     exchange();
@@ -158,7 +158,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void anEphemeralRowThatBothNodesLeftAtOnceIsTidiedUp() {
+  void anEphemeralRowThatBothNodesLeftConcurrentlyIsCleanedUp() {
     connect(here, 1, "one", "e#ephemeral");
     connect(there, 1, "two", "e#ephemeral");
     exchange();
@@ -172,7 +172,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aRegistrationMadeWithoutKnowingOfAnEarlierDeleteStands() {
+  void aRegistrationSurvivesAnEarlierDeleteThatItHasNotSeen() {
     connect(here, 1, "one", "t");
     exchange();
     apply(there, new RegistryChange.DeleteTopic("t"));
@@ -184,7 +184,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void publishersAreSentOnlyToNodesThatServe() {
+  void publishersAreSentOnlyToServingNodes() {
     connect(here, 1, "one", "t");
     connect(there, 1, "two", "t");
     exchange();
@@ -205,7 +205,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aNewTopicBeginsWithTheLastingChannelsItHasElsewhere() {
+  void aNewTopicStartsWithItsDurableChannelsFromOtherNodes() {
     connect(there, 1, "host", "t");
     apply(there, new RegistryChange.Register(1, new Registration("t", "busy")));
     apply(there, new RegistryChange.Register(1, new Registration("t", "passing#ephemeral")));
@@ -222,7 +222,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void whatTheOwnBrokerDeletesDoesNotComeBackUnlessItIsElsewhereOrMadeAnew() {
+  void aLocallyDeletedChannelReturnsOnlyIfItExistsElsewhereOrIsRecreated() {
     long own = ProducerId.OWN_BROKER;
     connect(here, own, "host", "t");
     apply(here, new RegistryChange.Register(own, new Registration("t", "only-here")));
@@ -245,7 +245,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aFullRegistryTakesNoNewRowsButKnownOnes() {
+  void aFullRegistryAcceptsOnlyExistingRows() {
     for (int i = 0; i < 8; i++) {
       connect(here, i + 1, "host" + i, "t" + i);
     }
@@ -257,7 +257,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void aRegistrationAfterTheConnectionIsGoneIsRefused() {
+  void aRegistrationAfterADisconnectIsRejected() {
     connect(here, 1, "host", "t");
     apply(here, new RegistryChange.Disconnect(1));
     assertThat(apply(here, new RegistryChange.Register(1, new Registration("t", "")))).isFalse();
@@ -265,7 +265,7 @@ class RegistryViewTest {
   }
 
   @Test
-  void whatIsRemovedMustNotBeForgottenWhileATombstoneLives() {
+  void removalMarkersMustOutliveTombstones() {
     assertThatThrownBy(
             () ->
                 new RegistryRules(
@@ -289,7 +289,7 @@ class RegistryViewTest {
     return addresses(view().whereToConsume("t", START, refusing, wanted));
   }
 
-  private static List<String> addresses(Optional<LookupRegistry.TopicAnswer> answer) {
+  private static List<String> addresses(Optional<LookupRegistry.TopicResponse> answer) {
     return answer.orElseThrow().producers().stream().map(ProducerInfo::broadcastAddress).toList();
   }
 

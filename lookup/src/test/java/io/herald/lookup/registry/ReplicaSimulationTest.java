@@ -14,8 +14,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Several replicas whose deltas are lost, doubled and late, whose full states meet at random, and
- * which settle: in the end all agree, what was deleted last stays deleted, nothing is left over.
+ * Several replicas whose deltas are lost, duplicated and delayed, with random full-state merges and
+ * cleanup. In the end they converge, deleted entries stay deleted, and no garbage remains.
  */
 @Tag("fast")
 class ReplicaSimulationTest {
@@ -35,7 +35,7 @@ class ReplicaSimulationTest {
 
   @ParameterizedTest
   @ValueSource(longs = {11, 12, 13, 14, 15, 16})
-  void allReplicasComeToTheSame(long seed) {
+  void allReplicasConverge(long seed) {
     start();
     Random random = new Random(seed);
     for (int step = 0; step < STEPS; step++) {
@@ -66,7 +66,9 @@ class ReplicaSimulationTest {
     for (int i = 1; i < REPLICAS; i++) {
       meet(0, i);
     }
-    for (int round = 0; round < 2; round++) { // own registrations first, then what covers them
+    for (int round = 0;
+        round < 2;
+        round++) { // local registrations first, then the removals that cover them
       now = now.plusMillis(2 * SETTLE_MILLIS);
       long upTo = now.toEpochMilli() - SETTLE_MILLIS;
       replicas.forEach(replica -> replica.tidy(upTo, now));
@@ -106,7 +108,7 @@ class ReplicaSimulationTest {
   private RegistryChange change(Random random) {
     String topic = TOPICS.get(random.nextInt(TOPICS.size()));
     String row = CHANNELS.get(random.nextInt(CHANNELS.size()));
-    long serial = 1L + random.nextInt((int) serials); // a stranger's serial is refused
+    long serial = 1L + random.nextInt((int) serials); // an unknown serial is rejected
     return switch (random.nextInt(8)) {
       case 0, 1, 2 -> new RegistryChange.Register(serial, new Registration(topic, row));
       case 3, 4 -> new RegistryChange.Unregister(serial, new Registration(topic, row));
@@ -120,7 +122,7 @@ class ReplicaSimulationTest {
     Map<Integer, RegistryPart> written = new TreeMap<>(replicas.get(from).takeWritten());
     for (int to = 0; to < REPLICAS; to++) {
       List<Late> late = underway.get(to);
-      if (to != from && random.nextInt(10) > 0) { // else it is lost
+      if (to != from && random.nextInt(10) > 0) { // otherwise it is lost
         written.forEach((index, part) -> late.add(new Late(index, part)));
       }
     }

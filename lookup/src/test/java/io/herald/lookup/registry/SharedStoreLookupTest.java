@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What lookup must answer before gossip and the failure detector have caught up. */
+/** What lookup must return before gossip and the failure detector have caught up. */
 class SharedStoreLookupTest {
   private static final RegistryRules RULES = RegistryRules.DEFAULT.withSharedStore();
   private static final TopicName TOPIC = new TopicName("t");
@@ -48,7 +48,7 @@ class SharedStoreLookupTest {
   }
 
   @Test
-  void theFirstLookupAfterTheOwnerFailsNamesALiveNode() {
+  void theFirstLookupAfterTheOwnerFailsReturnsALiveNode() {
     asked.cutOff(owner);
     assertThat(producers()).contains("asked");
     asked.reconnect(owner);
@@ -62,7 +62,7 @@ class SharedStoreLookupTest {
   }
 
   @Test
-  void aChannelThatIsCreatedAtOneNodeIsKnownToANewTopicOnAnother() {
+  void aNewTopicInheritsAChannelCreatedOnAnotherNode() {
     TopicName fresh = new TopicName("fresh");
     ChannelName channel = new ChannelName("billing");
     outcome(asked.lookup().createChannel(fresh, channel));

@@ -16,7 +16,7 @@ class LookupCommandDecoderTest {
       "{\"Broadcast_Address\":\"b\",\"TCP_PORT\":1,\"http_port\":2,\"version\":\"1\",\"other\":[]}";
 
   @Test
-  void commandsAreTheSameHoweverTheBytesAreCut() {
+  void commandsAreTheSameHoweverTheBytesAreSplit() {
     byte[] bytes = session();
     List<LookupCommand> whole = new LookupCommandDecoder("r:1").decode(ByteBuffer.wrap(bytes));
     assertThat(whole).hasSize(6);
@@ -34,7 +34,7 @@ class LookupCommandDecoderTest {
   }
 
   @Test
-  void goTakesFieldNamesInAnyCaseAndSoDoWe() {
+  void fieldNamesAreCaseInsensitiveAsInGo() {
     assertThat(new LookupCommandDecoder("r:1").decode(ByteBuffer.wrap(session())).get(1))
         .isInstanceOfSatisfying(
             LookupCommand.Identify.class,
@@ -45,7 +45,7 @@ class LookupCommandDecoderTest {
   }
 
   @Test
-  void everyCommandIsAnswered() {
+  void everyCommandGetsAReply() {
     LookupExchange exchange = new LookupExchange("r:1", new byte[] {'{', '}'}, 1);
     for (Class<?> kind : LookupCommand.class.getPermittedSubclasses()) {
       assertThat(exchange.answer(List.of(example(kind)), List.of(true)).bytes())
@@ -61,7 +61,7 @@ class LookupCommandDecoderTest {
   }
 
   @Test
-  void aLineWithoutEndIsRefusedAtTheLimit() {
+  void anUnterminatedLineIsRejectedAtTheLimit() {
     LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
     decoder.decode(bytes("  V1"));
     String line = "x".repeat(LookupCommandDecoder.LINE_BYTES_MAX);
@@ -72,7 +72,7 @@ class LookupCommandDecoderTest {
   }
 
   @Test
-  void aBodyTooLargeOrNegativeIsRefusedBeforeItIsRead() {
+  void anOversizedOrNegativeBodySizeIsRejectedBeforeReading() {
     for (int size : new int[] {-1, Integer.MIN_VALUE, LookupCommandDecoder.BODY_BYTES_MAX + 1}) {
       LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
       decoder.decode(bytes("  V1IDENTIFY\n"));
@@ -82,7 +82,7 @@ class LookupCommandDecoderTest {
   }
 
   @Test
-  void bytesThatAreNoTextAreQuotedAsTheyCame() {
+  void binaryBytesAreQuotedUnchanged() {
     LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
     assertThat(decoder.decode(bytes("  V1\u00ff\u0000\u00fe\n")))
         .containsExactly(new LookupCommand.Refused("E_INVALID invalid command \u00ff\u0000\u00fe"));

@@ -45,7 +45,7 @@ class LookupListenerTest {
   }
 
   @Test
-  void anNsqdRegistersAndIsFoundAndGoesWithItsConnection() throws IOException {
+  void anNsqdIsListedUntilItsConnectionCloses() throws IOException {
     try (LookupPeer peer = new LookupPeer(listener.address())) {
       peer.send(LookupPeer.MAGIC);
       peer.identify(
@@ -64,12 +64,12 @@ class LookupListenerTest {
       ProducerInfo producer =
           new ProducerInfo(peer.localAddress(), "h", "b", 1, 2, "1.3.0", "z", "r");
       assertThat(lookup.lookup("topic"))
-          .contains(new LookupRegistry.TopicAnswer(List.of("channel"), List.of(producer)));
+          .contains(new LookupRegistry.TopicResponse(List.of("channel"), List.of(producer)));
       assertThat(peer.ask("UNREGISTER topic channel")).isEqualTo("OK");
       assertThat(lookup.debug()).doesNotContainKey("channel:topic:channel");
       assertThat(peer.ask("UNREGISTER topic")).isEqualTo("OK");
       assertThat(lookup.lookup("topic"))
-          .contains(new LookupRegistry.TopicAnswer(List.of("channel"), List.of()));
+          .contains(new LookupRegistry.TopicResponse(List.of("channel"), List.of()));
     }
     Await.until(
         "the topic has no producers",
@@ -92,7 +92,7 @@ class LookupListenerTest {
         "UNREGISTER t c$|E_BAD_CHANNEL UNREGISTER channel name 'c$' is not valid",
         "IDENTIFY|E_INVALID cannot IDENTIFY again",
       })
-  void aBreachIsAnsweredInItsWordsAndTheConnectionClosed(String line, String error)
+  void aProtocolViolationReturnsItsErrorAndClosesTheConnection(String line, String error)
       throws IOException {
     try (LookupPeer peer = LookupPeer.identified(listener.address(), "breach")) {
       peer.send("PING\n" + line + "\nPING\n");
@@ -106,7 +106,7 @@ class LookupListenerTest {
         nodes -> nodes.stream().noneMatch(LookupListenerTest::isBreach));
   }
 
-  private static boolean isBreach(LookupRegistry.NodeAnswer answer) {
+  private static boolean isBreach(LookupRegistry.NodeResponse answer) {
     return answer.producer().broadcastAddress().equals("breach");
   }
 
@@ -122,15 +122,15 @@ class LookupListenerTest {
 
   @ParameterizedTest
   @CsvSource({"hostname", "version", "topology_zone", "topology_region"})
-  void aLongFieldOfIdentifyIsRefused(String field) throws IOException {
-    aBadIdentifyBodyIsRefused(
+  void aLongIdentifyFieldIsRejected(String field) throws IOException {
+    aBadIdentifyBodyIsRejected(
         "{\"broadcast_address\":\"b\",\"tcp_port\":1,\"http_port\":1,\"version\":\"1\",\"%s\":\"%s\"}"
             .formatted(field, "x".repeat(256)),
         "E_BAD_BODY IDENTIFY hostname, version, topology_zone or topology_region is too long");
   }
 
   @Test
-  void aWrongMagicIsAnsweredAndClosed() throws IOException {
+  void aWrongMagicReturnsAnErrorAndClosesTheConnection() throws IOException {
     try (LookupPeer peer = new LookupPeer(listener.address())) {
       peer.send("  V2PING\n");
       assertThat(peer.reply()).isEqualTo("E_BAD_PROTOCOL");
@@ -161,7 +161,7 @@ class LookupListenerTest {
         "{\"broadcast_address\":\"b\",\"tcp_port\":1,\"http_port\":-2,\"version\":\"1\"}"
             + NO_ADDRESS,
       })
-  void aBadIdentifyBodyIsRefused(String json, String error) throws IOException {
+  void aBadIdentifyBodyIsRejected(String json, String error) throws IOException {
     try (LookupPeer peer = new LookupPeer(listener.address())) {
       peer.send(LookupPeer.MAGIC);
       peer.identify(json);
@@ -171,7 +171,7 @@ class LookupListenerTest {
   }
 
   @Test
-  void inputThatEndsWithinIdentifyIsAnswered() throws IOException {
+  void aTruncatedIdentifyReturnsAnError() throws IOException {
     try (LookupPeer peer = new LookupPeer(listener.address())) {
       peer.send(LookupPeer.MAGIC + "PING\nIDENTIFY\n");
       peer.endOutput();
@@ -182,7 +182,7 @@ class LookupListenerTest {
   }
 
   @Test
-  void manyCommandsInOneChunkAreAnsweredInOrder() throws IOException {
+  void manyCommandsInOneChunkGetRepliesInOrder() throws IOException {
     try (LookupPeer peer = LookupPeer.identified(listener.address(), "pipelined")) {
       StringBuilder commands = new StringBuilder();
       for (int i = 0; i < 2_000; i++) {
@@ -214,13 +214,13 @@ class LookupListenerTest {
   private static Instant lastUpdate(String host) {
     return lookup.debug().get("client::").stream()
         .filter(answer -> answer.producer().broadcastAddress().equals(host))
-        .map(LookupRegistry.DebugAnswer::lastUpdate)
+        .map(LookupRegistry.DebugResponse::lastUpdate)
         .findAny()
         .orElseThrow();
   }
 
   @Test
-  void aSilentConnectionIsClosedAndOneTooManyIsRefused() throws IOException {
+  void anIdleConnectionIsClosedAndAnExcessOneIsRefused() throws IOException {
     LookupListener.Bound strict = bind(new LookupListener.Limits(1, Await.shortTimeout()));
     try (LookupPeer silent = LookupPeer.identified(strict.address(), "silent")) {
       assertThat(silent.ask("PING")).isEqualTo("OK");
@@ -233,7 +233,7 @@ class LookupListenerTest {
   }
 
   @Test
-  void connectionsWithoutIdentifyMakeRoom() throws IOException {
+  void connectionsWithoutIdentifyAreEvicted() throws IOException {
     LookupListener.Bound small = bind(new LookupListener.Limits(2, Duration.ofMinutes(1)));
     try (LookupPeer nothing = new LookupPeer(small.address());
         LookupPeer ping = new LookupPeer(small.address())) {

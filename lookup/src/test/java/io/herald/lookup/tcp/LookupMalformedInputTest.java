@@ -27,8 +27,8 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
 /**
- * Random and mutated input from a seed: every connection is answered or closed, without errors in
- * the log.
+ * Random and mutated input from a seed: every connection gets a reply or is closed, without errors
+ * in the log.
  */
 @Isolated("reads the whole log")
 class LookupMalformedInputTest {
@@ -90,7 +90,7 @@ class LookupMalformedInputTest {
   }
 
   @Test
-  void everyConnectionIsAnsweredAndClosedAndNothingIsLogged() throws IOException {
+  void everyConnectionGetsRepliesAndIsClosedWithoutLogging() throws IOException {
     Random random = new Random(SEED);
     int refusedCount = 0;
     int okCount = 0;

@@ -18,7 +18,7 @@ class SocketNameTest {
     "2001:db8:0:1:1:1:1:1, [2001:db8:0:1:1:1:1:1]:4160",
     "fe80:0:0:0:0:0:0:0, [fe80::]:4160",
   })
-  void anAddressIsNamedAsGoPrintsIt(String address, String name) throws UnknownHostException {
+  void anAddressIsFormattedAsInGo(String address, String name) throws UnknownHostException {
     assertThat(SocketName.of(new InetSocketAddress(InetAddress.getByName(address), 4160)))
         .isEqualTo(name);
   }

@@ -10,8 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * One who administers topics that nobody else touches, one request after the other, and knows what
- * must be there.
+ * Sends sequential admin requests for a private set of topics, and models the expected state.
  *
  * <pre>
  *   topic ─► paused or not, channel ─► paused or not
@@ -38,7 +37,7 @@ final class AdminModel {
   }
 
   /**
-   * @param prefix of the topics that are its own
+   * @param prefix the name prefix of its topics
    */
   AdminModel(String prefix, ClusterNode node, Random random, History history) {
     this.prefix = prefix;
@@ -47,7 +46,7 @@ final class AdminModel {
     this.history = history;
   }
 
-  /** Does so many things by chance. Each must be answered as the model says. */
+  /** Sends this many random requests. Each response must match the model. */
   Void act(int requests) throws Exception {
     for (int i = 0; i < requests; i++) {
       String topic = prefix + random.nextInt(NAMES);
@@ -148,7 +147,7 @@ final class AdminModel {
     }
   }
 
-  /** What the node has and should not, or has not and should; empty if all is well. */
+  /** The differences between the node's stats and the model; empty if there are none. */
   String differencesFromStats() throws IOException, InterruptedException {
     Map<String, Topic> seen = new TreeMap<>();
     for (JsonNode stats : node.http().get("/stats?format=json").json().path("topics")) {
@@ -167,8 +166,9 @@ final class AdminModel {
   }
 
   /**
-   * The same of lookup: who has a topic, and which channels it has. As nsqlookupd it goes on
-   * listing the names of what is gone, so only that nobody has the topic any more can be asked for.
+   * The differences between lookup and the model, in each topic's producers and channels. Like
+   * nsqlookupd, lookup keeps listing deleted names, so this can only check that a deleted topic has
+   * no producers.
    */
   String differencesFromLookup() throws IOException, InterruptedException {
     for (int i = 0; i < NAMES; i++) {

@@ -14,8 +14,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 /**
- * Topics and channels are created, deleted, paused, published to and emptied as fast as the node
- * answers; every other time it is killed afterwards. Then it must know exactly what was done last.
+ * Creates, deletes, pauses, publishes to and empties topics and channels as fast as the node
+ * responds, and kills the node after every other run. The node must then have exactly the latest
+ * state.
  */
 record AdminStorm(ClusterShape shape) implements Fault {
   private static final int ACTORS = 3;

@@ -22,19 +22,19 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Somebody who changes the channels of a topic of his own, one request after the other, while
- * things break. Nobody consumes them, so it is known what they must be like afterwards: what was
- * answered with 200 has been done, and anything else has been done or not. What has no answer, or
- * one that leaves it open, may also be done after later requests, until the node starts again.
+ * Sequentially changes the channels of a private topic while faults occur. The channels have no
+ * consumers, so their final state is predictable: a request that returned 200 was applied, and any
+ * other may or may not have been. A request with no response or an inconclusive one may even be
+ * applied after later requests, until the node restarts.
  */
 final class ChannelChanges implements AutoCloseable {
-  /** Has all messages, so that none is deleted, and is never changed. */
+  /** A channel that is never changed and keeps all messages from being deleted. */
   private static final String ALL = "all";
 
   private static final Duration PAUSE = Duration.ofMillis(20);
   private static final Duration LIMIT = Duration.ofSeconds(10);
 
-  /** More unanswered requests would say little about the state. */
+  /** With more inconclusive requests, the state could hardly be checked. */
   private static final int POSSIBLE_MAX = 20;
 
   private static final int OPEN_MAX = 8;
@@ -43,7 +43,9 @@ final class ChannelChanges implements AutoCloseable {
 
   private record Channel(long depth, boolean isPaused) {}
 
-  /** What the channels may be like, and a bit for each open request that has not been done. */
+  /**
+   * A possible state of the channels, with one bit for each open request that has not been applied.
+   */
   private record State(Map<String, Channel> channels, int undone) {
     State after(Consumer<Map<String, Channel>> effect, int stillUndone) {
       Map<String, Channel> changed = new TreeMap<>(channels);
@@ -60,7 +62,7 @@ final class ChannelChanges implements AutoCloseable {
 
   private final List<Consumer<Map<String, Channel>>> open = new ArrayList<>();
   private Set<State> states = Set.of(new State(Map.of(), 0));
-  private int life; // of the node that has the open requests
+  private int life; // the incarnation of the node with the open requests
 
   private volatile boolean isStopped;
 
@@ -70,7 +72,7 @@ final class ChannelChanges implements AutoCloseable {
     this.random = new Random(stage.random().nextLong());
   }
 
-  /** Begins with three channels, on a node that works. */
+  /** Starts with three channels on a healthy node. */
   static ChannelChanges begin(Stage stage) throws Exception {
     ChannelChanges changes = new ChannelChanges(stage);
     changes.request("/topic/create", "", "", channels -> {});
@@ -184,7 +186,7 @@ final class ChannelChanges implements AutoCloseable {
     states = after;
   }
 
-  /** Adds a state, and all that its open requests can make of it. */
+  /** Adds a state and all states reachable through its open requests. */
   private void add(State state, Set<State> all) {
     if (all.add(state)) {
       for (int i = 0; i < open.size(); i++) {
@@ -199,7 +201,7 @@ final class ChannelChanges implements AutoCloseable {
     return states.stream().map(State::channels).collect(Collectors.toSet());
   }
 
-  /** Ends the changes, and compares the node with what was answered. */
+  /** Stops the changes and checks the node's state against the responses. */
   void check() throws Exception {
     close();
     thread.join();

@@ -5,7 +5,7 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.history.Limits;
 import java.time.Duration;
 
-/** One node's clock is ahead of the others, and then it jumps to and fro. */
+/** One node's clock runs ahead of the others and then jumps back and forth. */
 record ClocksApart(ClusterShape shape) implements Fault {
   private static final int APART_SECONDS = 40;
   private static final int JUMPS = 4;

@@ -7,8 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Nodes with their own disks, none of which reaches another for a while: each goes on serving, and
- * they find each other again without a restart.
+ * Temporarily isolates independent nodes from each other. Each keeps serving, and they reconnect
+ * without a restart.
  */
 record CutAndHeal(ClusterShape shape) implements Fault {
   private static final int SHORTEST_MILLIS = 10_000;

@@ -5,7 +5,10 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 
-/** One node does not reach Cassandra, or does not hear it, or is refused; nothing else is wrong. */
+/**
+ * One node's requests to Cassandra are dropped, its responses are dropped, or its connections are
+ * refused. Nothing else fails.
+ */
 record CutFromCassandra(ClusterShape shape) implements Fault {
   @Override
   public String name() {

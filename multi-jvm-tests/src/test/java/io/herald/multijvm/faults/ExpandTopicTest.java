@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A topic gets more partitions while messages are in flight. */
+/** Adds partitions to a topic while messages are in flight. */
 @Tag("long")
 @HeraldOnly("has no partitions")
 @Timeout(900)
@@ -38,7 +38,7 @@ class ExpandTopicTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Test
-  void whatIsInFlightIsFinishedAndTheNewPartitionsAreConsumedFrom() throws Exception {
+  void inFlightMessagesAreFinishedAndTheNewPartitionsAreConsumed() throws Exception {
     try (TestCluster cluster = TestCluster.start(ClusterShape.ONE)) {
       ClusterNode node = cluster.nodes().get(0);
       create(node);
@@ -74,7 +74,7 @@ class ExpandTopicTest {
   }
 
   @Test
-  void aConsumerOfAnotherNodeHearsOfTheNewPartitions() throws Exception {
+  void aConsumerOnAnotherNodeReceivesFromTheNewPartitions() throws Exception {
     try (TestCluster cluster = TestCluster.start(ClusterShape.TWO_SHARDED, CASSANDRA)) {
       ClusterNode one = cluster.nodes().get(0);
       ClusterNode other = cluster.nodes().get(1);
@@ -107,19 +107,20 @@ class ExpandTopicTest {
 
   private static void expand(ClusterNode node) throws Exception {
     done(node, "/topic/partition/expand?topic=t&partition_num=" + PARTITIONS);
-    HttpProbe.Answer refusal = node.http().post("/topic/partition/expand?topic=t&partition_num=4");
+    HttpProbe.Response refusal =
+        node.http().post("/topic/partition/expand?topic=t&partition_num=4");
     assertThat(refusal.status()).isEqualTo(400);
     assertThat(refusal.text()).contains("a topic cannot shrink: it has 5 partitions");
   }
 
   private static void done(ClusterNode node, String path) throws Exception {
-    HttpProbe.Answer answer = node.http().post(path);
+    HttpProbe.Response answer = node.http().post(path);
     assertThat(answer.status()).as(answer.text()).isEqualTo(200);
   }
 
   private void publish(ClusterNode node, int count) throws Exception {
     for (int n = 0; n < count; n++) {
-      HttpProbe.Answer answer = node.http().post("/pub?topic=t", "message " + published);
+      HttpProbe.Response answer = node.http().post("/pub?topic=t", "message " + published);
       assertThat(answer.text()).isEqualTo("OK");
       published++;
     }
@@ -133,7 +134,7 @@ class ExpandTopicTest {
     return connection;
   }
 
-  /** A partition that moves delivers again what was in flight. */
+  /** A partition that moves redelivers its in-flight messages. */
   private static void consume(
       NsqConnection consumer, Set<String> bodies, int count, Set<Integer> partitions)
       throws IOException {
@@ -145,7 +146,7 @@ class ExpandTopicTest {
     }
   }
 
-  /** What was finished just before the kill may come again. */
+  /** Messages finished just before the kill may be redelivered. */
   private static void consumeUntil(ClusterNode node, String last) throws IOException {
     try (NsqConnection consumer = consumer(node)) {
       Set<String> bodies = new TreeSet<>();

@@ -4,7 +4,7 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.faults.load.Workload;
 
-/** Something that goes wrong and is repaired. */
+/** A failure that is injected and then repaired. */
 interface Fault {
   /** Its number in docs/reliability.md and what it does, such as {@code 3 kill -9 of all}. */
   String name();
@@ -13,21 +13,21 @@ interface Fault {
   ClusterShape shape();
 
   /**
-   * Breaks something and repairs it, within windows of {@link Stage#during}. Called again and
-   * again, while the load runs.
+   * Injects and repairs the fault within {@link Stage#during} windows. Called repeatedly while the
+   * load runs.
    */
   void strike(Stage stage) throws Exception;
 
-  /** What goes on meanwhile. */
+  /** The workload to run during the fault. */
   default Workload.Plan plan() {
     return Workload.Plan.DEFAULT;
   }
 
-  /** How exact the nodes must be. */
+  /** The tolerances for the checker. */
   default Limits limits() {
     return Limits.DEFAULT;
   }
 
-  /** Looks at what is left when everything has been consumed. */
+  /** Inspects the remaining state after everything has been consumed. */
   default void inspect(Stage stage) throws Exception {}
 }

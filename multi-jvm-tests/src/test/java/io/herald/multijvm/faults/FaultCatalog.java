@@ -4,9 +4,9 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import java.util.ArrayList;
 import java.util.List;
 
-/** All faults. Those with the same nodes follow each other, so that these start once. */
+/** All faults, grouped by cluster shape so that each cluster starts only once. */
 final class FaultCatalog {
-  /** Of the short profile. */
+  /** The faults of the short profile. */
   static final List<Entry> SHORT =
       List.of(
           new Entry(new Nothing(ClusterShape.ONE), 3, 8_000),
@@ -19,14 +19,14 @@ final class FaultCatalog {
           new Entry(new KillOne(ClusterShape.THREE_LOCAL), 1, 10_000),
           new Entry(new LeaveAndJoin(ClusterShape.THREE_LOCAL), 1, 10_000),
           new Entry(new KillAllButOne(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new KillAll(ClusterShape.FIVE_COPIES), 1, 10_000),
+          new Entry(new KillAll(ClusterShape.FIVE_REPLICATED), 1, 10_000),
           new Entry(new KillOne(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new Zombie(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new RollingStop(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new CutFromCassandra(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new KillCassandra(ClusterShape.THREE_SHARDED), 1, 10_000));
 
-  /** Of the long profile, beside those above. */
+  /** The additional faults of the long profile. */
   private static final List<Entry> LONGER =
       List.of(
           new Entry(new KillOne(ClusterShape.THREE_ALONE), 4, 30_000),
@@ -43,28 +43,28 @@ final class FaultCatalog {
           new Entry(new KillAll(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new KillAllButOne(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new Pause(ClusterShape.THREE_SHARDED), 2, 10_000),
-          new Entry(new CassandraAway(ClusterShape.THREE_SHARDED), 2, 10_000),
+          new Entry(new PauseCassandra(ClusterShape.THREE_SHARDED), 2, 10_000),
           new Entry(new LeaveAndJoin(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new Partitions(ClusterShape.THREE_SHARDED_PARTED), 3, 20_000),
-          new Entry(new KillOne(ClusterShape.THREE_COPIES), 2, 10_000),
-          new Entry(new KillAll(ClusterShape.THREE_COPIES), 2, 10_000),
-          new Entry(new Pause(ClusterShape.THREE_COPIES), 2, 10_000),
-          new Entry(new Zombie(ClusterShape.THREE_COPIES), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.THREE_COPIES), 1, 10_000),
-          new Entry(new BurnOne(ClusterShape.THREE_COPIES), 2, 10_000),
-          new Entry(new KillOne(ClusterShape.FIVE_COPIES), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.FIVE_COPIES), 1, 10_000),
-          new Entry(new Partitions(ClusterShape.THREE_COPIES_PARTED), 3, 20_000),
-          new Entry(DiskOfCopy.CUT_ALL, 3, 10_000),
-          new Entry(DiskOfCopy.FAIL_FSYNCS, 3, 10_000),
-          new Entry(DiskOfCopy.SLOW, 1, 10_000),
-          new Entry(DiskOfCopy.HANGING, 1, 10_000),
-          new Entry(new ClocksApart(ClusterShape.THREE_COPIES_TIMED), 2, 10_000),
+          new Entry(new KillOne(ClusterShape.THREE_REPLICATED), 2, 10_000),
+          new Entry(new KillAll(ClusterShape.THREE_REPLICATED), 2, 10_000),
+          new Entry(new Pause(ClusterShape.THREE_REPLICATED), 2, 10_000),
+          new Entry(new Zombie(ClusterShape.THREE_REPLICATED), 1, 10_000),
+          new Entry(new RollingStop(ClusterShape.THREE_REPLICATED), 1, 10_000),
+          new Entry(new LoseOneNode(ClusterShape.THREE_REPLICATED), 2, 10_000),
+          new Entry(new KillOne(ClusterShape.FIVE_REPLICATED), 1, 10_000),
+          new Entry(new RollingStop(ClusterShape.FIVE_REPLICATED), 1, 10_000),
+          new Entry(new Partitions(ClusterShape.THREE_REPLICATED_PARTED), 3, 20_000),
+          new Entry(ReplicaDiskFault.CUT_ALL, 3, 10_000),
+          new Entry(ReplicaDiskFault.FAIL_FSYNCS, 3, 10_000),
+          new Entry(ReplicaDiskFault.SLOW, 1, 10_000),
+          new Entry(ReplicaDiskFault.HANGING, 1, 10_000),
+          new Entry(new ClocksApart(ClusterShape.THREE_REPLICATED_TIMED), 2, 10_000),
           new Entry(new Halves(ClusterShape.TWO_SHARDED_PARTED), 2, 10_000));
 
   private FaultCatalog() {}
 
-  /** Of the long profile. */
+  /** All faults of the long profile. */
   static List<Entry> all() {
     List<Entry> all = new ArrayList<>(SHORT);
     all.addAll(LONGER);
@@ -72,10 +72,10 @@ final class FaultCatalog {
   }
 
   /**
-   * A fault, and how much of it one round takes.
+   * A fault and the size of one round.
    *
-   * @param strikes at least so often
-   * @param acknowledged messages to verify, at least
+   * @param strikes the minimum number of injections
+   * @param acknowledged the minimum number of messages to verify
    */
   record Entry(Fault fault, int strikes, long acknowledged) {}
 }

@@ -31,21 +31,24 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * All faults, one round each ({@code -Dfaults.profile=short}, the default), or random ones for a
- * time ({@code long}). {@code -Dfaults.only=REGEX} takes those whose name or nodes it is found in,
- * such as {@code zombie, three sharded}. Each kind of cluster is broken beside the others.
+ * Runs one round of each fault ({@code -Dfaults.profile=short}, the default), or random faults for
+ * a set time ({@code long}). {@code -Dfaults.only=REGEX} selects faults by name or cluster shape,
+ * such as {@code zombie, three sharded}. Different kinds of cluster are tested in parallel.
  */
 @Tag("long")
 @HeraldOnly("keeps messages in memory and loses them")
-@Order(1) // takes longest, so it begins first
+@Order(1) // takes longest, so it starts first
 class FaultsTest {
   private static final Pattern ONLY = Pattern.compile(System.getProperty("faults.only", ""));
   private static final Duration LONG = Duration.ofMinutes(Integer.getInteger("faults.minutes", 60));
 
-  /** What the rounds of the short profile verify together; those left out are not missed. */
+  /**
+   * The minimum number of messages that the short profile verifies in total, even if some rounds
+   * are skipped.
+   */
   private static final long ACKNOWLEDGED_MIN = 130_000;
 
-  /** I3: what faults may deliver again after FIN, of all that was delivered. */
+  /** I3: the maximum fraction of all deliveries that faults may redeliver after FIN. */
   private static final double DUPLICATE_SHARE_MAX = 0.01;
 
   private static Summary summary;
@@ -63,10 +66,13 @@ class FaultsTest {
     assertThat(summary.duplicateShare()).isLessThan(DUPLICATE_SHARE_MAX);
   }
 
-  /** Random faults on nodes of all kinds; goes on after a failure: the summary tells of all. */
+  /**
+   * Injects random faults into all kinds of clusters. Continues after a failure, and lists all
+   * failures in the summary.
+   */
   @Test
   @EnabledIf("isLong")
-  void nothingIsLostInALongTime() throws Exception {
+  void nothingIsLostInALongRun() throws Exception {
     List<Entry> chosen = chosen().filter(FaultsTest::isPossible).toList();
     Random random = new Random(summary.nextSeed());
     List<String> violations = new ArrayList<>();
@@ -101,7 +107,10 @@ class FaultsTest {
     }
   }
 
-  /** The chosen faults of some clusters, one after the other, beside those of other clusters. */
+  /**
+   * Runs the selected faults of some clusters sequentially, in parallel with those of other
+   * clusters.
+   */
   @Execution(ExecutionMode.CONCURRENT)
   @TestInstance(TestInstance.Lifecycle.PER_CLASS)
   abstract static class OneRoundEach {

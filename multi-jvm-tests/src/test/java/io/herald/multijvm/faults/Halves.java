@@ -10,9 +10,9 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Two nodes that do not reach each other, while clients and Cassandra reach both: one goes on, the
- * other ends, and joins it again when it can. So does the first seed, which may start a cluster, if
- * it comes back while it is cut off.
+ * Partitions two nodes from each other while clients and Cassandra can reach both. One keeps
+ * running; the other exits and rejoins when it can. This also holds for the first seed, which may
+ * form a cluster, if it restarts while cut off.
  */
 record Halves(ClusterShape shape) implements Fault {
   private static final Duration DECISION_LIMIT = Duration.ofMinutes(1);
@@ -49,7 +49,7 @@ record Halves(ClusterShape shape) implements Fault {
         "kill -9 of the first seed, which comes back cut off",
         () -> {
           firstSeed.kill9();
-          cluster.awaitGivenUp();
+          cluster.awaitRemoved();
           cut(cluster);
           joinWhenItCan(cluster.nodes().get(1), stage);
         });
@@ -61,7 +61,7 @@ record Halves(ClusterShape shape) implements Fault {
     cluster.network().block(1, 0);
   }
 
-  /** Starts the other one at once, as a supervisor would, and heals the network later. */
+  /** Restarts the other node immediately, as a supervisor would, and heals the network later. */
   private static void joinWhenItCan(ClusterNode serving, Stage stage) throws Exception {
     TestCluster cluster = stage.cluster();
     ClusterNode other = cluster.nodes().get(1 - serving.index());

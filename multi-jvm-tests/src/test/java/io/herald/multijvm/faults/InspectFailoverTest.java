@@ -1,6 +1,6 @@
 package io.herald.multijvm.faults;
 
-import static io.herald.multijvm.faults.PartedTopic.LIMIT;
+import static io.herald.multijvm.faults.TwoPartitionTopic.LIMIT;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -33,8 +33,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * What two nodes over Cassandra say of messages and do with dead ones: the same whoever is asked,
- * and still when the owner of their partition has been killed.
+ * Tests message inspection and dead letters on two nodes with the Cassandra store. Results must be
+ * the same on either node, even after the partition's owner is killed.
  */
 @Tag("long")
 @HeraldOnly("has no trace, no dead letters and no partitions")
@@ -61,7 +61,7 @@ class InspectFailoverTest {
     cluster = TestCluster.start(ClusterShape.TWO_SHARDED, CASSANDRA);
   }
 
-  /** Each of the two survives the death of the other: the victim is who has died less often. */
+  /** Each node must survive the loss of the other, so the victim is the one killed less often. */
   @BeforeEach
   void chooseVictim() throws Exception {
     cluster.recover();
@@ -80,8 +80,8 @@ class InspectFailoverTest {
   }
 
   @Test
-  void bothNodesKnowWhoPublishedAndFindWhatIsInBothPartitions() throws Exception {
-    PartedTopic topic = PartedTopic.create(cluster, "found", "c");
+  void bothNodesReportThePublisherAndSearchBothPartitions() throws Exception {
+    TwoPartitionTopic topic = TwoPartitionTopic.create(cluster, "found", "c");
     List<String> publishers = new ArrayList<>();
     publishers.add(publish(survivor, topic, 0, 10));
     long later = System.currentTimeMillis() + 1;
@@ -112,8 +112,8 @@ class InspectFailoverTest {
     }
   }
 
-  /** Numbered orders in turn to both partitions; returns the publisher's address. */
-  private static String publish(ClusterNode node, PartedTopic topic, int from, int to)
+  /** Publishes numbered orders alternately to both partitions; returns the publisher's address. */
+  private static String publish(ClusterNode node, TwoPartitionTopic topic, int from, int to)
       throws Exception {
     try (NsqConnection publisher = NsqConnection.open(node.tcp())) {
       for (int n = from; n < to; n++) {
@@ -146,9 +146,9 @@ class InspectFailoverTest {
   }
 
   @Test
-  void whatHappenedToAMessageIsKnownElsewhereAndOutlivesTheOwner() throws Exception {
-    PartedTopic topic = PartedTopic.create(cluster, "traced", "c");
-    PartedTopic.post(survivor, "/message/trace/enable?topic=" + topic.name() + "&channel=c");
+  void aMessageTimelineIsVisibleOnOtherNodesAndSurvivesTheOwner() throws Exception {
+    TwoPartitionTopic topic = TwoPartitionTopic.create(cluster, "traced", "c");
+    TwoPartitionTopic.post(survivor, "/message/trace/enable?topic=" + topic.name() + "&channel=c");
     int partition = topic.partitionOf(victim);
     String publisher = publish(survivor, topic, partition, partition + 1);
     String id = topic.search(survivor, "contains=order").get(0).path("id").asText();
@@ -190,19 +190,20 @@ class InspectFailoverTest {
   }
 
   /**
-   * {@code HttpConsumeScenario} has the rest. A partition may still be moving; then its messages
-   * are delivered again.
+   * {@code HttpConsumeScenario} covers the rest. A partition may still be moving; then its messages
+   * are redelivered.
    */
   @Test
-  void messagesThatOneNodeGaveAreFinishedThroughTheOther() throws Exception {
-    PartedTopic topic = PartedTopic.create(cluster, "polled", "c");
+  void messagesReceivedFromOneNodeAreFinishedThroughTheOther() throws Exception {
+    TwoPartitionTopic topic = TwoPartitionTopic.create(cluster, "polled", "c");
     publish(survivor, topic, 0, 20);
     String query = "?topic=" + topic.name() + "&channel=c&wait=1s";
     int finished = 0;
     for (int turn = 0; finished < 20; turn++) {
       ClusterNode giving = cluster.nodes().get(turn % 2);
       ClusterNode finishing = cluster.nodes().get((turn + 1) % 2);
-      JsonNode messages = PartedTopic.post(giving, "/channel/receive" + query).path("messages");
+      JsonNode messages =
+          TwoPartitionTopic.post(giving, "/channel/receive" + query).path("messages");
       String receipts = String.join("&receipt=", messages.findValuesAsText("receipt"));
       finished +=
           finishing
@@ -225,7 +226,7 @@ class InspectFailoverTest {
     return id;
   }
 
-  private static List<String> story(PartedTopic topic, ClusterNode asked, String id)
+  private static List<String> story(TwoPartitionTopic topic, ClusterNode asked, String id)
       throws Exception {
     List<String> story = new ArrayList<>();
     for (JsonNode each : topic.trace(asked, id).at("/channels/0/timeline")) {
@@ -241,12 +242,12 @@ class InspectFailoverTest {
   }
 
   @Test
-  void nothingIsLostWhenAnOwnerIsKilledWhileItBuriesAndAllCanBeSentBack() throws Exception {
+  void nothingIsLostWhenAnOwnerIsKilledWhileDeadLetteringAndAllCanBeRedriven() throws Exception {
     long seed = Long.getLong("seed", System.nanoTime());
     System.out.println("InspectFailoverTest: -Dseed=" + seed);
     int deliveriesBeforeKill = new Random(seed).nextInt(DELIVERIES_BEFORE_KILL_MAX);
-    PartedTopic topic = PartedTopic.create(cluster, "buried", "c", "other");
-    PartedTopic.post(
+    TwoPartitionTopic topic = TwoPartitionTopic.create(cluster, "failing", "c", "other");
+    TwoPartitionTopic.post(
         survivor, "/channel/config?topic=" + topic.name() + "&channel=c&max-attempts=" + ATTEMPTS);
     Set<String> good = new TreeSet<>();
     Set<String> bad = new TreeSet<>();
@@ -273,17 +274,18 @@ class InspectFailoverTest {
           .allMatch(count -> count >= ATTEMPTS);
       assertThat(new TreeSet<>(consumer.finished().values())).isEqualTo(good);
     }
-    cluster.recover(); // may take longer than a consumer may be silent
+    cluster.recover(); // may exceed a consumer's heartbeat timeout
     assertThat(drain(topic, "c")).isEmpty();
 
-    PartedTopic letters = new PartedTopic(cluster, topic.name() + ".c.dead");
+    TwoPartitionTopic letters = new TwoPartitionTopic(cluster, topic.name() + ".c.dead");
     for (ClusterNode asked : cluster.nodes()) {
       List<JsonNode> dead = topic.peek(asked, "c", "dead");
       assertThat(bodies(dead)).as("seen by %s", asked).containsExactlyElementsOf(bad);
       assertThat(partitions(dead)).containsExactly(0, 1);
     }
     long count = letters.left(survivor, "redrive");
-    System.out.println((count - bad.size()) + " of " + bad.size() + " were buried more than once");
+    System.out.println(
+        (count - bad.size()) + " of " + bad.size() + " were dead-lettered more than once");
     assertThat(redrive(topic.name(), "true")).isEqualTo(count);
     assertThat(redrive(topic.name(), "false")).isEqualTo(count);
     Collection<String> again = drain(topic, "c");
@@ -293,17 +295,17 @@ class InspectFailoverTest {
     assertThat(letters.left(victim, "redrive")).isZero();
   }
 
-  /** Where the letters are does not matter. */
+  /** Works regardless of which node has the dead letters. */
   private long redrive(String topic, String dryRun) throws Exception {
     String path = "/channel/redrive?topic=" + topic + "&channel=c&limit=10000&dry_run=" + dryRun;
-    JsonNode redriven = PartedTopic.post(victim, path);
+    JsonNode redriven = TwoPartitionTopic.post(victim, path);
     assertThat(redriven.path("left").asInt()).as("%s", redriven).isZero();
     assertThat(redriven.path("more").asBoolean()).as("%s", redriven).isFalse();
     return redriven.path("redriven").asLong();
   }
 
-  /** Finishes all that a channel has, and returns the bodies. */
-  private Collection<String> drain(PartedTopic topic, String channel) throws Exception {
+  /** Finishes all of a channel's messages and returns their bodies. */
+  private Collection<String> drain(TwoPartitionTopic topic, String channel) throws Exception {
     try (PickyConsumer consumer =
         new PickyConsumer(victim.tcp(), topic.name(), channel, body -> true)) {
       drain(consumer, topic, channel, cluster.nodes());
@@ -311,9 +313,9 @@ class InspectFailoverTest {
     }
   }
 
-  /** Lets somebody consume until nothing is left, as all these nodes say. */
+  /** Consumes until all the given nodes report that nothing is left. */
   private static void drain(
-      PickyConsumer consumer, PartedTopic topic, String channel, List<ClusterNode> witnesses)
+      PickyConsumer consumer, TwoPartitionTopic topic, String channel, List<ClusterNode> witnesses)
       throws Exception {
     for (ClusterNode asked : witnesses) {
       Await.until(

@@ -26,8 +26,8 @@ import org.junit.jupiter.api.TestFactory;
  *
  * <p>By default, each operation runs once and each interruption twice. {@code
  * -Dfaults.profile=long} runs all 32 combinations, and {@code -Dfaults.only=REGEX} those whose name
- * it is found in, such as {@code remove, kill all}. {@code -Dfaults.seed=N} repeats the sample, the
- * moments and the victims.
+ * matches, such as {@code remove, kill all}. {@code -Dfaults.seed=N} reproduces the sample, the
+ * timing and the victims.
  */
 @Tag("long")
 @HeraldOnly("has no replication")
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.TestFactory;
 class InterruptedOperationsTest {
   private static final String ONLY = System.getProperty("faults.only", "");
 
-  /** In an order in which most of them can use the cluster of the previous one. */
+  /** Ordered so that most operations can reuse the previous one's cluster. */
   enum Operation {
     FORM,
     REMOVE,

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** SIGKILL to all nodes at once. */
+/** Sends SIGKILL to all nodes simultaneously. */
 record KillAll(ClusterShape shape) implements Fault {
   @Override
   public String name() {

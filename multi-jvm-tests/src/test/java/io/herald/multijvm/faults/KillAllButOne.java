@@ -8,12 +8,12 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * SIGKILL to one node after the other until one is left, which must go on serving for longer than a
- * cluster takes to give up lost members; on Cassandra, from when it has taken over. Then nodes with
- * their own disks all die, another one starts alone, and the rest follow.
+ * Kills nodes one by one until a single node is left. It must keep serving for longer than the
+ * cluster takes to remove lost members, counted from the failover if Cassandra is used. With
+ * independent nodes, all are then killed, a different one starts alone, and the rest follow.
  */
 record KillAllButOne(ClusterShape shape) implements Fault {
-  private static final int GIVEN_UP_MILLIS = 9_000;
+  private static final int REMOVED_MILLIS = 9_000;
 
   @Override
   public String name() {
@@ -31,14 +31,14 @@ record KillAllButOne(ClusterShape shape) implements Fault {
         () -> {
           if (shape.hasCassandra()) {
             kill(order, stage);
-            stage.cluster().awaitGivenUp();
-            stage.go(GIVEN_UP_MILLIS, GIVEN_UP_MILLIS + 1000);
+            stage.cluster().awaitRemoved();
+            stage.go(REMOVED_MILLIS, REMOVED_MILLIS + 1000);
           }
           try (SteadyPublisher publisher = SteadyPublisher.start(survivor)) {
             if (!shape.hasCassandra()) {
               kill(order, stage);
             }
-            stage.go(GIVEN_UP_MILLIS, GIVEN_UP_MILLIS + 1000);
+            stage.go(REMOVED_MILLIS, REMOVED_MILLIS + 1000);
             publisher.check(stage);
           }
           if (!survivor.isRunning() || survivor.starts() != starts) {
@@ -46,7 +46,7 @@ record KillAllButOne(ClusterShape shape) implements Fault {
           }
           if (!shape.hasCassandra()) {
             stage.cluster().killAll();
-            order.get(0).start(); // its seeds do not answer
+            order.get(0).start(); // its seeds do not respond
           }
           stage.cluster().recover();
         });

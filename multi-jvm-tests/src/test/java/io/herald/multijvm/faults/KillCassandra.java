@@ -2,7 +2,7 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** SIGKILL to Cassandra, and a restart at once. */
+/** Kills Cassandra and restarts it immediately. */
 record KillCassandra(ClusterShape shape) implements Fault {
   @Override
   public String name() {

@@ -3,7 +3,7 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** SIGKILL to one node; after a while it is started again. */
+/** Kills one node and restarts it after a while. */
 record KillOne(ClusterShape shape) implements Fault {
   @Override
   public String name() {

@@ -3,7 +3,7 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** A node leaves, the others go on without it for a while, and it comes back. */
+/** A node leaves the cluster and rejoins after a while. */
 record LeaveAndJoin(ClusterShape shape) implements Fault {
   @Override
   public String name() {

@@ -3,7 +3,7 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.load.HoldingConsumer;
 
-/** Consumers that end with messages in flight, and consumers that let messages time out. */
+/** Consumers that exit with messages in flight, and consumers that let messages time out. */
 record LostConsumers(ClusterShape shape) implements Fault {
   @Override
   public String name() {
@@ -21,7 +21,7 @@ record LostConsumers(ClusterShape shape) implements Fault {
     stage.workload().rememberMessages();
   }
 
-  /** A process that has received messages and is killed before it says a word about them. */
+  /** Kills a process that has received messages but not acknowledged them. */
   private static void killConsumerProcess(Stage stage) throws Exception {
     try (HoldingConsumer consumer =
         HoldingConsumer.start(

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.OncePublisher;
+import io.herald.multijvm.IdempotentPublisher;
 import io.herald.multijvm.OrderedLoad;
 import io.herald.multijvm.SharedCassandra;
 import io.herald.multijvm.faults.harness.ClusterNode;
@@ -34,13 +34,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Two topics whose partitions move, because two of three nodes are killed one soon after the other:
- * to those that are left, and back to those that are started again. One topic is ordered, and stays
- * so. Messages for the other have publish keys, and are there once, though they are published again
- * over other nodes. Meanwhile, the nodes that are left create, pause and unpause channels.
+ * Kills two of three nodes in quick succession, so that the partitions of two topics move to the
+ * survivors and back to the restarted nodes. One topic is ordered and must stay in order. The other
+ * uses deduplication keys, and each message must be stored once even when republished through other
+ * nodes. Meanwhile, the surviving nodes create, pause and unpause channels.
  */
 @Tag("long")
-@HeraldOnly("has neither order nor publish keys")
+@HeraldOnly("has neither order nor deduplication keys")
 @Timeout(900)
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class MovingPartitionsTest {
@@ -52,7 +52,7 @@ class MovingPartitionsTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Test
-  void partitionsThatMoveKeepTheOrderAndWhatIsPublishedAgainIsThereOnce() throws Exception {
+  void movingPartitionsPreserveOrderAndDeduplication() throws Exception {
     long seed = System.nanoTime();
     System.out.println("MovingPartitionsTest: seed " + seed);
     Random random = new Random(seed);
@@ -65,11 +65,11 @@ class MovingPartitionsTest {
       create(cluster, "/channel/create?topic=" + OrderedLoad.TOPIC + channel);
       create(cluster, "/topic/create?partition_num=4&topic=" + Operator.TOPIC);
       Operator operator = new Operator(cluster, new Random(seed));
-      OncePublisher keyed = new OncePublisher(KEYED_TOPIC, KEYED);
+      IdempotentPublisher keyed = new IdempotentPublisher(KEYED_TOPIC, KEYED);
       ordered.start();
       CompletableFuture<Void> whole = passUntilWhole(keyed, cluster, new Random(seed));
       Await.until("half are acknowledged", LIMIT, keyed::acknowledged, count -> count >= KEYED / 2);
-      // The one with the lowest port decides for its side who is removed, also when it is back.
+      // The node with the lowest port decides which members its side removes, even after a restart.
       ClusterNode first =
           Collections.min(cluster.nodes(), Comparator.comparingInt(ClusterNode::clusterPort));
       List<ClusterNode> others = new ArrayList<>(cluster.nodes());
@@ -77,7 +77,7 @@ class MovingPartitionsTest {
       for (ClusterNode victim : List.of(first, others.get(random.nextInt(others.size())))) {
         ordered.killing();
         victim.kill9();
-        cluster.awaitGivenUp();
+        cluster.awaitRemoved();
         cluster.recover();
       }
       ordered.assertInOrder();
@@ -89,9 +89,8 @@ class MovingPartitionsTest {
   }
 
   /**
-   * Changes channels all the time, as a script would that does not repeat what fails. Only where a
-   * partition or Cassandra was away for so long that the answer says so, the change is made again
-   * at the end.
+   * Changes channels continuously, like a script that does not retry. A change is reapplied at the
+   * end only if its response reported that a partition or Cassandra was unavailable.
    */
   private static final class Operator {
     static final String TOPIC = "operated";
@@ -118,7 +117,7 @@ class MovingPartitionsTest {
         ClusterNode node = running.get(random.nextInt(running.size()));
         String path = "/channel/" + step + channel;
         try {
-          HttpProbe.Answer answer = node.http().post(path);
+          HttpProbe.Response answer = node.http().post(path);
           done.incrementAndGet();
           if (answer.status() == 504
               || (answer.status() == 503 && AWAY.matcher(answer.text()).find())) {
@@ -128,7 +127,7 @@ class MovingPartitionsTest {
             failed.add(node + " " + path + ": " + answer.status() + " " + answer.text());
           }
         } catch (IOException killed) {
-          return; // this node, in the middle of the request
+          return; // this node was killed mid-request
         } catch (InterruptedException ended) {
           Thread.currentThread().interrupt();
           return;
@@ -154,7 +153,7 @@ class MovingPartitionsTest {
   }
 
   private static CompletableFuture<Void> passUntilWhole(
-      OncePublisher keyed, TestCluster cluster, Random random) {
+      IdempotentPublisher keyed, TestCluster cluster, Random random) {
     return CompletableFuture.runAsync(
         () -> {
           try {

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** No fault: what the checker says here is about the checker. */
+/** No fault: any violation reported here is a bug in the checker. */
 record Nothing(ClusterShape shape) implements Fault {
   @Override
   public String name() {

@@ -26,7 +26,7 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * The clients of {@link InterruptedOperationsTest}. They remember every message that a store has
+ * The clients of {@link InterruptedOperationsTest}. They track every message that a store has
  * acknowledged since it was created, and expect all of them again after each operation.
  */
 final class OperationLoad {
@@ -51,7 +51,7 @@ final class OperationLoad {
     return acknowledged.size();
   }
 
-  /** Publishes at least so many bytes to a topic. */
+  /** Publishes at least this many bytes to a topic. */
   void fill(HttpProbe http, String topic, long bytes) throws Exception {
     for (long sent = 0; sent < bytes; ) {
       sent += publish(http, topic, LARGE_BYTES_MAX);
@@ -67,7 +67,7 @@ final class OperationLoad {
     return body.length;
   }
 
-  /** On a busy machine a node may answer 503 or 504, or restart by itself. */
+  /** On a busy machine, a node may return 503 or 504, or restart automatically. */
   private static void retry(String path, HttpProbe http, byte[] body) throws Exception {
     Await.until(path + " succeeds", LIMIT, () -> error(path, http, body), Optional::isEmpty);
   }
@@ -75,7 +75,7 @@ final class OperationLoad {
   private static Optional<String> error(String path, HttpProbe http, byte[] body)
       throws InterruptedException {
     try {
-      HttpProbe.Answer answer = http.post(path, body);
+      HttpProbe.Response answer = http.post(path, body);
       return answer.status() == 200 ? Optional.empty() : Optional.of(answer.text());
     } catch (IOException closed) {
       return Optional.of(closed.toString());
@@ -130,7 +130,7 @@ final class OperationLoad {
   }
 
   /**
-   * Checks that each topic takes a message and delivers it through each node, and that the latest
+   * Checks that each topic accepts a message and delivers it through each node, and that the latest
    * channel delivers every acknowledged message intact.
    */
   void verify(List<ReplicaNode> nodes) throws Exception {
@@ -156,13 +156,15 @@ final class OperationLoad {
     }
   }
 
-  /** Removes what one connection receives from {@code missing}; says why if some are left. */
+  /**
+   * Removes what one connection receives from {@code missing}; returns the reason if any remain.
+   */
   private Optional<String> consume(ReplicaNode node, String topic, Set<Long> missing) {
     try (NsqConnection connection = NsqConnection.open(node.tcp())) {
       connection.sub(topic, channel());
       connection.rdy(READY_COUNT);
       while (!missing.isEmpty()) {
-        Optional<ReceivedMessage> next = connection.delivery(Await.patience(SILENCE));
+        Optional<ReceivedMessage> next = connection.delivery(Await.scaled(SILENCE));
         if (next.isEmpty()) {
           return Optional.of("never delivered: " + missing);
         }

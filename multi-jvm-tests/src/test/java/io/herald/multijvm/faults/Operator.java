@@ -24,26 +24,25 @@ import java.util.Random;
 import java.util.function.Predicate;
 
 /**
- * Carries out operations as docs/guide/three-copies.md describes them, and interrupts each one
- * once. After the interruption it only restarts nodes with the same command lines and repeats
- * commands. An operation uses the cluster that the previous one has left, if that has the right
- * size.
+ * Carries out operations as docs/guide/replication.md describes them, and interrupts each one once.
+ * After the interruption it only restarts nodes with the same command lines and repeats commands.
+ * An operation uses the cluster that the previous one left behind, if that has the right size.
  */
 final class Operator implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final long MEBIBYTE = 1 << 20;
   private static final long STORE_BYTES = TOPICS.size() * MEBIBYTE;
 
-  /** The most that a stopped node misses, if its peers still have all of it in the Raft log. */
+  /** The most that a stopped node can miss while its peers still have all of it in the Raft log. */
   private static final long MISSED_BYTES_MAX = 48 * MEBIBYTE;
 
   /** Raft logs are purged every few seconds, so faster publishing would only add data. */
   private static final Duration PAUSE_PER_MEBIBYTE = Duration.ofMillis(500);
 
-  /** One connection would need so long for all data of a transfer. */
+  /** The time that one connection would need for a whole transfer. */
   private static final int TRANSFER_SECONDS = 10;
 
-  /** The latest moment of an interruption, as a share of the data that has been transferred. */
+  /** The latest point for an interruption, as a fraction of the data transferred. */
   private static final double TRANSFERRED_MAX = 0.7;
 
   /** Keeps a transfer from finishing while nodes shut down gracefully. */
@@ -135,7 +134,7 @@ final class Operator implements AutoCloseable {
   }
 
   /** The second case is a node whose removal had finished before the command was repeated. */
-  private static boolean isRemoved(HttpProbe.Answer answer) {
+  private static boolean isRemoved(HttpProbe.Response answer) {
     return answer.text().contains("_left\":0") || answer.status() == 409;
   }
 
@@ -150,7 +149,7 @@ final class Operator implements AutoCloseable {
     } else {
       say("%s is replaced at another address", lost);
       cluster.discard(lost);
-      String command = "/cluster/free?node=" + lost.clusterAddress();
+      String command = "/cluster/replace?node=" + lost.clusterAddress();
       repeat(asked, command, answer -> answer.status() == 200 || answer.status() == 404);
       cluster.create(1);
     }
@@ -238,7 +237,7 @@ final class Operator implements AutoCloseable {
     underLoad(() -> interruptTransfer(bytes, cluster::startStopped));
   }
 
-  /** Provides a healthy cluster of so many nodes, with messages and a backlog of all of them. */
+  /** Provides a healthy cluster of {@code size} nodes, with all of its messages in a backlog. */
   private void prepare(int size) throws Exception {
     if (cluster.nodes().size() != size || founders < size) {
       createCluster(size);
@@ -278,9 +277,9 @@ final class Operator implements AutoCloseable {
 
   /**
    * Interrupts when a random share of a transfer has reached the disks. A single victim is the node
-   * that has received most, or any other one, with equal probability.
+   * that has received the most, or any other one, with equal probability.
    *
-   * @param bytes at least so many are transferred in all
+   * @param bytes the minimum total size of the transfer
    * @param begin starts the transfer
    */
   private void interruptTransfer(long bytes, Steps begin) throws Exception {
@@ -353,15 +352,15 @@ final class Operator implements AutoCloseable {
         });
   }
 
-  /** Repeats a request to the lookup port until its answer is the expected one. */
-  private static void repeat(ReplicaNode node, String command, Predicate<HttpProbe.Answer> isDone)
+  /** Retries a request to the lookup port until it gets the expected response. */
+  private static void repeat(ReplicaNode node, String command, Predicate<HttpProbe.Response> isDone)
       throws Exception {
     Await.until(
         command + " succeeds on " + node,
         LIMIT,
         () -> {
           try {
-            HttpProbe.Answer answer = node.lookup().post(command);
+            HttpProbe.Response answer = node.lookup().post(command);
             return isDone.test(answer) ? Optional.empty() : Optional.of(answer.text());
           } catch (IOException closed) {
             return Optional.of(closed.toString());
@@ -370,13 +369,13 @@ final class Operator implements AutoCloseable {
         Optional::isEmpty);
   }
 
-  /** Repeats the comparison if a node did not answer, but never if it has found a difference. */
+  /** Retries the comparison if a node did not respond, but never after finding a difference. */
   private void verifyReplicas() throws Exception {
     String node = cluster.nodes().get(0).httpOption();
     Await.until(
-        "herald verify --copies succeeds",
+        "herald verify --replicas succeeds",
         LIMIT,
-        () -> HeraldTool.result("verify", "--copies", node),
+        () -> HeraldTool.result("verify", "--replicas", node),
         result -> {
           assertThat(result.output()).doesNotContain("difference in");
           return result.exitCode() == 0;

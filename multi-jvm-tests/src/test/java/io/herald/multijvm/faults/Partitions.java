@@ -4,7 +4,7 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.Namespaces;
 import java.io.IOException;
 
-/** Nodes that do not reach each other while clients reach all of them. Three nodes. */
+/** Network partitions among three nodes, all of which remain reachable by clients. */
 record Partitions(ClusterShape shape) implements Fault {
   @Override
   public String name() {
@@ -31,7 +31,7 @@ record Partitions(ClusterShape shape) implements Fault {
               network.block(alone, second);
               network.block(alone, third);
             }
-            default -> part(network, second, third); // they still meet at the one between them
+            default -> part(network, second, third); // both can still reach the third node
           }
           stage.go(3000, 20_000);
           network.heal();

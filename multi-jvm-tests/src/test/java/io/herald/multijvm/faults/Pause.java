@@ -3,7 +3,7 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 
-/** SIGSTOP of one node for a few seconds, as a long garbage collection would. */
+/** Pauses one node with SIGSTOP for a few seconds, like a long garbage collection. */
 record Pause(ClusterShape shape) implements Fault {
   private static final int SHORTEST_MILLIS = 3000;
   private static final int LONGEST_MILLIS = 8000;

@@ -12,8 +12,8 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * Finishes the messages whose bodies it likes and requeues the others at once. Its refused FINs and
- * REQs are those of messages whose partition has moved meanwhile; they come again.
+ * Finishes messages with acceptable bodies and requeues the others immediately. A FIN or REQ is
+ * rejected if the partition has moved, and the message is then redelivered.
  */
 final class PickyConsumer implements AutoCloseable {
   private static final int READY = 20;
@@ -32,7 +32,7 @@ final class PickyConsumer implements AutoCloseable {
     connection.rdy(READY);
   }
 
-  /** Consumes at most so many messages, and no more when none comes for a moment. */
+  /** Consumes up to {@code most} messages, and stops early if none arrives for a moment. */
   void consume(int most) throws IOException {
     int consumed = 0;
     Optional<Frame> frame = connection.poll(QUIET);
@@ -57,7 +57,7 @@ final class PickyConsumer implements AutoCloseable {
     }
   }
 
-  /** The bodies of what it has finished, by message id. */
+  /** The bodies of the finished messages, by message ID. */
   Map<String, String> finished() {
     return finished;
   }

@@ -15,16 +15,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Something happens to the disk of a node, and then the power is cut. What the node acknowledged,
- * before or meanwhile, must be there when it has started again.
+ * Injects a disk fault into a node and then cuts the power. Everything that the node acknowledged
+ * before or during the fault must survive the restart.
  */
 record PowerFault(String name, Harm harm) implements Fault {
-  /** What happens while the load goes on. If the power is still on in the end, it is cut then. */
+  /** The fault to inject under load. If the power is still on afterward, it is then cut. */
   interface Harm {
     void strike(Stage stage) throws Exception;
   }
 
-  /** Each time one of the others: most for the time it takes. */
+  /** Picks one of the other faults each time, for the best coverage in a limited time. */
   static final PowerFault ANY = new PowerFault("any failure, power cut", PowerFault::strikeAny);
 
   static final List<PowerFault> ALL =
@@ -42,11 +42,11 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   private static final List<String> CUT_MODES = List.of("drop", "prefix", "random");
 
-  /** At which operations the power is cut; at any for an empty one. */
+  /** The operations at which the power is cut; an empty string matches any. */
   private static final List<String> CHANGES =
       List.of("", "write", "fsync", "fsyncdir", "create", "rename", "mkdir", "unlink", "truncate");
 
-  /** Whose fsyncs or writes fail; all for an empty one. */
+  /** The paths whose fsyncs or writes fail; an empty string matches all. */
   private static final List<String> FILES =
       List.of(
           "",
@@ -81,13 +81,13 @@ record PowerFault(String name, Harm harm) implements Fault {
     return ClusterShape.ONE_POWERED;
   }
 
-  /** Much in a short time, so that segments and the commit log roll. */
+  /** A high rate, so that segments and the commit log roll. */
   @Override
   public Workload.Plan plan() {
     return new Workload.Plan(2, 1, 800, 2000, true);
   }
 
-  /** A FIN is on the disk after a second or so. What came before that is much of a short round. */
+  /** A FIN is persisted after about a second, which is a large part of a short round. */
   @Override
   public Limits limits() {
     return LIMITS;
@@ -174,17 +174,19 @@ record PowerFault(String name, Harm harm) implements Fault {
     fail("eiowrite ", stage);
   }
 
-  /** Once, some times, or for good; and stopping the node in peace does not help. */
+  /** Fails once, several times or permanently. A graceful shutdown does not help. */
   private static void fail(String command, Stage stage) throws Exception {
     order(stage, command + any(FAILURES, stage) + " " + any(FILES, stage));
-    goOn(stage);
+    runForAWhile(stage);
     if (stage.random().nextBoolean()) {
       end(stage);
     }
   }
 
-  /** Until the commit log has been emptied once or twice, or not even filled. */
-  private static void goOn(Stage stage) {
+  /**
+   * Runs for a time ranging from before the commit log fills to after it is emptied once or twice.
+   */
+  private static void runForAWhile(Stage stage) {
     long wanted = stage.history().acknowledgedCount() + stage.random().nextInt(6000);
     Await.isMetWithin(HARM_LIMIT, () -> stage.history().acknowledgedCount() >= wanted);
   }
@@ -194,7 +196,7 @@ record PowerFault(String name, Harm harm) implements Fault {
     node(stage).endsWithin(END_LIMIT);
   }
 
-  /** Some starts end because of that, others get further. */
+  /** Cuts the power during startup, which aborts some starts but not others. */
   private static void cutStarts(Stage stage) throws Exception {
     order(stage, "cut " + cutMode(stage));
     int cuts = 1 + stage.random().nextInt(2);
@@ -218,7 +220,7 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   private static void fill(Stage stage) throws Exception {
     order(stage, "room " + stage.random().nextInt(4 << 20));
-    goOn(stage);
+    runForAWhile(stage);
   }
 
   private static void slowDown(Stage stage) throws Exception {
@@ -229,14 +231,14 @@ record PowerFault(String name, Harm harm) implements Fault {
     awaitCut(stage);
   }
 
-  /** What was in the page cache is there, and on the disk only if the next process sees to it. */
+  /** The page cache survives, but reaches the disk only if the next process syncs it. */
   private static void kill(Stage stage) throws Exception {
     node(stage).kill9();
     node(stage).start();
     stage.go(0, 500);
   }
 
-  /** As a file system does that has found an error. */
+  /** Turns read-only, like a file system that has detected an error. */
   private static void forbidWrites(Stage stage) throws Exception {
     order(stage, "readonly 1");
     stage.go(500, 2000);

@@ -15,13 +15,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A node on a disk that fails and loses power, again and again. Each round has a new disk and, by
- * its seed, one of the {@link PowerFault}s.
+ * Runs a node on a disk that repeatedly fails and loses power. Each round uses a new disk, and its
+ * seed selects one of the {@link PowerFault}s.
  *
  * <pre>
- *   -Dpower.minutes=60     as many rounds as there is time for, not only those of each build
- *   -Dpower.seed=N         this round again; with minutes, the first one
- *   -Dpower.only=REGEX     faults in whose name it is found
+ *   -Dpower.minutes=60     run rounds for this long instead of the default number
+ *   -Dpower.seed=N         reproduce this round; with minutes, start from it
+ *   -Dpower.only=REGEX     only faults whose name matches
  * </pre>
  */
 @Tag("long")
@@ -41,7 +41,7 @@ class PowerTest {
               "power.only", SEED.isEmpty() && TIME.isEmpty() ? PowerFault.ANY.name() : ""));
 
   @Test
-  void whatIsAcknowledgedIsThereWhenThePowerIsBack() throws Exception {
+  void acknowledgedMessagesSurviveAPowerCut() throws Exception {
     Optional<String> obstacle = PowerDisk.obstacle();
     assumeTrue(obstacle.isEmpty(), () -> "skipped: " + obstacle.get());
     Summary summary = new Summary("power.md", SEED.orElseGet(System::nanoTime));
@@ -60,7 +60,7 @@ class PowerTest {
     assertThat(violations).isEmpty();
   }
 
-  /** What the next seed stands for. */
+  /** The fault that the next seed selects. */
   private static PowerFault fault(Summary summary) {
     long kinds = PowerFault.ALL.size();
     return PowerFault.ALL.get((int) Math.floorMod(summary.peekSeed(), kinds));
@@ -72,7 +72,7 @@ class PowerTest {
       return result.report().violations().stream()
           .map(text -> result.row() + "\n  " + text)
           .toList();
-    } catch (Exception | AssertionError failed) { // such as a node that does not start any more
+    } catch (Exception | AssertionError failed) { // e.g. a node that no longer starts
       failed.printStackTrace();
       return List.of(failed.toString());
     }

@@ -4,13 +4,13 @@ import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
-import io.herald.multijvm.faults.harness.LoggedTroubles;
+import io.herald.multijvm.faults.harness.LoggedDisruptions;
 import io.herald.multijvm.faults.load.Workload;
 import java.util.List;
 
 /**
- * All nodes, one after the other, are stopped in peace and started again. A publisher whose node
- * stops fails once and goes to another node.
+ * Gracefully restarts all nodes one at a time. A publisher whose node stops fails once and switches
+ * to another node.
  */
 record RollingStop(ClusterShape shape) implements Fault {
   @Override
@@ -31,19 +31,19 @@ record RollingStop(ClusterShape shape) implements Fault {
     }
     List<Long> failures = shape.nodeCount() > 1 ? stage.workload().failedRetries() : List.of();
     for (long at : failures) {
-      if (!LoggedTroubles.wasCassandraAway(stage.cluster(), at)) {
+      if (!LoggedDisruptions.wasCassandraAway(stage.cluster(), at)) {
         stage.history().found(I9_RECOVERED, "a publisher failed again at " + at);
       }
     }
   }
 
-  /** Nodes that share take long to start, and much longer if the load takes their processor. */
+  /** Nodes that share a store start slowly, especially if the load competes for the CPU. */
   @Override
   public Workload.Plan plan() {
     return shape.isShared() ? Workload.Plan.LIGHT : Workload.Plan.DEFAULT;
   }
 
-  /** By SIGTERM, or by the operator's request. */
+  /** Stops a node with SIGTERM or an operator request. */
   private static void end(Stage stage, ClusterNode node) throws Exception {
     if (stage.random().nextBoolean()) {
       node.stop();

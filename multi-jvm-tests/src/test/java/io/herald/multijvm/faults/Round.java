@@ -5,11 +5,11 @@ import static io.herald.multijvm.faults.history.Invariant.I13_COPIED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.FencingWatch;
-import io.herald.multijvm.faults.harness.LoggedTroubles;
-import io.herald.multijvm.faults.harness.Standstills;
+import io.herald.multijvm.faults.harness.LoggedDisruptions;
+import io.herald.multijvm.faults.harness.StallWatcher;
 import io.herald.multijvm.faults.harness.TestCluster;
-import io.herald.multijvm.faults.history.Books;
 import io.herald.multijvm.faults.history.Checker;
+import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Report;
 import io.herald.multijvm.faults.load.Workload;
@@ -19,7 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 
-/** One fault that strikes under load again and again, and the account of it. */
+/** Injects one fault repeatedly under load and checks the result. */
 final class Round {
   private static final Duration FIRST_OK_LIMIT = Duration.ofMinutes(1);
   private static final Duration TARGET_LIMIT = Duration.ofMinutes(5);
@@ -29,7 +29,7 @@ final class Round {
   private final TestCluster cluster;
 
   /**
-   * @param seed decides what is left to chance
+   * @param seed determines all random choices
    */
   Round(Fault fault, long seed, TestCluster cluster) {
     this.fault = fault;
@@ -37,7 +37,10 @@ final class Round {
     this.cluster = cluster;
   }
 
-  /** Strikes at least so often, and until so many messages have been acknowledged. */
+  /**
+   * Injects the fault at least {@code strikes} times, and until {@code acknowledged} messages are
+   * acknowledged.
+   */
   RoundResult play(int strikes, long acknowledged) throws Exception {
     long begin = System.nanoTime();
     long begunAt = System.currentTimeMillis();
@@ -48,7 +51,7 @@ final class Round {
     try (history;
         Workload workload = new Workload(cluster, history, fault.plan(), random);
         FencingWatch fencing = new FencingWatch(cluster, history);
-        Standstills standstills = new Standstills(history)) {
+        StallWatcher standstills = new StallWatcher(history)) {
       workload.start();
       Await.until(
           "the first OK has come", FIRST_OK_LIMIT, history::acknowledgedCount, count -> count > 0);
@@ -63,14 +66,14 @@ final class Round {
           history::acknowledgedCount,
           count -> count >= acknowledged);
       measureMemory(history);
-      Books books = workload.drain();
+      FinalCounts counts = workload.drain();
       lookIntoLogs(history);
       fencing.end();
       standstills.end();
-      LoggedTroubles.tell(cluster, history, begunAt);
-      cluster.copyDifferences().forEach(each -> history.found(I13_COPIED, each));
+      LoggedDisruptions.tell(cluster, history, begunAt);
+      cluster.replicaDifferences().forEach(each -> history.found(I13_COPIED, each));
       fault.inspect(stage);
-      report = new Checker(fault.limits().slowedBy(standstills.slowness())).check(history, books);
+      report = new Checker(fault.limits().slowedBy(standstills.slowness())).check(history, counts);
       workload.deleteTopics();
     } catch (Exception | AssertionError e) {
       throw new AssertionError(fault.name() + ", seed " + seed + ", " + history.path(), e);

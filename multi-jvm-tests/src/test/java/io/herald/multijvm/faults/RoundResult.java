@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
 
-/** What came of one round, as a line for people. */
+/** The result of one round, printable as a single line. */
 record RoundResult(
     String fault, ClusterShape shape, long seed, Duration took, Report report, Path history) {
   static final String TITLE =

@@ -5,7 +5,7 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
 import java.io.IOException;
 
-/** Rounds that follow each other, on the same nodes as long as they need the same. */
+/** Runs consecutive rounds, reusing the nodes while the cluster shape stays the same. */
 final class Rounds implements AutoCloseable {
   private final Summary summary;
   private TestCluster cluster;
@@ -37,7 +37,7 @@ final class Rounds implements AutoCloseable {
     return cluster;
   }
 
-  /** What comes next starts with new nodes and empty directories. */
+  /** The next round starts with new nodes and empty directories. */
   private void end() throws IOException {
     if (cluster != null) {
       cluster.close();

@@ -18,8 +18,8 @@ import java.time.Duration;
 import java.util.Arrays;
 
 /**
- * Clients that send halves, bytes one at a time, hang up in the middle or read nothing, and a
- * network that treats the others like that.
+ * Clients that send partial commands, send one byte at a time, disconnect midway or never read, and
+ * a network that does the same to other clients.
  */
 record RudeClients(ClusterShape shape) implements Fault {
   private static final byte[] MAGIC = CommandBytes.MAGIC.getBytes(US_ASCII);
@@ -47,7 +47,7 @@ record RudeClients(ClusterShape shape) implements Fault {
     spoilNetwork(stage, node.proxy());
   }
 
-  /** No byte of it may be stored. */
+  /** None of the batch may be stored. */
   private static void hangUpInMidBatch(Stage stage, ClusterNode node, Composer composer)
       throws IOException {
     Command command = composer.mpub(node.index(), BATCH);
@@ -59,7 +59,7 @@ record RudeClients(ClusterShape shape) implements Fault {
     stage.history().unknown(command.send(), "hung up after " + sent + " bytes");
   }
 
-  /** All of it may be stored, or nothing. */
+  /** The batch must be stored completely or not at all. */
   private static void hangUpBehindBatch(Stage stage, ClusterNode node, Composer composer)
       throws IOException {
     Command command = composer.mpub(node.index(), BATCH);
@@ -74,7 +74,7 @@ record RudeClients(ClusterShape shape) implements Fault {
     stage.history().unknown(command.send(), "hung up behind it");
   }
 
-  /** Each byte in a packet of its own: it is stored all the same. */
+  /** Sends each byte in a separate packet. The message must still be stored. */
   private static void dribble(Stage stage, ClusterNode node, Composer composer) throws IOException {
     try (NsqConnection connection = NsqConnection.open(node.tcp())) {
       for (int i = 0; i < DRIBBLED; i++) {
@@ -92,7 +92,7 @@ record RudeClients(ClusterShape shape) implements Fault {
     }
   }
 
-  /** What it was sent comes to others when it goes. */
+  /** Its messages are redelivered to other consumers when it disconnects. */
   private static void readNothing(Stage stage, ClusterNode node) throws IOException {
     ChannelKey channel = stage.workload().anyChannel();
     try (RawClient client = new RawClient(node.tcp())) {
@@ -113,7 +113,7 @@ record RudeClients(ClusterShape shape) implements Fault {
     }
   }
 
-  /** At the end all connections are cut, in the middle of whatever they carry. */
+  /** Finally cuts all connections, possibly in the middle of a frame. */
   private static void spoil(Stage stage, FaultProxy proxy, String name, ProxyRules rules)
       throws Exception {
     stage.during(

@@ -9,17 +9,17 @@ import java.time.Duration;
 import java.util.Random;
 
 /**
- * What a fault may touch.
+ * The environment that a fault acts on.
  *
- * @param random decides everything that is left to chance
+ * @param random the source of all random choices
  */
 record Stage(TestCluster cluster, Workload workload, History history, Random random) {
-  /** Breaks something and repairs it. */
+  /** Injects a fault and repairs it. */
   interface Deed {
     void run() throws Exception;
   }
 
-  /** Does something that excuses a few duplicates and delays while it lasts. */
+  /** Runs an action during which a few duplicates and delays are tolerated. */
   void during(String name, Deed deed) throws Exception {
     FaultWindow window = history.fault(name);
     deed.run();

@@ -8,9 +8,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** Publishes to one node that must serve all the time, and counts what it is refused in a row. */
+/** Publishes to a node that must stay available, and counts consecutive rejections. */
 final class SteadyPublisher implements AutoCloseable {
-  /** One publish may meet a moment's trouble; the next must not. */
+  /** One publish may hit a transient error, but the next must succeed. */
   static final int REFUSED_MAX = 1;
 
   private static final Duration PACE = Duration.ofMillis(20);
@@ -48,10 +48,10 @@ final class SteadyPublisher implements AutoCloseable {
     }
   }
 
-  /** Without a channel, nothing of it is ever left over. */
+  /** The topic has no channel, so no messages are left over. */
   private static String refusal(HttpProbe http) {
     try {
-      HttpProbe.Answer answer = http.post("/pub?topic=steady", "goes on");
+      HttpProbe.Response answer = http.post("/pub?topic=steady", "message");
       return answer.status() == 200 ? "" : answer.text();
     } catch (IOException failure) {
       return failure.toString();
@@ -61,7 +61,7 @@ final class SteadyPublisher implements AutoCloseable {
     }
   }
 
-  /** Ends it, and notes if it was refused too often. */
+  /** Stops publishing, and records a violation if there were too many rejections. */
   void check(Stage stage) {
     close();
     if (most > REFUSED_MAX || acknowledged == 0) {

@@ -11,8 +11,8 @@ import io.herald.testkit.Await;
 import java.io.NotSerializableException;
 
 /**
- * What Cassandra itself holds of timelines: what is said of a message may wait to be stored for a
- * moment, and a kill may take that.
+ * Reads timelines directly from Cassandra. A timeline entry may be buffered briefly before it is
+ * stored, and a kill may lose it.
  */
 final class StoredTimeline {
   private static final String NOTES = "SELECT event, ser_id, ser_manifest FROM %s.messages";
@@ -25,13 +25,13 @@ final class StoredTimeline {
     this.keyspace = keyspace;
   }
 
-  /** Waits until so many entries about a message are stored. */
+  /** Waits until this many entries for a message are stored. */
   void await(String id, int entries) throws Exception {
     long offset = MessageId.offset(Long.parseLong(id, 16));
     try (CqlSession session = cassandra.session()) {
       Await.until(
           entries + " entries about " + id + " are stored",
-          PartedTopic.LIMIT,
+          TwoPartitionTopic.LIMIT,
           () -> count(session, offset),
           count -> count >= entries);
     }

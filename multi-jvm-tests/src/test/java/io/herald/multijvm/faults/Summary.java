@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * The results of all rounds of a run, also of those played side by side, in a file in {@code
+ * Writes the results of all rounds of a run, including parallel ones, to a file in {@code
  * target/faults}.
  */
 final class Summary {
@@ -19,8 +19,8 @@ final class Summary {
   private long nextSeed;
 
   /**
-   * @param name of the file
-   * @param seed of the first round; each later one has the next number
+   * @param name the file name
+   * @param seed the first round's seed; each later round uses the next number
    */
   Summary(String name, long seed) throws IOException {
     file = Path.of("target", "faults", name);
@@ -49,7 +49,7 @@ final class Summary {
     return results.stream().mapToLong(result -> result.report().acknowledged()).sum();
   }
 
-  /** Of all deliveries of all rounds, those of messages whose FIN had been heard. */
+  /** The fraction of all deliveries that followed a FIN that the broker had processed. */
   synchronized double duplicateShare() {
     long duplicates = results.stream().mapToLong(result -> result.report().forgotten()).sum();
     long consumed = results.stream().mapToLong(result -> result.report().consumed()).sum();

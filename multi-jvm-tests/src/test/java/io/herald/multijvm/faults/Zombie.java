@@ -17,13 +17,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * SIGSTOP of an owner for longer than the others take to replace it, then SIGCONT: it wakes and
- * believes that nothing has happened, and the first that it reads are publishes that came while it
- * slept. It has to notice, write and acknowledge none of them, and end; it is started again then,
- * as a supervisor would. A node with its own disk owns its messages whoever misses it, and goes on.
+ * Pauses an owner with SIGSTOP until the other nodes have replaced it, then sends SIGCONT. It
+ * resumes unaware, and first reads publishes that arrived during the pause. It must detect that it
+ * was replaced, neither write nor acknowledge them, and exit; the test then restarts it as a
+ * supervisor would. An independent node always owns its messages and keeps running.
  */
 record Zombie(ClusterShape shape) implements Fault {
-  /** Behind the moment when the others miss it; 3 s after it they have its partitions. */
+  /** Counted from when the others detect the failure; they own its partitions 3 s after that. */
   private static final int SHORTEST_MILLIS = 5_000;
 
   private static final int LONGEST_MILLIS = 9_000;
@@ -51,7 +51,7 @@ record Zombie(ClusterShape shape) implements Fault {
             node.resume();
             note(stage, connection, sends);
             int starts = node.starts();
-            if (shape.hasCassandra()) { // with copies, it begins anew in the same process
+            if (shape.hasCassandra()) { // a replicated node restarts within the same process
               expectFenced(stage, node, pausedAt);
             }
             stage.cluster().recover();
@@ -63,16 +63,16 @@ record Zombie(ClusterShape shape) implements Fault {
     stage.go(1500, 3500);
   }
 
-  /** Nodes with their own disks go on listing what they miss. */
+  /** Independent nodes keep listing unreachable members. */
   private void awaitMissed(TestCluster cluster) throws Exception {
     if (shape.isShared()) {
-      cluster.awaitGivenUp();
+      cluster.awaitRemoved();
     } else {
       cluster.awaitUp();
     }
   }
 
-  /** Puts publishes where it finds them when it wakes. */
+  /** Sends publishes that the node will read when it resumes. */
   private static List<Send> publish(Stage stage, ClusterNode node, NsqConnection connection)
       throws IOException {
     List<Send> sends = new ArrayList<>();
@@ -85,7 +85,7 @@ record Zombie(ClusterShape shape) implements Fault {
     return sends;
   }
 
-  /** What it answers when it is awake, until it ends. */
+  /** Records the node's responses from when it resumes until it exits. */
   private static void note(Stage stage, NsqConnection connection, List<Send> sends) {
     int answered = 0;
     try {
@@ -104,7 +104,9 @@ record Zombie(ClusterShape shape) implements Fault {
     }
   }
 
-  /** What was sent before the pause may have been stored before it, and then its OK is true. */
+  /**
+   * A publish sent before the pause may have been stored in time, in which case its OK is valid.
+   */
   private static void expectFenced(Stage stage, ClusterNode node, long pausedAt) throws Exception {
     if (!node.endsWithin(END_LIMIT)) {
       stage.history().found(I8_FENCED, node + " woke and has not ended within " + END_LIMIT);

@@ -1,21 +1,21 @@
 /**
- * What is promised holds while things break. In reading order:
+ * Fault injection tests for Herald's guarantees. In reading order:
  *
  * <ol>
- *   <li>{@link io.herald.multijvm.faults.FaultsTest} plays a {@link
- *       io.herald.multijvm.faults.Round} for each fault of the {@link
- *       io.herald.multijvm.faults.FaultCatalog}.
- *   <li>A round starts load ({@code load}) on nodes ({@code harness}), lets a {@link
- *       io.herald.multijvm.faults.Fault} strike again and again, and lets the nodes come to rest.
- *   <li>All the while everybody records what he sees; the checker ({@code history}) holds it
+ *   <li>{@link io.herald.multijvm.faults.FaultsTest} runs a {@link io.herald.multijvm.faults.Round}
+ *       for each fault of the {@link io.herald.multijvm.faults.FaultCatalog}.
+ *   <li>A round starts load ({@code load}) on nodes ({@code harness}), injects a {@link
+ *       io.herald.multijvm.faults.Fault} repeatedly, and waits for the nodes to become idle.
+ *   <li>All participants record what they observe, and the checker ({@code history}) validates that
  *       against the invariants of docs/reliability.md.
  * </ol>
  *
  * <pre>
  *   -Dfaults.profile=long -Dfaults.minutes=60    random faults for an hour; target/faults/summary.md
- *   -Dfaults.seed=N -Dfaults.only=NAME           one round again
+ *   -Dfaults.seed=N -Dfaults.only=NAME           reproduce one round
  * </pre>
  *
- * Each round prints its seed. It decides what is done and when, as far as clocks allow.
+ * Each round prints its seed. The seed determines the actions and, as far as possible, their
+ * timing.
  */
 package io.herald.multijvm.faults;

@@ -11,10 +11,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Checks at start whether a node can use a Cassandra cluster: its schema, replication and commit
- * log.
+ * Checks at startup that a Cassandra cluster's schema, replication and commit log settings are
+ * usable.
  *
- * @param requireDurable whether to refuse a cluster that acknowledges before fsync
+ * @param requireDurable whether to reject a cluster that acknowledges writes before fsync
  */
 public record CassandraChecks(CassandraConnection connection, boolean requireDurable) {
   private static final int MUTATION_BYTES_DEFAULT = 16 << 20;
@@ -24,7 +24,7 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
    * Runs the checks.
    *
    * @return warnings for the operator, one line each
-   * @throws CassandraException if this Cassandra must not be used
+   * @throws CassandraException if the cluster must not be used
    */
   public List<String> run() throws CassandraException {
     List<String> warnings = new ArrayList<>();
@@ -35,16 +35,17 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
       checkCommitLog(warnings);
     } catch (DriverException failure) {
       throw new CassandraException(
-          "Cassandra cannot be checked: " + CassandraConnection.reason(failure), failure);
+          "cannot check Cassandra: " + CassandraConnection.reason(failure), failure);
     }
     return warnings;
   }
 
   /**
-   * The largest write that Cassandra accepts, in bytes: the lower of its limits for a mutation and
-   * for a request, or its default if it names neither. Asks one node; all should have the same.
+   * The largest write that Cassandra accepts, in bytes: the lower of its mutation and request size
+   * limits, or the default if neither is set. Queries one node and assumes that all are configured
+   * alike.
    *
-   * @throws CassandraException if Cassandra does not answer
+   * @throws CassandraException if Cassandra does not respond
    */
   public int writeBytesMax() throws CassandraException {
     try {
@@ -55,11 +56,11 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
           .orElse(MUTATION_BYTES_DEFAULT);
     } catch (DriverException failure) {
       throw new CassandraException(
-          "Cassandra cannot be checked: " + CassandraConnection.reason(failure), failure);
+          "cannot check Cassandra: " + CassandraConnection.reason(failure), failure);
     }
   }
 
-  /** Parses a size as Cassandra writes it, such as {@code 16384KiB}. */
+  /** Parses a size in Cassandra's format, such as {@code 16384KiB}. */
   static Optional<Integer> bytes(String size) {
     Matcher parts = SIZE.matcher(size);
     if (!parts.matches()) {
@@ -76,9 +77,9 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
   }
 
   /**
-   * What the loss of Cassandra nodes would mean.
+   * A warning if the replication factor tolerates fewer node failures than expected.
    *
-   * @param replication as Cassandra writes it; QUORUM counts the replicas of all data centres
+   * @param replication in Cassandra's format; QUORUM counts the replicas in all data centers
    */
   static Optional<String> replicationWarning(Map<String, String> replication) {
     int replicas =
@@ -89,23 +90,24 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
     int quorum = replicas / 2 + 1;
     int spare = replicas - quorum;
     if (replicas == 1) {
-      return Optional.of("replication factor 1: the loss of one Cassandra node loses messages");
+      return Optional.of("replication factor 1: losing one Cassandra node loses messages");
     }
     if (replicas % 2 == 0) {
       return Optional.of(
-          "replication factor %d: QUORUM needs %d of them, so no more may fail (%d) than with %d"
+          ("replication factor %d: QUORUM needs %d replicas, so it tolerates no more"
+                  + " failures (%d) than factor %d")
               .formatted(replicas, quorum, spare, replicas - 1));
     }
     return Optional.empty();
   }
 
-  /** Parses {@code 3/1}, too, which is how Cassandra writes transient replication. */
+  /** Also parses {@code 3/1}, Cassandra's notation for transient replication. */
   private static int leadingNumber(String factor) {
     String digits = factor.replaceFirst("\\D.*", "");
     return digits.isEmpty() ? 0 : Integer.parseInt(digits);
   }
 
-  /** Reads the configuration of one Cassandra node; all should have the same. */
+  /** Reads the configuration of one Cassandra node and assumes that the others match. */
   private void checkCommitLog(List<String> warnings) throws CassandraException {
     String sync = setting("commitlog_sync").orElse("unknown");
     if (sync.equals("batch") || sync.equals("group")) {
@@ -114,8 +116,8 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
     String risk =
         "commitlog_sync is "
             + sync
-            + ": Cassandra acknowledges before fsync, so a power cut of its nodes loses"
-            + " acknowledged messages; set it to batch or group";
+            + ": Cassandra acknowledges before fsync, so a power failure on its nodes"
+            + " loses acknowledged messages; set it to batch or group";
     if (requireDurable) {
       throw new CassandraException(risk + " (--require-durable-cassandra)");
     }

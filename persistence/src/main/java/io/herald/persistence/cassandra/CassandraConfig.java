@@ -16,14 +16,14 @@ public final class CassandraConfig {
           "akka.persistence.cassandra.query");
 
   static {
-    // The driver would load a library for native calls to learn this.
+    // Otherwise the driver loads a native library to get the process ID.
     System.setProperty("com.datastax.oss.driver.PID", Long.toString(ProcessHandle.current().pid()));
   }
 
   private CassandraConfig() {}
 
   /**
-   * The configuration of an ActorSystem that stores in Cassandra, to be put before the reference
+   * The configuration for an ActorSystem that uses the Cassandra store. It overrides the reference
    * configuration.
    */
   public static Config of(CassandraContact contact) {

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Herald's own connection to Cassandra for schema, checks, health and leases. It is separate from
- * the journal's, so that these do not queue behind messages.
+ * Herald's own connection to Cassandra, used for the schema, startup checks, health checks and
+ * leases. It is separate from the journal's connection so that these requests do not queue behind
+ * messages.
  */
 public final class CassandraConnection implements AutoCloseable {
   /** The driver writes PT1M for a minute. */
@@ -45,12 +46,13 @@ public final class CassandraConnection implements AutoCloseable {
   }
 
   /**
-   * Connects. While Cassandra does not answer, logs the reason and retries.
+   * Connects to Cassandra. While Cassandra is unreachable, logs the reason and retries.
    *
-   * @param patience how long
-   * @throws CassandraException if it has not answered by then, refuses the user, or is elsewhere
+   * @param timeout how long to keep retrying
+   * @throws CassandraException on timeout, if authentication fails, or if the data center does not
+   *     exist
    */
-  public static CassandraConnection open(CassandraContact contact, Duration patience)
+  public static CassandraConnection open(CassandraContact contact, Duration timeout)
       throws CassandraException {
     long begin = System.nanoTime();
     long loggedAt = begin - LOG_INTERVAL.toNanos();
@@ -64,13 +66,14 @@ public final class CassandraConnection implements AutoCloseable {
         obstacle = reason(failure);
         if (hasAuthenticationFailure(failure)) {
           throw new CassandraException(
-              "Cassandra at " + contact.where() + " refuses the user: " + obstacle, failure);
+              "Cassandra at " + contact.where() + " rejected the credentials: " + obstacle,
+              failure);
         }
       }
       long now = System.nanoTime();
-      if (now - begin >= patience.toNanos()) {
+      if (now - begin >= timeout.toNanos()) {
         throw new CassandraException(
-            "Cassandra at " + contact.where() + " does not answer: " + obstacle);
+            "Cassandra at " + contact.where() + " is not responding: " + obstacle);
       }
       if (now - loggedAt >= LOG_INTERVAL.toNanos()) {
         loggedAt = now;
@@ -80,7 +83,7 @@ public final class CassandraConnection implements AutoCloseable {
     }
   }
 
-  /** Why none of the addresses answers; empty if one does. */
+  /** The reason why no contact point responds; empty if one does. */
   private static String obstacle(CassandraContact contact) {
     String lastProblem = "";
     for (InetSocketAddress address : contact.socketAddresses()) {
@@ -101,7 +104,8 @@ public final class CassandraConnection implements AutoCloseable {
   }
 
   /**
-   * Fails if the data centre has no nodes: the driver uses only those, so every request would fail.
+   * Fails if the data center has no nodes. The driver uses only local nodes, so every request would
+   * fail.
    */
   private static CassandraConnection inDatacenter(CassandraConnection connection)
       throws CassandraException {
@@ -110,14 +114,14 @@ public final class CassandraConnection implements AutoCloseable {
     if (!datacenters.containsKey(wanted)) {
       connection.close();
       throw new CassandraException(
-          "Cassandra at %s has no data centre %s (--cassandra-datacenter), it has %s"
+          "Cassandra at %s has no data center %s (--cassandra-datacenter); it has %s"
               .formatted(
                   connection.contact.where(), wanted, String.join(", ", datacenters.keySet())));
     }
     return connection;
   }
 
-  /** The number of nodes in each data centre, including those that are down. */
+  /** The number of nodes in each data center, including those that are down. */
   SortedMap<String, Long> nodesByDatacenter() {
     return session.getMetadata().getNodes().values().stream()
         .filter(node -> node.getDatacenter() != null)
@@ -145,7 +149,7 @@ public final class CassandraConnection implements AutoCloseable {
     session.close();
   }
 
-  /** A short reason for a failure, from the first node that has answered. */
+  /** A short reason for a failure, from the first node that responded. */
   static String reason(Throwable failure) {
     Throwable root = failure;
     if (failure instanceof AllNodesFailedException all && !all.getAllErrors().isEmpty()) {

@@ -6,11 +6,11 @@ import java.util.List;
 /**
  * How to reach Cassandra, and the credentials to use.
  *
- * @param addresses nodes for the first contact, as {@code host:port}
- * @param datacenter the data centre whose nodes are used
+ * @param addresses the contact points, as {@code host:port}
+ * @param datacenter the data center whose nodes are used
  * @param keyspace the keyspace of all of Herald's tables
  * @param username empty if Cassandra requires no login
- * @param password of the user
+ * @param password the user's password
  */
 public record CassandraContact(
     List<String> addresses, String datacenter, String keyspace, String username, String password) {

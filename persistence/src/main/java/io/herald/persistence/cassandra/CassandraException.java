@@ -1,6 +1,6 @@
 package io.herald.persistence.cassandra;
 
-/** Cassandra cannot be used. The message tells the operator why, in one line. */
+/** Thrown when Cassandra cannot be used. The message is a one-line explanation for the operator. */
 public final class CassandraException extends Exception {
   private static final long serialVersionUID = 1L;
 

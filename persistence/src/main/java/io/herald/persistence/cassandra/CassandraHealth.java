@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Checks every two seconds, with one small read, whether Cassandra answers at QUORUM. */
+/** Checks every two seconds that a small QUORUM read from Cassandra succeeds. */
 public final class CassandraHealth implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CassandraHealth.class);
   private static final Duration INTERVAL = Duration.ofSeconds(2);
@@ -43,7 +43,7 @@ public final class CassandraHealth implements AutoCloseable {
       connection.session().execute(CassandraConnection.statement(read).setTimeout(LIMIT));
       become(true, "OK");
     } catch (RuntimeException failure) {
-      become(false, "Cassandra does not answer: " + CassandraConnection.reason(failure));
+      become(false, "Cassandra is not responding: " + CassandraConnection.reason(failure));
     }
   }
 
@@ -51,9 +51,9 @@ public final class CassandraHealth implements AutoCloseable {
     if (isHealthy != health.isHealthy()) {
       health = new StoreHealth(isHealthy, reason, Instant.now());
       if (isHealthy) {
-        LOG.warn("Cassandra answers again; accepting publishes");
+        LOG.warn("Cassandra is responding again; accepting publishes");
       } else {
-        LOG.warn("{}; refusing publishes until it does", reason);
+        LOG.warn("{}; rejecting publishes until it recovers", reason);
       }
     }
   }

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
 
-/** The tables of leases in Cassandra: every change is a lightweight transaction. */
+/** The lease tables in Cassandra. Every change is a lightweight transaction. */
 public final class CassandraLeaseTable implements LeaseTable {
   private static final String RENEWALS = "renewals";
 

@@ -7,7 +7,7 @@ import io.herald.persistence.journal.PersistenceIdPurge;
 import java.util.concurrent.CompletionStage;
 import scala.jdk.javaapi.FutureConverters;
 
-/** Removes a persistence id from the tables of the journal plugin. */
+/** Removes a persistence ID from the tables of the journal plugin. */
 public final class CassandraPurge implements PersistenceIdPurge {
   private static final boolean NEVER_USED_AGAIN = true;
 
@@ -18,9 +18,9 @@ public final class CassandraPurge implements PersistenceIdPurge {
   }
 
   /**
-   * Also deletes the sequence number, because persistence ids are never used again. {@link
-   * Cleanup#deleteAll} would always fail, because it also deletes tagged events, and Herald has no
-   * tables for tags.
+   * Also deletes the sequence number, because persistence IDs are never reused. {@link
+   * Cleanup#deleteAll} would always fail: it also deletes tagged events, and Herald has no tag
+   * tables.
    */
   @Override
   public CompletionStage<Done> purge(String persistenceId) {

@@ -25,7 +25,8 @@ public final class CassandraSchema {
   public static final int VERSION = 1;
 
   /**
-   * The format of the events in them; rises when a release cannot read what the one before wrote.
+   * The version of the event format. It increases when a release cannot read the previous release's
+   * events.
    */
   private static final int EVENT_FORMAT = 1;
 
@@ -43,7 +44,7 @@ public final class CassandraSchema {
     this.keyspace = connection.contact().keyspace();
   }
 
-  /** All statements, the keyspace first, for reading and for {@code cqlsh}. */
+  /** All CQL statements, starting with the keyspace, for review or for use with {@code cqlsh}. */
   public static String text(CassandraContact contact, int replicationFactor) {
     return "%s;\n\n%s\n%s;\n%s;\n"
         .formatted(
@@ -53,7 +54,7 @@ public final class CassandraSchema {
             writeVersion(contact.keyspace(), TABLES, VERSION));
   }
 
-  /** The version of the existing tables; none if there is no schema. */
+  /** The version of the existing tables; empty if there is no schema. */
   public OptionalInt version() {
     KeyspaceMetadata found = keyspaceMetadata();
     return found == null || found.getTable(VERSION_TABLE).isEmpty()
@@ -68,7 +69,7 @@ public final class CassandraSchema {
   }
 
   /**
-   * A unique id of the keyspace, also across clusters: the id that Cassandra has given to one of
+   * An ID for the keyspace that is unique across clusters: the ID that Cassandra assigned to one of
    * its tables. The schema must exist.
    */
   public String id() {
@@ -80,22 +81,23 @@ public final class CassandraSchema {
         .toString();
   }
 
-  /** The keyspace's replication as Cassandra writes it; empty if there is no keyspace. */
+  /** The keyspace's replication settings in Cassandra's format; empty if there is no keyspace. */
   public Map<String, String> replication() {
     KeyspaceMetadata found = keyspaceMetadata();
     return found == null ? Map.of() : new TreeMap<>(found.getReplication());
   }
 
   /**
-   * Creates the tables that are missing. Can be repeated safely.
+   * Creates any missing tables. Idempotent.
    *
-   * @param replicationFactor of a new keyspace; 0: three if there are so many nodes, else one
-   * @return what was done, one line per step
-   * @throws CassandraException if the schema is that of a newer Herald, or Cassandra refuses
+   * @param replicationFactor for a new keyspace; 0 means three if there are enough nodes, otherwise
+   *     one
+   * @return the steps taken, one line each
+   * @throws CassandraException if the schema belongs to a newer release, or Cassandra rejects a
+   *     statement
    */
   public List<String> apply(int replicationFactor) throws CassandraException {
-    // The driver would read the whole schema after each change, when no other change has followed
-    // for a second.
+    // Otherwise the driver reloads the whole schema one second after each burst of changes.
     connection.session().setSchemaMetadataEnabled(false);
     List<String> done = new ArrayList<>();
     try {
@@ -130,7 +132,7 @@ public final class CassandraSchema {
           slow);
     } catch (DriverException failure) {
       throw new CassandraException(
-          "the schema cannot be applied: " + CassandraConnection.reason(failure), failure);
+          "cannot apply the schema: " + CassandraConnection.reason(failure), failure);
     } finally {
       connection.session().setSchemaMetadataEnabled(null); // as configured
     }
@@ -165,7 +167,7 @@ public final class CassandraSchema {
     checkEvents();
   }
 
-  /** Events of another format could be misread. */
+  /** Rejects events in another format, which could be misread. */
   private void checkEvents() throws CassandraException {
     OptionalInt found = versionOf(EVENTS);
     if (found.isEmpty() || found.getAsInt() != EVENT_FORMAT) {
@@ -174,11 +176,12 @@ public final class CassandraSchema {
               + keyspace
               + " has "
               + (found.isEmpty()
-                  ? "data of a development version in it"
-                  : "data of format " + found.getAsInt())
+                  ? "data from a development version"
+                  : "data in format " + found.getAsInt())
               + ", but this release reads format "
               + EVENT_FORMAT
-              + ": start with another --cassandra-keyspace, or with the release that wrote it");
+              + ": start with another --cassandra-keyspace, or with the release that wrote"
+              + " it");
     }
   }
 
@@ -190,14 +193,14 @@ public final class CassandraSchema {
 
   /**
    * Chooses the replication factor. Two replicas are worse than one, because every write needs
-   * both. Refuses more replicas than nodes, because QUORUM writes could fail in such a keyspace
-   * until the operator changes it.
+   * both. Rejects a factor above the node count, because QUORUM writes could fail until the
+   * operator changes the keyspace.
    */
   private int replicas(int wanted) throws CassandraException {
     long nodes = connection.nodesByDatacenter().get(connection.contact().datacenter());
     if (wanted > nodes) {
       throw new CassandraException(
-          "replication factor %d needs %d Cassandra nodes in %s, there %s"
+          "replication factor %d needs %d Cassandra nodes in %s, but there %s"
               .formatted(
                   wanted,
                   wanted,
@@ -215,8 +218,8 @@ public final class CassandraSchema {
   }
 
   /**
-   * Changes the schema and waits until all nodes have the change, because the next statement may go
-   * to another node. The driver itself waits only if it reads the schema.
+   * Changes the schema and waits for schema agreement, because the next statement may go to another
+   * node. The driver waits only if schema metadata is enabled.
    */
   private void define(String cql) throws CassandraException {
     execute(cql);
@@ -224,9 +227,10 @@ public final class CassandraSchema {
     while (!connection.session().checkSchemaAgreement()) {
       if (System.nanoTime() - start > STATEMENT_LIMIT.toNanos()) {
         throw new CassandraException(
-            "the schema cannot be applied: the Cassandra nodes do not agree on it after "
+            "cannot apply the schema: the Cassandra nodes have not reached schema"
+                + " agreement after "
                 + STATEMENT_LIMIT.toSeconds()
-                + " s; see nodetool describecluster, and apply it again");
+                + " s; check nodetool describecluster, then apply it again");
       }
     }
   }
@@ -235,7 +239,7 @@ public final class CassandraSchema {
     connection.session().execute(CassandraConnection.statement(cql).setTimeout(STATEMENT_LIMIT));
   }
 
-  /** Numbers are {@code %s}, because {@code %d} writes the digits of the machine's language. */
+  /** Formats numbers with {@code %s}, because {@code %d} uses locale-specific digits. */
   private static String createKeyspace(CassandraContact contact, int replicationFactor) {
     return ("CREATE KEYSPACE IF NOT EXISTS %s WITH replication ="
             + " {'class': 'NetworkTopologyStrategy', '%s': %s}")
@@ -255,7 +259,7 @@ public final class CassandraSchema {
     }
   }
 
-  /** Statements end with a semicolon, and comments are lines of their own. */
+  /** Statements end with a semicolon, and comments are on separate lines. */
   private static List<String> statements(String cql) {
     String code = String.join("\n", cql.lines().filter(line -> !line.startsWith("--")).toList());
     return Arrays.stream(code.split(";")).map(String::strip).filter(s -> !s.isEmpty()).toList();

@@ -9,8 +9,8 @@ import java.net.SocketTimeoutException;
 import java.util.Optional;
 
 /**
- * Asks a server, without the driver, whether it speaks CQL. The driver would fall back to 127.0.0.1
- * for an unknown host, and log a stack trace for a server that is not Cassandra.
+ * Checks whether a server speaks CQL, without using the driver. The driver would fall back to
+ * 127.0.0.1 for an unknown host, and log a stack trace for a server that is not Cassandra.
  */
 public final class CqlProbe {
   private static final int TIMEOUT_MILLIS = 5000;
@@ -23,12 +23,12 @@ public final class CqlProbe {
 
   private CqlProbe() {}
 
-  /** Whether an OPTIONS request is answered. */
-  public static boolean answers(String host, int port) {
+  /** Whether the server responds to an OPTIONS request. */
+  public static boolean responds(String host, int port) {
     return problem(new InetSocketAddress(host, port)).isEmpty();
   }
 
-  /** A short reason why an OPTIONS request is not answered; empty if it is. */
+  /** A short reason why an OPTIONS request failed; empty if it succeeded. */
   static Optional<String> problem(InetSocketAddress address) {
     if (address.isUnresolved()) {
       return Optional.of("unknown host " + address.getHostString());

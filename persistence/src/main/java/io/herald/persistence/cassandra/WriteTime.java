@@ -8,8 +8,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Stamps writes with the {@link NodeClock} in microseconds, each later than the one before. The
- * driver's own generator loads a library for native calls, which costs a start 0.2 s of CPU time.
+ * Generates strictly increasing write timestamps from the {@link NodeClock}, in microseconds. The
+ * driver's generator loads a native library, which adds 0.2 s of CPU time to startup.
  */
 public final class WriteTime implements TimestampGenerator {
   private final AtomicLong last = new AtomicLong();

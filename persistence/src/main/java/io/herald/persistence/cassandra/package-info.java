@@ -1,5 +1,5 @@
 /**
- * Cassandra as the store: connection, checks at start, schema, and the configuration of
- * akka-persistence-cassandra. For the rules of ownership, see {@code persistence.lease}.
+ * The Cassandra store: connection, startup checks, schema, and the configuration of
+ * akka-persistence-cassandra. For the ownership rules, see {@code persistence.lease}.
  */
 package io.herald.persistence.cassandra;

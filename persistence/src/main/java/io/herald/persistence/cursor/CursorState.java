@@ -17,17 +17,18 @@ import java.util.List;
  * #NEVER_OPENED} always gives the same result.
  *
  * @param ackFloor every offset below it is finished; -1 = the cursor was never opened
- * @param acked finished offsets above {@code ackFloor}, including messages that were cancelled
+ * @param acked finished offsets above {@code ackFloor}, including messages that were canceled
  *     before they were read, and parked ones
  * @param readTo the first offset never read at the last flush
  * @param pending attempts and due times of unfinished messages below {@code readTo}
  * @param paused whether the channel is paused
- * @param retired messages that count as finished although no client has finished them
+ * @param retired messages that count as finished although no client finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
- *     says nothing about the time that deliveries take
+ *     does not reflect delivery latency
  * @param counters for {@code /stats}
- * @param parked messages that were published as deferred and read, but are not listed one by one;
- *     by offset. They are unfinished, but part of {@code acked}, so that they do not fragment it
+ * @param parked messages that were published as deferred and have been read, but are not tracked
+ *     individually; sorted by offset. They are unfinished, but are included in {@code acked} to
+ *     avoid fragmenting it
  */
 public record CursorState(
     long ackFloor,
@@ -40,7 +41,10 @@ public record CursorState(
     Counters counters,
     List<DeferredSpan> parked) {
 
-  /** Most offsets listed after a lost flush, which may have skipped billions after a restore. */
+  /**
+   * Maximum number of offsets to list after a lost flush. After a restore, the gap may span
+   * billions.
+   */
   private static final int UNKNOWN_MAX = 100_000;
 
   public static final CursorState NEVER_OPENED =
@@ -49,7 +53,7 @@ public record CursorState(
   /** A cursor that starts with the first message of its log. */
   public static final CursorState START = startingAt(0);
 
-  /** A cursor that has counted nothing and has no parked messages. */
+  /** A cursor with zero counters and no parked messages. */
   public CursorState(
       long ackFloor,
       OffsetRanges acked,
@@ -136,9 +140,9 @@ public record CursorState(
   }
 
   /**
-   * A power cut has destroyed earlier events, and with them what became of the messages that the
-   * channel read then. Those that are not known to be finished count as never delivered. If they
-   * are too many to list, only the event's ack floor is applied, so the channel reads them again.
+   * Handles a gap: a power failure lost earlier events, so the outcome of the messages they covered
+   * is unknown. Messages not known to be finished count as never delivered. If there are too many
+   * to list, only the event's ack floor is applied, and the channel reads them again.
    */
   private CursorState afterLoss(CursorAdvanced next) {
     long from = Math.max(readTo, next.ackFloor());
@@ -156,7 +160,8 @@ public record CursorState(
     DeferredSpan.Changes spans = event.parked();
     PendingMessages changes = event.pending();
     if (!spans.unfinished().isEmpty()) {
-      // The event that gave these their due times may be lost. As new ones, they are checked again.
+      // The event that set their due times may be lost. Treat them as new so they are checked
+      // again.
       OffsetRanges unparked = spans.unfinished().without(unfinished()).within(0, readTo);
       changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
     }
@@ -192,8 +197,8 @@ public record CursorState(
   }
 
   /**
-   * Floor and readTo only rise; a floor that touches a finished range moves to its end, or to the
-   * first parked message.
+   * The floor and readTo never decrease. A floor that reaches a finished range advances to the end
+   * of that range or to the first parked message.
    */
   private CursorState settled(
       long newFloor,
@@ -215,7 +220,9 @@ public record CursorState(
         .parking(left);
   }
 
-  /** The numbers of REQ commands and of timeouts since the channel was created; they only rise. */
+  /**
+   * The number of REQ commands and of timeouts since the channel was created. Both are monotonic.
+   */
   public record Counters(long requeued, long timedOut) {
     public static final Counters ZERO = new Counters(0, 0);
 
@@ -225,10 +232,10 @@ public record CursorState(
   }
 
   /**
-   * The messages that count as finished although no client has finished them.
+   * The messages that count as finished although no client finished them.
    *
    * @param dead messages that were moved to the dead-letter topic
-   * @param expired messages that were older than the topic's ttl when it was their turn
+   * @param expired messages that had exceeded the topic's TTL when they came up for delivery
    * @param dropped number of messages that were dropped because the topic was full; it never
    *     decreases
    * @param skipped messages that were published for another channel only
@@ -245,7 +252,7 @@ public record CursorState(
     /**
      * Adds dead, expired and skipped messages.
      *
-     * @param floor no message below it will be added any more
+     * @param floor no message below it will be added later
      */
     public RetiredMessages with(
         OffsetRanges moreDead, OffsetRanges moreExpired, OffsetRanges moreSkipped, long floor) {
@@ -258,13 +265,15 @@ public record CursorState(
               skipped.with(moreSkipped, floor));
     }
 
-    /** Sets the number of dropped messages, unless it is already higher. */
+    /**
+     * Sets the number of dropped messages, unless the current number is higher.
+     */
     RetiredMessages withDropped(long count) {
       return count <= dropped ? this : new RetiredMessages(dead, expired, count, skipped);
     }
 
     /**
-     * Removes the messages from {@code offset} on, because they will be delivered again or are
+     * Removes the messages at or above {@code offset}, because they will be redelivered or are
      * lost.
      */
     public RetiredMessages below(long offset) {
@@ -280,7 +289,7 @@ public record CursorState(
    * attempts, failures and due times. Immutable parallel arrays, sorted by offset.
    *
    * <p>An unfinished message that is not listed was delivered once, has not failed and is not
-   * deferred. So by far the most common case needs no space.
+   * deferred. The most common case therefore uses no space.
    */
   public static final class PendingMessages {
     public static final PendingMessages EMPTY =
@@ -290,11 +299,11 @@ public record CursorState(
     public static final int DEFAULT_ATTEMPTS = 1;
 
     /**
-     * The bytes, of which most messages need two or three.
+     * The encoding. Most messages need two or three bytes.
      *
      * <pre>
-     *   count { offset - offset before (from 0)   (failures * 65536 + attempts) * 2 + (1 if due)
-     *           [due - due before (from 0, signed)] }
+     *   count { offset - previous offset (from 0)   (failures * 65536 + attempts) * 2 + (1 if due)
+     *           [due - previous due (from 0, signed)] }
      * </pre>
      */
     public static final Codec<PendingMessages> CODEC =
@@ -322,7 +331,10 @@ public record CursorState(
       return pending.build();
     }
 
-    /** These entries and {@code changes}, which win; unlike {@link #merge}, it removes none. */
+    /**
+     * These entries, overridden by {@code changes}. Unlike {@link #merge}, this never removes an
+     * entry.
+     */
     private PendingMessages overriddenBy(PendingMessages changes) {
       Builder all = new Builder(size() + changes.size());
       int own = 0;
@@ -352,20 +364,20 @@ public record CursorState(
       return offsets[index];
     }
 
-    /** When the message is due, in milliseconds since 1970; 0 = it is not deferred. */
+    /** The message's due time in epoch milliseconds, or 0 if it is not deferred. */
     public long dueMillis(int index) {
       return dueMillis[index];
     }
 
     /**
-     * Deliveries so far, 0..65535; 0 if the publisher deferred it, no consumer wanted it, or it is
-     * unknown.
+     * Deliveries so far, 0..65535; 0 if the publisher deferred it, it matched no consumer, or
+     * the count is unknown.
      */
     public int attempts(int index) {
       return attempts[index];
     }
 
-    /** Those of its deliveries that count towards max-attempts, 0..65535. */
+    /** The number of deliveries that count toward max-attempts, 0..65535. */
     public int failures(int index) {
       return failures[index];
     }
@@ -381,7 +393,7 @@ public record CursorState(
      */
     public PendingMessages merge(PendingMessages changes, long floor, OffsetRanges finished) {
       Builder merged = new Builder(size() + changes.size());
-      int range = 0; // advances through the finished ones in step with the offsets
+      int range = 0; // advances through the finished ranges in step with the offsets
       int old = 0;
       int changed = 0;
       while (old < size() || changed < changes.size()) {
@@ -484,7 +496,7 @@ public record CursorState(
       return pending.build();
     }
 
-    /** Collects entries by rising offset. */
+    /** Collects entries in ascending offset order. */
     public static final class Builder {
       private long[] offsets;
       private long[] dueMillis;

@@ -5,18 +5,18 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Stands for many messages that were published as deferred. The log has their due times, so the
- * span only says where they are and from which due time on they belong to it. Other messages may
- * lie between them.
+ * Summarizes many messages that were published as deferred. Their due times are in the log, so the
+ * span stores only an offset range and the earliest due time that belongs to it. Other messages may
+ * be interleaved with them.
  *
- * @param from no message of the span has a lower offset
- * @param to all have a lower offset
- * @param dueMillis none is due earlier, in milliseconds since 1970
- * @param dueOffset of the messages that are due exactly then, none has a lower offset
- * @param lastDueMillis none is due later
+ * @param from lower bound of the offsets, inclusive
+ * @param to upper bound of the offsets, exclusive
+ * @param dueMillis lower bound of the due times, in epoch milliseconds
+ * @param dueOffset lower bound of the offsets of messages due at exactly {@code dueMillis}
+ * @param lastDueMillis upper bound of the due times
  * @param count number of messages, at least 1
- * @param isEstimate whether the count is a guess, because the span was cut
- * @param cancelled messages that do not belong to the span although everything else fits
+ * @param isEstimate whether the count is an estimate because the span was trimmed
+ * @param cancelled messages within these bounds that are excluded from the span
  */
 public record DeferredSpan(
     long from,
@@ -39,12 +39,12 @@ public record DeferredSpan(
     return offset >= from && offset < to && !isBefore(offset, due) && !cancelled.contains(offset);
   }
 
-  /** Whether a message comes before all of the span, ordered by due time and then by offset. */
+  /** Whether a message precedes the whole span, ordered by due time and then by offset. */
   public boolean isBefore(long offset, long due) {
     return due < dueMillis || (due == dueMillis && offset < dueOffset);
   }
 
-  /** The smallest span with the messages of both, which must have none in common. */
+  /** The smallest span that covers both spans, which must have no messages in common. */
   public DeferredSpan and(DeferredSpan other) {
     DeferredSpan first = isBefore(other.dueOffset, other.dueMillis) ? other : this;
     return new DeferredSpan(
@@ -58,7 +58,7 @@ public record DeferredSpan(
         cancelled.union(other.cancelled));
   }
 
-  /** The span without one of its messages; it must have another one, unless that is unknown. */
+  /** Removes one message. The span must contain another message, unless its count is unknown. */
   public DeferredSpan without(long offset) {
     OffsetRanges all = cancelled.union(OffsetRanges.of(offset, offset + 1));
     return new DeferredSpan(
@@ -100,12 +100,12 @@ public record DeferredSpan(
   }
 
   /**
-   * The complete state of the offsets in which spans have changed. It replaces what was known of
-   * them, so no message is lost if earlier changes were lost or arrive late.
+   * The complete state of the offset ranges in which spans changed. It replaces the previous state
+   * of those ranges, so no message is lost if earlier changes were lost or arrive late.
    *
-   * @param covered the offsets; those that the other components do not name are finished
-   * @param spans all spans among them, by offset
-   * @param unfinished the unfinished messages among them that belong to no span
+   * @param covered the offset ranges; any offset not listed in the other components is finished
+   * @param spans all spans in these ranges, sorted by offset
+   * @param unfinished the unfinished messages in these ranges that are not in a span
    */
   public record Changes(OffsetRanges covered, List<DeferredSpan> spans, OffsetRanges unfinished) {
     public static final Changes NONE =

@@ -8,23 +8,23 @@ import java.util.Arrays;
 /**
  * An immutable set of offsets, held as sorted, disjoint, non-adjacent ranges {@code [start, end)}.
  *
- * <p>Costs 16 bytes a range however long the ranges are; every operation is linear in the number of
- * ranges, {@link #contains} is logarithmic.
+ * <p>Uses 16 bytes per range, regardless of its length. {@link #contains} is logarithmic in the
+ * number of ranges; the other operations are linear.
  */
 public final class OffsetRanges {
   public static final OffsetRanges EMPTY = new OffsetRanges(new long[0]);
 
-  /** {@code count { start - end before (from 0) end - start }}. */
+  /** {@code count { start - previous end (from 0) end - start }}. */
   public static final Codec<OffsetRanges> CODEC =
       new Codec<>(OffsetRanges::write, OffsetRanges::read, EMPTY);
 
-  private final long[] bounds; // start, end, start, end, … strictly rising
+  private final long[] bounds; // start, end, start, end, … strictly ascending
 
   private OffsetRanges(long[] bounds) {
     this.bounds = bounds;
   }
 
-  /** Ranges from pairs of start (inclusive) and end (exclusive), in rising order. */
+  /** Ranges from pairs of start (inclusive) and end (exclusive), in ascending order. */
   public static OffsetRanges of(long... startsAndEnds) {
     if (startsAndEnds.length % 2 != 0) {
       throw new IllegalArgumentException("a range needs a start and an end");
@@ -44,7 +44,7 @@ public final class OffsetRanges {
     return bounds[2 * range];
   }
 
-  /** The first offset behind the range. */
+  /** The first offset after the range. */
   public long end(int range) {
     return bounds[2 * range + 1];
   }
@@ -64,7 +64,7 @@ public final class OffsetRanges {
 
   public boolean contains(long offset) {
     int found = Arrays.binarySearch(bounds, offset);
-    // Behind an odd number of bounds means behind a start and before its end.
+    // An offset that follows an odd number of bounds is inside a range.
     return found >= 0 ? found % 2 == 0 : (-found - 1) % 2 == 1;
   }
 
@@ -167,7 +167,10 @@ public final class OffsetRanges {
     return ranges.build();
   }
 
-  /** Collects ranges by rising start; overlapping and adjacent ones become one, empty ones none. */
+  /**
+   * Collects ranges in ascending order of start. Merges overlapping and adjacent ranges and ignores
+   * empty ones.
+   */
   public static final class Builder {
     private long[] bounds;
     private int length;

@@ -1,20 +1,20 @@
 package io.herald.persistence.cursor;
 
 /**
- * A set of offsets with bounded memory. It stores the newest offsets; of the oldest, it only knows
- * how many there are. Immutable.
+ * A set of offsets with bounded memory. It stores the newest offsets and only counts the older
+ * ones. Immutable.
  *
  * @param foldedCount the number of offsets below {@code foldedTo}
  * @param foldedTo offsets below it are only counted
- * @param recent the offsets from {@code foldedTo} on
- * @param openCount so many offsets directly below {@code foldedTo} may still be added; those that
- *     are added twice are counted twice
+ * @param recent the offsets at or above {@code foldedTo}
+ * @param openCount the number of offsets just below {@code foldedTo} that may still be added; an
+ *     offset added twice there is counted twice
  */
 public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, long openCount) {
   /** Maximum number of stored ranges; beyond that, the older half is only counted. */
   public static final int RANGES_MAX = 1024;
 
-  /** The same while an old message is unfinished, so that offsets behind it may still be added. */
+  /** The limit while an old message is unfinished, so that later offsets can still be added. */
   static final int OPEN_RANGES_MAX = 8192;
 
   public static final OffsetTally EMPTY = new OffsetTally(0, 0, OffsetRanges.EMPTY);
@@ -39,10 +39,10 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   }
 
   /**
-   * Adds offsets. Those below {@code foldedTo} are ignored, because they have been counted, unless
-   * they are among the open ones.
+   * Adds offsets. Offsets below {@code foldedTo} have already been counted and are ignored, unless
+   * they are still open.
    *
-   * @param floor no offset below it will be added any more, so these may be only counted
+   * @param floor no lower offset will be added later, so lower offsets can be reduced to a count
    */
   public OffsetTally with(OffsetRanges more, long floor) {
     if (more.isEmpty()) {
@@ -64,8 +64,8 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   }
 
   /**
-   * Removes all offsets from {@code offset} on. If some of these are only counted, the result is
-   * empty, because nobody knows how many of the counted offsets are below {@code offset}.
+   * Removes all offsets at or above {@code offset}. If some of them are only counted, the result is
+   * empty, because the number of counted offsets below {@code offset} is unknown.
    */
   public OffsetTally below(long offset) {
     return offset < foldedTo

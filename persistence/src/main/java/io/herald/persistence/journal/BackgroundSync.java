@@ -10,9 +10,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Forces every written file to disk within the sync interval and completes its sparse index, so
- * that confirmed-but-not-forced bytes ({@link Durability#PROCESS}) and the part of a file that
- * recovery must scan both stay small.
+ * Fsyncs every written file within the sync interval and updates its sparse index. This limits both
+ * the acknowledged but unsynced data ({@link Durability#PROCESS}) and the part of a file that
+ * recovery must scan.
  */
 final class BackgroundSync {
   private final StoreMonitor monitor;
@@ -40,7 +40,7 @@ final class BackgroundSync {
     }
   }
 
-  /** Forces everything written so far. A failure makes the store unhealthy. */
+  /** Fsyncs everything written so far. A failure makes the store unhealthy. */
   synchronized void syncAll() { // so that no other thread is still syncing on return
     writeBack.run();
     var files = new ArrayList<Runnable>();
@@ -49,7 +49,7 @@ final class BackgroundSync {
   }
 
   private void sync(LogFile file, EventLog log) {
-    // Removed first: what is written from now on belongs to the next round.
+    // Remove it first, so that later writes are covered by the next round.
     written.remove(file);
     try {
       log.sync(file);
@@ -57,13 +57,13 @@ final class BackgroundSync {
       written.putIfAbsent(file, log);
       log.noteDamage(e);
       monitor.failed("fsync of " + file.path(), e);
-    } catch (Error e) { // for example an OutOfMemoryError, which would end the timer
+    } catch (Error e) { // for example an OutOfMemoryError, which would stop the timer
       written.putIfAbsent(file, log);
       monitor.failed("fsync of " + file.path(), e);
     }
   }
 
-  /** Stops the timer and forces all that is left; returns whether that succeeded. */
+  /** Stops the timer and fsyncs the remaining files. Returns whether that succeeded. */
   boolean close() {
     timer.shutdown();
     try {

@@ -11,8 +11,8 @@ import java.util.Queue;
 import java.util.zip.CRC32C;
 
 /**
- * A copy of a running store as a stream of bytes, for {@link Restore}. It has the files that a node
- * would leave if it were killed.
+ * A copy of a running store as a stream of bytes, for {@link Restore}. It is crash-consistent: it
+ * contains the files that a killed node would leave behind.
  *
  * <p>Another thread may close it.
  *
@@ -22,13 +22,15 @@ import java.util.zip.CRC32C;
  * 12  size         8  of all files
  * 20  pages           see {@link Checkpoint}
  *     end          2  0, in place of the next name's size
- *     checksum     8  CRC32C of all that is in front of it
+ *     checksum     8  CRC32C of all preceding bytes
  * </pre>
  */
 public final class Backup extends InputStream {
   static final long MAGIC = 0x48455241_4C44424BL;
 
-  /** In place of the size, or of a piece: the rest says why the backup ends here. */
+  /**
+   * Written in place of the size or of a chunk. The remaining bytes explain why the backup failed.
+   */
   static final long FAILED = -1;
 
   private static final byte[] END = {0, 0};
@@ -40,15 +42,15 @@ public final class Backup extends InputStream {
   private boolean hasCheckpoints;
   private boolean isEnding;
 
-  /** The order of the checkpoints. Each step is taken in all parts before the next one. */
+  /** The order of the checkpoints. Each step completes in all parts before the next starts. */
   public enum Step {
     /**
-     * What channels have finished. It comes first: a message may be finished because it is stored
-     * in another topic now, as dead letters are.
+     * The channel cursors. They come first because a message may be finished after it was moved to
+     * another topic, such as a dead-letter topic.
      */
     PROGRESS,
     MESSAGES,
-    /** They come last: a partition would forget a channel that its topic does not know. */
+    /** Topics come last, because a partition would drop a channel that its topic does not list. */
     TOPICS
   }
 
@@ -57,18 +59,18 @@ public final class Backup extends InputStream {
     /** Adds the current files. */
     void checkpoint(Step step) throws IOException;
 
-    /** The size of all that has been added. */
+    /** The total size of the added files. */
     long bytes();
 
     /** The next page; empty at the end. */
     ByteBuffer page() throws IOException;
 
-    /** Closing twice does nothing. */
+    /** Idempotent. */
     @Override
     void close() throws IOException;
   }
 
-  /** Does nothing yet: the checkpoints are taken when it is read. */
+  /** Creates a lazy backup: the checkpoints are taken on the first read. */
   public Backup(List<Part> parts) {
     this.parts = List.copyOf(parts);
     this.unread = new ArrayDeque<>(parts);
@@ -113,7 +115,7 @@ public final class Backup extends InputStream {
     return ByteBuffer.allocate(Long.BYTES).putLong(total).flip();
   }
 
-  /** Reads the parts in turn, so that no other node waits for long. */
+  /** Reads the parts round-robin so that no remote node is left idle for long. */
   private ByteBuffer next() throws IOException {
     while (!unread.isEmpty()) {
       Part part = unread.remove();
@@ -132,11 +134,11 @@ public final class Backup extends InputStream {
   }
 
   private static ByteBuffer failed(Exception failure) {
-    byte[] reason = FileTrouble.words(EmbeddedStore.unwrap(failure)).getBytes(UTF_8);
+    byte[] reason = FileErrors.describe(EmbeddedStore.unwrap(failure)).getBytes(UTF_8);
     return ByteBuffer.allocate(Long.BYTES + reason.length).putLong(FAILED).put(reason).flip();
   }
 
-  /** Closes all parts, also if some are on nodes that do not answer. */
+  /** Closes all parts, even if some are on unresponsive nodes. */
   @Override
   public synchronized void close() throws IOException {
     IOException first = null;

@@ -22,40 +22,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A copy of some logs and snapshots of a running store, each as it was at one moment. Their files
- * are append-only, so a hard link and a length are enough: that takes no time and no space, and
- * stays when the store deletes the file. Blocks, and is for one thread at a time.
+ * Point-in-time copies of selected logs and snapshots in a running store. The files are
+ * append-only, so a hard link and a length are enough. A link is instant, uses no space, and
+ * survives deletion of the original. Blocking and not thread-safe.
  *
  * <pre>
- * a page is a row of pieces:
+ * a page is a sequence of chunks:
  *  0  name size  2
- *  2  name          of a file below the data directory, in ASCII
+ *  2  name          of a file in the data directory, in ASCII
  *     size       4
- *     content       which follows that of the previous piece of this file
+ *     content       continues the previous chunk of this file
  * </pre>
  */
 public final class Checkpoint implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Checkpoint.class);
   static final int PAGE_BYTES = 1 << 20;
 
-  /** Of directories with links, which keep deleted files on the disk. */
+  /** Name prefix of the hard link directories, which keep deleted files on disk. */
   private static final String PREFIX = "backup-";
 
-  /** Each keeps a page in memory. A backup of three copies has one for each of its groups. */
+  /**
+   * Each checkpoint holds a page in memory. A backup of the replicated store uses one per Raft
+   * group.
+   */
   static final int RUNNING_MAX = 12;
 
-  /** Enough for a piece with a name of any length. */
+  /** Large enough for a chunk with the longest possible name. */
   private static final int PIECE_BYTES_MIN = 1 << 10;
 
   private final EmbeddedStore store;
-  private final Path links; // in the trash, which the next start empties
+  private final Path links; // in the trash, which is emptied at the next startup
   private final Map<String, List<Part>> byId = new LinkedHashMap<>();
   private final Queue<Part> unread = new ArrayDeque<>();
   private long linkCount;
-  private Storage.File reading; // the first of the unread; null: it is to be opened
+  private Storage.File reading; // the first unread file; null until it is opened
   private long position;
 
-  /** The beginning of a file. */
+  /** A prefix of a file. */
   private record Part(Path link, String name, long bytes) {}
 
   public Checkpoint(EmbeddedStore store) {
@@ -64,16 +67,16 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   /**
-   * Adds the current files of a persistence id, in place of those added before.
+   * Adds the current files of a persistence ID, replacing any added earlier.
    *
-   * @return its highest sequence number; 0 if there is nothing
+   * @return its highest sequence number; 0 if it has no data
    */
   public long add(String persistenceId) throws IOException {
     byId.remove(persistenceId);
     DataDirectory data = store.dataDirectory();
     Path directory = data.journal().resolve(EscapedName.of(persistenceId));
     if (Files.notExists(directory)) {
-      store.checkIsWhole(persistenceId);
+      store.checkIsComplete(persistenceId);
       return 0;
     }
     EventLog log = afterWrites(persistenceId);
@@ -137,17 +140,17 @@ public final class Checkpoint implements AutoCloseable {
     try (Stream<Path> trash = Files.list(store.dataDirectory().trash())) {
       if (trash.filter(path -> path.getFileName().toString().startsWith(PREFIX)).count()
           >= RUNNING_MAX) {
-        throw new IOException("too many backups are being made; try again when one is complete");
+        throw new IOException("too many backups are in progress; retry when one has completed");
       }
     }
   }
 
-  /** The size of everything that has been added and not been read. */
+  /** The number of bytes added but not yet read. */
   public long bytes() {
     return byId.values().stream().flatMap(List::stream).mapToLong(Part::bytes).sum();
   }
 
-  /** The next page; empty at the end. Nothing can be added after the first one. */
+  /** The next page; empty at the end. Nothing can be added once reading has started. */
   public ByteBuffer page() throws IOException {
     byId.values().forEach(unread::addAll);
     byId.clear();
@@ -172,7 +175,7 @@ public final class Checkpoint implements AutoCloseable {
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
       if (Files.notExists(part.link())) {
-        throw new IOException("the disk is too full to keep deleted messages for a backup");
+        throw new IOException("the disk is too full to retain deleted messages for a backup");
       }
       reading = Storage.Disk.openToRead(part.link());
     }
@@ -182,14 +185,14 @@ public final class Checkpoint implements AutoCloseable {
     }
   }
 
-  /** Gives up all backups of a store, because their space is needed. */
+  /** Aborts all backups of a store to free disk space. */
   static synchronized void endAll(DataDirectory data) {
     try (DirectoryStream<Path> all = Files.newDirectoryStream(data.trash(), PREFIX + "*")) {
       for (Path links : all) {
         PrivateDirectory.delete(links);
       }
     } catch (IOException | DirectoryIteratorException e) {
-      LOG.warn("Cannot delete what a backup keeps on the disk: {}", e.toString());
+      LOG.warn("Cannot delete the files retained for a backup: {}", e.toString());
     }
   }
 
@@ -201,7 +204,7 @@ public final class Checkpoint implements AutoCloseable {
     position = 0;
   }
 
-  /** Lets the store delete the files. Closing twice does nothing. */
+  /** Releases the files so that the store can delete them. Idempotent. */
   @Override
   public void close() throws IOException {
     closeFile();

@@ -14,29 +14,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Written when a store closes cleanly: the last sequence number of each log, so that the next start
- * detects logs whose files are gone. The file has one line for each log, the highest sequence
- * number and the escaped persistence id; it may be empty. A question mark follows the number of a
- * log that is not clean.
+ * The clean-shutdown marker. It records the last sequence number of each log, so that the next
+ * startup can detect missing log files. The file, which may be empty, has one line per log: the
+ * highest sequence number and the escaped persistence ID. A {@code ?} follows the number if the log
+ * is not clean.
  *
- * @param clean the logs that are wholly on the disk; any other has not been opened since a crash
- * @param highest how long logs are at least, as long as they have not been recovered
+ * @param clean the logs that are fully on disk; the others have not been opened since a crash
+ * @param highest the minimum expected length of each log that has not been recovered yet
  */
 record CleanMark(Set<String> clean, Map<String, Long> highest) {
   private static final Logger LOG = LoggerFactory.getLogger(CleanMark.class);
 
-  /** Reads the mark; empty if there is none. A damaged one is as good as none. */
+  /** Reads the marker; empty if it is missing or damaged. */
   static CleanMark read(Path file) throws IOException {
     Set<String> clean = new HashSet<>();
     Map<String, Long> highest = new ConcurrentHashMap<>();
     if (!Files.exists(file)) {
       return new CleanMark(clean, highest);
     }
-    for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) { // reads all bytes
+    for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) { // accepts any byte
       int space = line.indexOf(' ');
       Optional<String> id = EscapedName.unescape(line.substring(space + 1));
       if (id.isEmpty() || !line.matches("\\d{1,18}\\?? .*")) {
-        LOG.warn("{} is damaged; checking the store as after a crash", file);
+        LOG.warn("{} is damaged; running crash recovery on the store", file);
         return new CleanMark(Set.of(), new ConcurrentHashMap<>());
       }
       boolean isClean = line.charAt(space - 1) != '?';
@@ -48,7 +48,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
     return new CleanMark(clean, highest);
   }
 
-  /** The persistence ids of the logs that have not been taken. */
+  /** The persistence IDs of the logs for which {@link #take} has not been called. */
   Set<String> persistenceIds() {
     return Set.copyOf(highest.keySet());
   }
@@ -72,7 +72,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
     return new HashMap<>(highest);
   }
 
-  /** Writes the mark of a store that closes. */
+  /** Writes the marker when the store closes. */
   void write(Storage storage, Path file) throws IOException {
     StringBuilder lines = new StringBuilder();
     highest.forEach(

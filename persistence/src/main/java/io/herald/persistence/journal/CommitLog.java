@@ -21,26 +21,26 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The write-ahead log of the node, so that batches of many persistence ids become durable by one
- * fsync. Each batch also has a reserved place in the log file of its persistence id and is written
- * there later, at the latest when the commit log's file is full. Then an fsync makes these log
- * files durable, and the commit log's file is used again. After a crash, {@link CommitReplay}
- * copies the batches that are missing in the log files from the commit log.
+ * The node's write-ahead log, which lets one fsync make the batches of many persistence IDs
+ * durable. Each batch also has a reserved position in the log file of its persistence ID and is
+ * written there no later than when the commit file fills up. The log files are then fsynced and
+ * the commit file is reused. After a crash, {@link CommitReplay} copies any missing batches from
+ * the commit log to the log files.
  *
- * <p>With {@link Durability#POWER} one thread commits, with {@link #append}, {@link #force} and
- * {@link #repair}. With {@link Durability#PROCESS} any thread may {@link #offer} a batch. A store
- * uses only one of the two ways.
+ * <p>With {@link Durability#POWER}, a single thread commits using {@link #append}, {@link
+ * #force} and {@link #repair}. With {@link Durability#PROCESS}, any thread may {@link #offer} a
+ * batch. A store uses only one of the two modes.
  */
 final class CommitLog {
   static final String SUFFIX = ".commit";
 
-  /** The header of a file and that of a group have this size, and end with their checksum. */
+  /** The size of a file header and of a group header. Both end with a checksum. */
   private static final int HEADER_BYTES = 28;
 
   private static final int CHECKED_BYTES = 24;
   private static final long RETRY_NANOS = 1_000_000_000;
 
-  /** Larger batches go directly into their log file, which costs no more. */
+  /** Larger batches are written directly to their log file, which is just as cheap. */
   private static final int OFFERED_BYTES_MAX = 4096;
 
   private final Storage storage;
@@ -76,7 +76,7 @@ final class CommitLog {
   /**
    * Writes batches into the page cache as one group.
    *
-   * @throws IOException if that failed. Then no batch of the group is stored, and {@link #repair}
+   * @throws IOException if the write failed; no batch in the group is stored, and {@link #repair}
    *     must succeed before the next group
    */
   void append(List<PlacedBatch> placements) throws IOException {
@@ -99,12 +99,11 @@ final class CommitLog {
   }
 
   /**
-   * Copies one batch into a memory-mapped file, so that it survives a crash of the process. That
-   * saves the system call for a write to the log file, which would cost more than all the rest.
-   * Waits neither for the disk nor for another thread.
+   * Copies one batch into a memory-mapped file so that it survives a process crash. This avoids a
+   * write system call, which would dominate the cost. Never waits for the disk or another thread.
    *
-   * @return the new end of the log; or null if the caller must write the batch into its log file
-   *     now, because it is too large or the commit log has no room at the moment
+   * @return the new end of the log, or null if the batch is too large or the commit log is
+   *     currently full; the caller must then write the batch to its log file
    */
   EventLog.Mark offer(EventLog log, LogRecord.Batch batch) {
     long bytes = batch.recordBytes();
@@ -112,7 +111,7 @@ final class CommitLog {
       return null;
     }
     try {
-      if (offersEnded || !hasRoom() || !log.canReserve(bytes, Durability.PROCESS)) {
+      if (offersEnded || !hasSpace() || !log.canReserve(bytes, Durability.PROCESS)) {
         return null;
       }
       PlacedBatch placed = log.reserve(batch);
@@ -133,8 +132,8 @@ final class CommitLog {
     }
   }
 
-  /** Whether the active file has room for one more batch. If not, it starts to make room. */
-  private boolean hasRoom() {
+  /** Whether the active file has space for another batch. If not, starts freeing space. */
+  private boolean hasSpace() {
     if (unwrittenBytes.get() > unwrittenBytesMax) {
       if (isWritingBack.compareAndSet(false, true)) {
         fsync.execute(this::writeBack);
@@ -162,14 +161,16 @@ final class CommitLog {
       offersEnded |= created == null;
       return created;
     } catch (IOException e) {
-      monitor.failed("creating a file of the commit log", e);
-      // Batches go directly into the log files from now on, which is only slower.
+      monitor.failed("creating a commit log file", e);
+      // From now on, batches go directly to the log files, which is slower but safe.
       offersEnded = true;
       return null;
     }
   }
 
-  /** After a failed write, deletes the file as soon as its batches are in their log files. */
+  /**
+   * After a failed write, deletes the active file as soon as its batches are in their log files.
+   */
   private void replaceActive() {
     CommitFile damaged = active;
     active = null;
@@ -179,7 +180,7 @@ final class CommitLog {
               try {
                 flushWithRetries(damaged).delete();
               } catch (IOException e) {
-                monitor.failed("removing a file of the commit log", e);
+                monitor.failed("removing a commit log file", e);
               }
               return other;
             },
@@ -200,13 +201,11 @@ final class CommitLog {
     return CommitFile.create(storage, directory.resolve(nextFile++ + SUFFIX));
   }
 
-  /**
-   * Switches to the other of two files, after its batches have become durable in their log files.
-   */
+  /** Switches to the other commit file once that file's batches are durable in their log files. */
   private void roll() throws IOException {
     if (flushFails) {
       throw new IOException(
-          "the commit log is full, because its batches cannot be written to their log files");
+          "the commit log is full because its batches cannot be written to their log" + " files");
     }
     CommitFile full = active;
     CommitFile flushed = flushing.join();
@@ -233,8 +232,8 @@ final class CommitLog {
   }
 
   /**
-   * Makes all batches of a commit file durable in their log files. The commit file can be used
-   * again afterwards.
+   * Makes all batches of a commit file durable in their log files. The commit file can be reused
+   * afterward.
    */
   private CommitFile flush(CommitFile full) throws IOException {
     var failures = new AtomicInteger();
@@ -253,13 +252,13 @@ final class CommitLog {
   private void flush(LogFile file, EventLog log, AtomicInteger failures) {
     try {
       log.sync(file);
-    } catch (Throwable e) { // also an OutOfMemoryError: the batches are still needed
+    } catch (Throwable e) { // including OutOfMemoryError: the batches are still needed
       failures.incrementAndGet();
       monitor.failed("fsync of " + file.path(), e);
     }
   }
 
-  /** Writes waiting batches into their log files without an fsync, to release their memory. */
+  /** Writes buffered batches to their log files without an fsync, to release their memory. */
   void writeBack() {
     unwrittenBytes.set(0);
     isWritingBack.set(false);
@@ -277,10 +276,10 @@ final class CommitLog {
   }
 
   /**
-   * Recovers from a failed write or fsync: makes all confirmed batches durable in their log files
-   * and then deletes the commit log's file, together with the groups that were never confirmed.
+   * Recovers from a failed write or fsync. Makes all acknowledged batches durable in their log
+   * files, then deletes the commit file along with any unacknowledged groups.
    *
-   * @throws IOException if that fails, too. Then nothing may be committed, not even directly into
+   * @throws IOException if the repair fails; nothing may be committed then, not even directly to
    *     the log files
    */
   void repair() throws IOException {
@@ -289,11 +288,12 @@ final class CommitLog {
     }
     CommitFile damaged = active;
     if (damaged != null) {
-      Files.deleteIfExists(flush(damaged).path); // while it is open, because this may be repeated
+      Files.deleteIfExists(
+          flush(damaged).path); // delete before closing, because this may be retried
       active = null;
       damaged.file.close();
     }
-    storage.syncDirectory(directory); // or a power cut could bring the file back
+    storage.syncDirectory(directory); // otherwise the file could reappear after a power failure
     broken = false;
   }
 
@@ -338,16 +338,15 @@ final class CommitLog {
   }
 
   /**
-   * One of the two files. It is allocated ahead and used again and again: an fsync that changes no
-   * metadata takes half to three quarters of the time of one that makes the file longer (ext4,
-   * virtual disk). After the last group, there may be groups of an earlier use. Their numbers show
-   * that they are old.
+   * One of the two commit files. It is preallocated and reused, because an fsync that changes no
+   * metadata takes 25 to 50% less time than one that extends the file (ext4, virtual disk).
+   * Stale groups from an earlier use may follow the last group; their numbers identify them.
    *
    * <pre>
    *  0  magic         8  "HERALDCL"
    *  8  version       4  1
    * 12  reserved      4  0
-   * 16  first group   8  number of the first group of this use; each one has the next number
+   * 16  first group   8  number of the first group in this use; groups are numbered consecutively
    * 24  checksum      4  CRC32C of bytes 0 to 23
    * 28  groups, see {@link Group}
    * </pre>
@@ -371,7 +370,7 @@ final class CommitLog {
       this.file = file;
     }
 
-    /** Creates the file; its name is durable afterwards. */
+    /** Creates the file and fsyncs its directory entry. */
     static CommitFile create(Storage storage, Path path) throws IOException {
       return create(storage, path, storage.create(path));
     }
@@ -393,7 +392,10 @@ final class CommitLog {
       return new CommitFile(path, file);
     }
 
-    /** Appends a group. With the first group of a use, it also writes the file's header. */
+    /**
+     * Appends a group. The first append after creating or clearing the file also writes the file
+     * header.
+     */
     void append(Group group) throws IOException {
       long bytes = HEADER_BYTES + group.bytes();
       allocate(end + bytes);
@@ -444,10 +446,10 @@ final class CommitLog {
   }
 
   /**
-   * A batch in the commit log that still has to be written to its place in a log file.
+   * A batch in the commit log that still has to be written to its position in a log file.
    *
-   * @param position where in the log file, in bytes from its beginning
-   * @param bytes its size there
+   * @param position the byte offset in the log file
+   * @param bytes its size in the log file
    * @param mark the end of the log after this batch
    */
   record PlacedBatch(
@@ -459,13 +461,14 @@ final class CommitLog {
       EventLog.Mark mark) {}
 
   /**
-   * The batches of many logs that one fsync of the commit log confirms: after a power cut, it is
-   * either complete, or none of its batches was confirmed. Big endian:
+   * The batches, from any number of logs, that share one fsync of the commit log. After a power
+   * failure, either the group is complete or none of its batches was acknowledged. Big-endian
+   * layout:
    *
    * <pre>
    *  0  magic           4  "HGRP"
    *  4  reserved        4  0
-   *  8  number          8  one more than that of the group before
+   *  8  number          8  the previous group's number plus one
    * 16  body bytes      8
    * 24  checksum        4  CRC32C of bytes 0 to 23
    * 28  body: for each batch
@@ -475,7 +478,7 @@ final class CommitLog {
    *       incarnation   4  of its file, see {@link LogFile}
    *       position      8  in its file
    *       bytes         4
-   *       records          as they stand in its file
+   *       records          exactly as in its file
    *     checksum        4  CRC32C of the body
    * </pre>
    */
@@ -488,7 +491,7 @@ final class CommitLog {
     private static final int PLACE_BYTES = 24;
     private static final int MAGIC = 0x48475250;
 
-    /** A batch of a group, as read back from the layout above. */
+    /** A batch in a group, as read back from the layout above. */
     record Entry(
         String name, long firstSequenceNr, int incarnation, long position, ByteBuffer records) {
 
@@ -555,7 +558,7 @@ final class CommitLog {
     }
   }
 
-  /** Reads the groups of a file's last use, one after the other. */
+  /** Sequentially reads the groups written since the file was last cleared. */
   static final class Reader {
     private final Storage.File file;
     private final long firstGroup;
@@ -568,7 +571,7 @@ final class CommitLog {
       this.number = firstGroup;
     }
 
-    /** The number of the first group of the file's last use, or 0 if it has no intact header. */
+    /** The first group number in the file header, or 0 if the header is not intact. */
     private static long readFirstGroup(Storage.File file) throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);
       if (file.readFully(header, 0) < HEADER_BYTES
@@ -580,14 +583,14 @@ final class CommitLog {
       return header.getLong(16);
     }
 
-    /** The number of the first group; 0 = the file holds none. */
+    /** The number of the first group, or 0 if the file has no groups. */
     long firstGroup() {
       return firstGroup;
     }
 
     /**
-     * The body of the next group, or null at the end. An incomplete group is the end, too: it was
-     * being written during the crash, so none of its batches was confirmed.
+     * The body of the next group, or null at the end. An incomplete group also marks the end: it
+     * was being written during the crash, so none of its batches was acknowledged.
      */
     ByteBuffer next() throws IOException {
       ByteBuffer body = firstGroup == 0 ? null : body();

@@ -18,10 +18,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * After a crash, copies the batches in the {@link CommitLog} back into the log files, before any of
- * them is recovered. Does the same for a file that lost data in a failed fsync. Writing a batch to
- * the place where it is already changes nothing, so a crash meanwhile does no harm. If the log file
- * is missing, or was replaced by another one, it was deleted, and the batch is dropped.
+ * After a crash, replays the batches in the {@link CommitLog} into the log files before any log is
+ * recovered. Also restores a file that lost data in a failed fsync. Rewriting a batch at the same
+ * position is idempotent, so a crash during replay is safe. If a log file is missing or has been
+ * replaced, it was deleted, and its batches are dropped.
  */
 final class CommitReplay {
   private static final Logger LOG = LoggerFactory.getLogger(CommitReplay.class);
@@ -31,7 +31,7 @@ final class CommitReplay {
   private final int openFilesMax;
   private final Map<Path, Storage.File> targets = new HashMap<>();
   private final Set<Path> skipped = new HashSet<>();
-  private Path only; // null: all log files
+  private Path only; // null means all log files
   private long end = Long.MAX_VALUE;
   private long batches;
   private long bytes;
@@ -120,10 +120,11 @@ final class CommitReplay {
       return;
     }
     if (batch.position() > target.bytes()) {
-      // Written without fsync in front of this, under another durability, and lost.
+      // The preceding data was written without fsync, under another durability setting, and was
+      // lost.
       LOG.warn(
-          "{} ends before position {}, where the commit log continues it: what was in between has been"
-              + " lost, so the events behind it cannot be restored",
+          "{} ends before position {}, where its entries in the commit log start; the"
+              + " data in between was lost, so later events cannot be restored",
           path,
           batch.position());
       skipped.add(path);

@@ -19,17 +19,17 @@ import java.util.concurrent.TimeUnit;
  * readers and completes their futures.
  */
 interface CommitStage extends AutoCloseable {
-  /** Takes a batch; its future completes when it is confirmed or has failed. */
+  /** Submits a batch. Its future completes when the batch is committed or has failed. */
   void submit(Commit commit);
 
-  /** Confirms everything submitted so far and stops. */
+  /** Commits everything submitted so far, then stops. */
   @Override
   void close();
 
   /**
-   * A batch that waits for confirmation.
+   * A batch that is waiting to be committed.
    *
-   * @param confirmed completes when it is durable enough and visible, or fails
+   * @param confirmed completes when the batch is sufficiently durable and visible to readers
    */
   record Commit(EventLog log, LogRecord.Batch batch, CompletableFuture<Done> confirmed) {
     Commit(EventLog log, LogRecord.Batch batch) {
@@ -42,13 +42,13 @@ interface CommitStage extends AutoCloseable {
   }
 
   /**
-   * {@link Durability#PROCESS}: writes into the page cache and confirms at once; {@link
-   * BackgroundSync} forces later.
+   * Implements {@link Durability#PROCESS}: writes to the page cache and acknowledges immediately.
+   * {@link BackgroundSync} fsyncs later.
    *
-   * @param commitLog null: every batch goes into its log file at once
-   * @param thread null: the calling thread, without a hand-off. A write to the page cache normally
-   *     takes microseconds, but blocks while the disk does not respond. So event loops, which write
-   *     cursors, hand them over and keep serving clients
+   * @param commitLog null to write every batch directly to its log file
+   * @param thread null to write on the calling thread. A page cache write normally takes
+   *     microseconds, but blocks while the disk is stalled. Event loops therefore hand off their
+   *     cursor writes to this thread and keep serving clients
    */
   record CachedCommit(StoreMonitor monitor, CommitLog commitLog, ExecutorService thread)
       implements CommitStage {
@@ -69,7 +69,7 @@ interface CommitStage extends AutoCloseable {
       EventLog log = commit.log();
       try {
         if (log.wouldHideLoss(commit.batch())) {
-          commit.fail(new IOException("this node's copy lacks the events before these"));
+          commit.fail(new IOException("this node's replica is missing earlier events"));
           return;
         }
         EventLog.Mark mark = commitLog == null ? null : commitLog.offer(log, commit.batch());
@@ -77,9 +77,9 @@ interface CommitStage extends AutoCloseable {
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
         monitor.failed("write to " + log.directory(), e);
-        log.noteDamage(e); // before the next batch comes
+        log.noteDamage(e); // before the next batch arrives
         commit.fail(e);
-      } catch (Throwable e) { // also an OutOfMemoryError, because a caller waits
+      } catch (Throwable e) { // including OutOfMemoryError, because a caller is waiting
         commit.fail(e);
       }
     }
@@ -98,14 +98,13 @@ interface CommitStage extends AutoCloseable {
   }
 
   /**
-   * Stores batches with {@link Durability#POWER}. One thread takes all waiting batches of all
-   * persistence ids as a group, writes them, makes them durable with an fsync and confirms them.
-   * Meanwhile the next group collects in the queue, so the thread never delays a batch to make a
-   * group larger.
+   * Implements {@link Durability#POWER} with group commit. One thread drains the queued batches of
+   * all persistence IDs, writes them as a group, fsyncs and acknowledges them. The next group
+   * accumulates in the meantime, so the thread never delays a batch to build a larger group.
    *
-   * <p>A group is written to the {@link CommitLog}, which needs only one fsync for it. Two kinds of
-   * batches are written directly to their log file instead: a large group that belongs to one log,
-   * and batches that {@link EventLog#canReserve} excludes, such as the first one of a file.
+   * <p>A group is written to the {@link CommitLog}, which needs a single fsync. Two kinds of write
+   * go directly to the log file instead: a large group for a single log, and batches that {@link
+   * EventLog#canReserve} excludes, such as the first batch in a file.
    */
   final class GroupCommit implements CommitStage {
     private static final Commit STOP = new Commit(null, null);
@@ -199,7 +198,7 @@ interface CommitStage extends AutoCloseable {
       }
     }
 
-    /** Writes batches into their log file, and adds a task that makes them durable and confirms. */
+    /** Writes batches to their log file and adds a task that fsyncs and acknowledges them. */
     private void write(EventLog log, List<Commit> commits, List<Runnable> tasks) {
       var part = new Part();
       int failedBefore = log.failedFsyncs();
@@ -220,7 +219,8 @@ interface CommitStage extends AutoCloseable {
                   part.marks.stream().map(EventLog.Mark::file).distinct().toList()) {
                 log.force(file);
               }
-              // That may have destroyed these batches, and the commit log cannot restore them.
+              // The failed fsync may have lost these batches, and the commit log cannot restore
+              // them.
               if (log.failedFsyncs() != failedBefore) {
                 throw new IOException("another fsync of the same log has just failed");
               }
@@ -251,7 +251,7 @@ interface CommitStage extends AutoCloseable {
         marks.add(mark);
       }
 
-      /** Returns whether a step has worked. If not, the batches have been rolled back. */
+      /** Runs a step and returns whether it succeeded. On failure, the batches are rolled back. */
       boolean succeeds(String what, EventLog.FileTask step) {
         try {
           step.run();

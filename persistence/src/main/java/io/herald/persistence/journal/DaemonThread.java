@@ -16,7 +16,7 @@ public record DaemonThread(String name) implements ThreadFactory {
     return thread;
   }
 
-  /** A pool of up to so many threads, each of which ends after half a minute without a task. */
+  /** A bounded pool whose threads exit after being idle for 30 seconds. */
   public ExecutorService pool(int threads) {
     var pool =
         new ThreadPoolExecutor(threads, threads, 30, SECONDS, new LinkedBlockingQueue<>(), this);

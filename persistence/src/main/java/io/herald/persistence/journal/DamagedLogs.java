@@ -9,17 +9,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The persistence ids of which this node's copy is damaged, or lacks a change that other nodes have
- * made. They cannot be read until they have been copied from another node, because a reader would
- * not notice the missing events. A store without {@link Replication} has no other copy. It adds
- * nothing here, and uses the intact rest of a damaged log.
+ * Tracks the persistence IDs whose local replica is damaged or has missed a change. They cannot be
+ * read until they have been copied from another node, because a reader would not notice the missing
+ * events. A store without {@link Replication} has no other replica, so it records nothing here and
+ * uses the intact part of a damaged log.
  */
 final class DamagedLogs {
   private static final Logger LOG = LoggerFactory.getLogger(DamagedLogs.class);
 
   private final boolean isReplicated;
   private final Map<String, Long> highest = new ConcurrentHashMap<>();
-  private final Map<String, String> unreported = new ConcurrentHashMap<>(); // what is wrong
+  private final Map<String, String> unreported =
+      new ConcurrentHashMap<>(); // descriptions of the damage
   private final Set<String> accepted = ConcurrentHashMap.newKeySet();
 
   DamagedLogs(boolean isReplicated) {
@@ -27,9 +28,9 @@ final class DamagedLogs {
   }
 
   /**
-   * Notes damage, to {@link #report} it later.
+   * Records damage for a later {@link #report}.
    *
-   * @param sequenceNr how far the log is known to go on other nodes at least; 0 if unknown
+   * @param sequenceNr the highest sequence number known to exist on other nodes; 0 if unknown
    */
   void add(String persistenceId, long sequenceNr, String what) {
     if (!isReplicated || accepted.contains(persistenceId)) {
@@ -46,15 +47,15 @@ final class DamagedLogs {
     String what = unreported.remove(persistenceId);
     if (what != null) {
       LOG.error(
-          "This node's copy of {} is damaged: {}; copying it from another node",
+          "This node's replica of {} is damaged: {}; copying it from another node",
           persistenceId,
           what);
     }
   }
 
   void add(String persistenceId, Throwable cause) {
-    if (!(cause instanceof ClosedChannelException)) { // the store closes
-      add(persistenceId, 0, FileTrouble.words(cause));
+    if (!(cause instanceof ClosedChannelException)) { // the store is closing
+      add(persistenceId, 0, FileErrors.describe(cause));
     }
   }
 
@@ -70,7 +71,7 @@ final class DamagedLogs {
   void check(String persistenceId) throws IOException {
     if (contains(persistenceId)) {
       throw new IOException(
-          "this node's copy of " + persistenceId + " is damaged; copying it from another node");
+          "this node's replica of " + persistenceId + " is damaged; copying it from another node");
     }
   }
 
@@ -80,7 +81,7 @@ final class DamagedLogs {
     accepted.remove(persistenceId);
   }
 
-  /** Allows reading a damaged log, because no node has a better copy. */
+  /** Allows reading a damaged log, because no node has a better replica. */
   void accept(String persistenceId) {
     accepted.add(persistenceId);
     highest.remove(persistenceId);
@@ -90,7 +91,9 @@ final class DamagedLogs {
     return accepted.contains(persistenceId);
   }
 
-  /** Reverses {@link #accept}, because there is a better copy after all. */
+  /**
+   * Reverts {@link #accept} when a better replica becomes available.
+   */
   void reject(String persistenceId) {
     accepted.remove(persistenceId);
   }

@@ -21,20 +21,20 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The exclusively locked data directory of one node. Open it before the actor system starts, so
- * that a second node on the same directory stops with one clear line; close it after the system has
- * ended.
+ * that a second node on the same directory exits with a clear one-line error. Close it after the
+ * actor system has terminated.
  *
  * <pre>
- *   DIR/lock                            held by FileChannel.tryLock; holds the owner's pid as text
- *   DIR/format                          the format of all that follows, {@value #FORMAT}, as text
- *   DIR/restoring                       there until a {@link Restore} is complete; no node starts meanwhile
- *   DIR/restored                        dated when the store was restored; see {@link RestoreMark}
- *   DIR/clean                           there if the last store closed with everything forced; see {@link CleanMark}
+ *   DIR/lock                            held by FileChannel.tryLock; contains the owner's PID as text
+ *   DIR/format                          the data format version, {@value #FORMAT}, as text
+ *   DIR/restoring                       exists during a {@link Restore} and blocks startup
+ *   DIR/restored                        its mtime is the time of the last restore; see {@link RestoreMark}
+ *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/deleted            the highest deleted sequence number
- *   DIR/commit/NR.commit                events of many ids that one fsync made durable, see {@link CommitLog}
+ *   DIR/commit/NR.commit                the write-ahead log shared by all IDs, see {@link CommitLog}
  *   DIR/snapshots/NAME/SEQNR-TIME.snap  snapshots
- *   DIR/trash/                          purged persistence ids on their way out
+ *   DIR/trash/                          purged persistence IDs awaiting deletion
  * </pre>
  */
 public final class DataDirectory implements AutoCloseable {
@@ -49,7 +49,7 @@ public final class DataDirectory implements AutoCloseable {
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
 
-  // A file lock belongs to the whole JVM, so a second store in this JVM needs a guard of its own.
+  // File locks are held per JVM, so a second store in the same JVM needs a separate guard.
   private static final Map<Path, DataDirectory> HELD = new HashMap<>();
 
   private final Path path;
@@ -66,15 +66,15 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Creates the directory if needed and locks it.
    *
-   * @throws DataDirectoryException if another process holds it, it has another format, or a restore
-   *     into it was interrupted
+   * @throws DataDirectoryException if another process holds it, it has a different format, or a
+   *     restore into it was interrupted
    * @throws UncheckedIOException if it cannot be created or written
    */
   public static DataDirectory open(Path directory) {
     return open(directory, true);
   }
 
-  /** The same without looking at what is in it. */
+  /** Like {@link #open}, but does not check the contents. */
   static DataDirectory openToRestore(Path directory) {
     return open(directory, false);
   }
@@ -82,7 +82,7 @@ public final class DataDirectory implements AutoCloseable {
   private static DataDirectory open(Path directory, boolean isChecked) {
     synchronized (HELD) {
       try {
-        if (!Files.isDirectory(directory)) { // else it may have other things in it
+        if (!Files.isDirectory(directory)) { // an existing directory may contain unrelated files
           PrivateDirectory.create(directory);
         }
         Path path = directory.toRealPath();
@@ -98,16 +98,16 @@ public final class DataDirectory implements AutoCloseable {
         return held;
       } catch (IOException e) {
         throw new UncheckedIOException(
-            "cannot open data directory " + directory + ": " + FileTrouble.words(e), e);
+            "cannot open data directory " + directory + ": " + FileErrors.describe(e), e);
       }
     }
   }
 
   /**
-   * Locks an existing directory so that no node can start there, and changes nothing in it.
+   * Locks an existing directory so that no node can start on it. Does not modify it.
    *
-   * @throws DataDirectoryException if another process holds it, or it has another format
-   * @throws IOException if it is none, or cannot be read
+   * @throws DataDirectoryException if another process holds it, or it has a different format
+   * @throws IOException if it is not a data directory or cannot be read
    */
   static DataDirectory openToRead(Path directory) throws IOException {
     synchronized (HELD) {
@@ -128,7 +128,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** The directory if this JVM has it open and no store uses it yet; else opens it. */
+  /** Returns the directory if this JVM has it open and no store is using it; otherwise opens it. */
   static DataDirectory attach(Path directory) {
     synchronized (HELD) {
       DataDirectory held = held(directory);
@@ -138,7 +138,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** True if some code of this JVM opened the directory and did not close it. */
+  /** Whether the directory is currently open in this JVM. */
   static boolean isHeld(Path directory) {
     synchronized (HELD) {
       return held(directory) != null;
@@ -150,7 +150,7 @@ public final class DataDirectory implements AutoCloseable {
       return Files.exists(directory) ? HELD.get(directory.toRealPath()) : null;
     } catch (IOException e) {
       throw new UncheckedIOException(
-          "cannot open data directory " + directory + ": " + FileTrouble.words(e), e);
+          "cannot open data directory " + directory + ": " + FileErrors.describe(e), e);
     }
   }
 
@@ -167,7 +167,7 @@ public final class DataDirectory implements AutoCloseable {
     return new DataDirectory(path, channel, lock);
   }
 
-  /** Returns the lock, or fails with the id of the process that holds it. */
+  /** Returns the lock, or fails with the ID of the process that holds it. */
   private static FileLock obtained(Path path, FileChannel channel, FileLock lock)
       throws IOException {
     if (lock == null) {
@@ -180,7 +180,7 @@ public final class DataDirectory implements AutoCloseable {
     return lock;
   }
 
-  /** Refuses incomplete data, and data of another format; releases the lock then. */
+  /** Rejects incomplete data or data in a different format, and releases the lock in that case. */
   private void checkFormat() throws IOException {
     if (Files.exists(path.resolve(RESTORING))) {
       unlock();
@@ -192,10 +192,8 @@ public final class DataDirectory implements AutoCloseable {
       throw DataDirectoryException.ofAnotherFormat(
           path,
           format
-              .map(
-                  text ->
-                      text.matches("\\d{1,9}") ? "format " + text : "a damaged file named format")
-              .orElse("data of a development version in it"));
+              .map(text -> text.matches("\\d{1,9}") ? "format " + text : "a damaged format file")
+              .orElse("data from a development version"));
     }
   }
 
@@ -203,7 +201,7 @@ public final class DataDirectory implements AutoCloseable {
     Path file = formatFile();
     return Files.exists(file)
         ? Optional.of(
-            Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // reads all bytes
+            Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // accepts any byte
         : Optional.empty();
   }
 
@@ -220,14 +218,17 @@ public final class DataDirectory implements AutoCloseable {
     return false;
   }
 
-  /** Makes the directory itself and its format durable, before there is any data in it. */
+  /** Makes the directory and its format file durable before any data is written. */
   void writeFormat(Storage storage) throws IOException {
-    if (!hasData()) { // else it was checked when the directory was opened
+    if (!hasData()) { // otherwise it was checked when the directory was opened
       declareFormat(storage);
     }
   }
 
-  /** The same for data that has come from a backup; before that, no node starts with it. */
+  /**
+   * Writes the format file for data restored from a backup. No node can start on the directory
+   * until this file exists.
+   */
   void declareFormat(Storage storage) throws IOException {
     makeNameDurable(storage);
     try (Storage.File file = storage.create(formatFile())) {
@@ -237,8 +238,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Forces the parent directories as well: if the name of one of them were lost in a power cut, so
-   * would be all data.
+   * Also fsyncs the parent directories: losing one of their entries in a power failure would lose
+   * all data.
    */
   private void makeNameDurable(Storage storage) throws IOException {
     Object disk = Files.getAttribute(path, "unix:dev");
@@ -247,7 +248,7 @@ public final class DataDirectory implements AutoCloseable {
       try {
         storage.syncDirectory(above);
       } catch (AccessDeniedException e) {
-        LOG.debug("{} cannot be read, so the names in it are not forced to the disk", above);
+        LOG.debug("Skipping fsync of directory {} because it is not readable", above);
       }
       above = above.getParent();
     }
@@ -304,7 +305,7 @@ public final class DataDirectory implements AutoCloseable {
     channel.close();
   }
 
-  /** Releases the lock. Closing twice does nothing. */
+  /** Releases the lock. Idempotent. */
   @Override
   public void close() {
     synchronized (HELD) {

@@ -3,8 +3,8 @@ package io.herald.persistence.journal;
 import java.nio.file.Path;
 
 /**
- * The data directory is used by another process, is incomplete, or has another format. The message
- * is one line that tells the operator what to do.
+ * Thrown when the data directory is in use by another process, is incomplete, or has a different
+ * format. The message is one line that tells the operator what to do.
  */
 public final class DataDirectoryException extends IllegalStateException {
   private static final long serialVersionUID = 1L;

@@ -6,8 +6,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * The sidecar file with the highest deleted sequence number of a persistence id. It ensures that
- * deleted events stay deleted, and that their numbers are not reused, even if no event is left.
+ * The sidecar file that stores the highest deleted sequence number of a persistence ID. It ensures
+ * that deleted events stay deleted and their numbers are not reused, even if no events remain.
  *
  * <pre>
  *  0 magic 8 "HERALDDL" | 8 highest deleted sequence number 8 | 16 CRC32C of both 4

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** The disk that a store writes to. Thread-safe; asking it costs about a microsecond. */
+/** The disk that a store writes to. Thread-safe; a call takes about a microsecond. */
 public interface DiskSpace {
   /** For stores without a disk on this node. */
   DiskSpace UNLIMITED =
@@ -25,11 +25,11 @@ public interface DiskSpace {
    *
    * <pre>
    * free:   all ─────────────── reserve ───────────────────────── last ─────────────── 0
-   *         messages are stored │ finished ones are deleted early │ only progress is stored
+   *         messages are stored │ finished ones are deleted early │ only cursors are stored
    * </pre>
    *
    * @param node the cluster address of its node; empty for this node
-   * @param reserveBytes by that node's {@code --min-free-space}
+   * @param reserveBytes from that node's {@code --min-free-space}
    */
   record Level(String node, long freeBytes, long reserveBytes) {
     private static final long LAST_MAX = 64L << 20;
@@ -38,20 +38,22 @@ public interface DiskSpace {
       return Math.min(reserveBytes / 2, LAST_MAX);
     }
 
-    /** How much messages may still take; negative if they have taken more. */
+    /**
+     * The space still available for messages; negative if the limit has been exceeded.
+     */
     public long writableBytes() {
       return freeBytes - lastBytes();
     }
 
     /**
-     * Bytes to delete; 0 if the reserve is free. Once it is not, twice the reserve is to be free
-     * again, so that this is not needed all the time.
+     * The number of bytes to free, or 0 if the reserve is intact. The target is twice the reserve,
+     * so that deletion is not triggered constantly.
      */
     public long missingBytes() {
       return freeBytes >= reserveBytes ? 0 : 2 * reserveBytes - freeBytes;
     }
 
-    /** Whether little more than the space for the progress of channels is left. */
+    /** Whether little space is left beyond what is reserved for channel cursors. */
     public boolean isExhausted() {
       return writableBytes() < lastBytes() / 4;
     }
@@ -62,23 +64,23 @@ public interface DiskSpace {
 
   long totalBytes();
 
-  /** Frees what is only kept for backups that are being made, soon and on another thread. */
-  default void endBackups() {}
+  /** Asynchronously frees the space that is retained only for backups in progress. */
+  default void abortBackups() {}
 
   /** The reason why written data would be lost, such as a deleted directory; usually empty. */
   default Optional<String> absence() {
     return Optional.empty();
   }
 
-  /** The disk that holds a directory; unlimited if its file system does not tell its size. */
+  /** The disk that holds a directory; unlimited if its file system does not report a size. */
   static DiskSpace of(Path directory) {
     return directory.toFile().getTotalSpace() == 0 ? UNLIMITED : new DiskOf(directory);
   }
 
-  /** The disk of an open store, which notices when its files are no longer where they were. */
+  /** The disk of an open store. Detects when the store's files have been moved or deleted. */
   static DiskSpace of(DataDirectory data) {
     DiskSpace disk = of(data.path());
-    Optional<Object> opened = FileTrouble.identity(data.journal());
+    Optional<Object> opened = FileErrors.identity(data.journal());
     return new DiskSpace() {
       @Override
       public long freeBytes() {
@@ -91,18 +93,18 @@ public interface DiskSpace {
       }
 
       @Override
-      public void endBackups() {
+      public void abortBackups() {
         var unused = CompletableFuture.runAsync(() -> Checkpoint.endAll(data));
       }
 
-      /** Checked because writes to open files succeed even after these have been deleted. */
+      /** Checked because writes to open files succeed even after the files have been deleted. */
       @Override
       public Optional<String> absence() {
-        return FileTrouble.identity(data.journal()).equals(opened)
+        return FileErrors.identity(data.journal()).equals(opened)
             ? Optional.empty()
             : Optional.of(
-                ("the data directory %s has been deleted, moved, replaced or unmounted; bring it"
-                        + " back, or restart the node")
+                ("the data directory %s has been deleted, moved, replaced or unmounted;"
+                        + " restore it or restart the node")
                     .formatted(data.path()));
       }
     };

@@ -20,12 +20,12 @@ import scala.concurrent.Future;
 import scala.concurrent.Promise;
 
 /**
- * The Akka Persistence journal over the {@link EmbeddedStore}. It confirms events as {@code
- * herald.embedded-store.durability} says, and those that are {@link LazilyStored} always as {@link
- * Durability#PROCESS}.
+ * The Akka Persistence journal backed by the {@link EmbeddedStore}. It acknowledges events
+ * according to {@code herald.embedded-store.durability}, except that {@link LazilyStored} events
+ * always use {@link Durability#PROCESS}.
  *
- * <p>Serialization and page-cache writes run on the actor's own dispatcher, everything else on the
- * store's.
+ * <p>Serialization and page cache writes run on the actor's dispatcher; everything else runs on the
+ * store's dispatcher.
  */
 public final class EmbeddedJournal extends AsyncWriteJournal {
   private final EmbeddedStore store;
@@ -65,7 +65,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
       CompletableFuture<Done> one = store.write(batch, durability);
       written = writes.size() == 1 ? one : written.thenCombine(one, (done, too) -> done);
     }
-    // Akka reads an empty answer as "nothing rejected".
+    // Akka treats an empty result as "nothing rejected".
     return answer(written, anyRejected ? rejections : List.of());
   }
 
@@ -154,7 +154,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
     return scala(work.thenApply(done -> result));
   }
 
-  /** Akka wants the cause itself, not Java's wrapper around it. */
+  /** Unwraps failures, because Akka expects the original cause. */
   static <T> Future<T> scala(CompletableFuture<T> work) {
     Promise<T> promise = Futures.promise();
     var unused =

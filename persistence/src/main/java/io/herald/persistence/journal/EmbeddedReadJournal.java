@@ -19,17 +19,13 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The read journal over the {@link EmbeddedStore}: {@code
- * PersistenceQuery.get(system).getReadJournalFor(EmbeddedReadJournal.class,
- * EmbeddedReadJournal.IDENTIFIER)}.
+ * Thereadjournalbackedbythe{@linkEmbeddedStore}:{@codePersistenceQuery.get(system).getReadJournalFor(EmbeddedReadJournal.class,EmbeddedReadJournal.IDENTIFIER)}.
  *
- * <p>A stream holds at most two chunks of {@code read-chunk-bytes} (or two events, if those are
- * larger), reads on the store's dispatcher, starts at its first event without reading what comes
- * before, and sees everything confirmed before it was materialized.
+ * <p>Astreamholdsatmosttwochunksof{@coderead-chunk-bytes}(ortwoevents,ifthosearelarger),readsonthestore'sdispatcher,seeksdirectlytoitsfirstevent,andseeseverythingcommittedbeforeitwasmaterialized.
  */
 public final class EmbeddedReadJournal
     implements ReadJournalProvider, CurrentEventsByPersistenceIdQuery, CurrentPersistenceIdsQuery {
-  /** The plugin id. */
+  /** The plugin ID. */
   public static final String IDENTIFIER = "herald.persistence.embedded-query";
 
   private final EmbeddedStore store;
@@ -47,7 +43,10 @@ public final class EmbeddedReadJournal
     return Source.unfoldAsync(
             new Progress(fromSequenceNr, null, false),
             progress -> read(persistenceId, toSequenceNr, progress))
-        .buffer(1, OverflowStrategy.backpressure()) // reads a chunk while another one is passed on
+        .buffer(
+            1,
+            OverflowStrategy
+                .backpressure()) // reads the next chunk while the current one is emitted
         .mapConcat(chunk -> chunk)
         .mapError(CompletionException.class, EmbeddedStore::unwrap);
   }
@@ -60,7 +59,7 @@ public final class EmbeddedReadJournal
    */
   private record Progress(long next, LogReader reader, boolean isAtEnd) {}
 
-  /** Reads a chunk of events, up to the last one that was confirmed when the stream began. */
+  /** Reads a chunk of events, up to the last one that was committed when the stream started. */
   private CompletionStage<Optional<Pair<Progress, List<EventEnvelope>>>> read(
       String persistenceId, long toSequenceNr, Progress progress) {
     if (progress.isAtEnd()) {

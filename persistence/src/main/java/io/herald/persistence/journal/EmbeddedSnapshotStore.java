@@ -13,9 +13,10 @@ import java.util.concurrent.CompletableFuture;
 import scala.concurrent.Future;
 
 /**
- * Akka's snapshot store over the {@link EmbeddedStore}, plugin id {@code
- * herald.persistence.embedded-snapshot-store}. Snapshots are always fsynced. A damaged snapshot is
- * reported and the one before it used, unless events that one would need have been deleted.
+ * The Akka snapshot store backed by the {@link EmbeddedStore}, with plugin ID {@code
+ * herald.persistence.embedded-snapshot-store}. Snapshots are always fsynced. If a snapshot is
+ * damaged, the store reports it and falls back to the previous one, unless the events after that
+ * snapshot have been deleted.
  */
 public final class EmbeddedSnapshotStore extends SnapshotStore {
   private final EmbeddedStore store;
@@ -62,12 +63,12 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
       if (found.isPresent()) {
         return found;
       }
-      store.checkIsWhole(persistenceId); // other nodes may have an intact one
+      store.checkIsComplete(persistenceId); // other nodes may have an intact one
       anyDamaged = true;
     }
     if (anyDamaged && deletedTo > 0) {
       throw new IOException(
-          "no intact snapshot of %s is left that covers its deleted events (up to %d)"
+          "no intact snapshot of %s covers its deleted events (up to %d)"
               .formatted(persistenceId, deletedTo));
     }
     return Optional.empty();
@@ -99,7 +100,7 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
 
   @Override
   public Future<Void> doDeleteAsync(SnapshotMetadata metadata) {
-    // Akka: a timestamp of 0 stands for whatever time the snapshot was taken.
+    // In Akka, a timestamp of 0 matches any timestamp.
     long number = metadata.sequenceNr();
     long time = metadata.timestamp();
     return doDeleteAsync(

@@ -28,15 +28,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The store of one data directory, shared by the journals, the snapshot store and the read journal
- * of an actor system. Everything that may wait for a disk runs on the store's executor or on
- * threads of its own, with one exception: if the store's durability is {@link Durability#PROCESS},
- * writes to the page cache happen on the caller's thread.
+ * The store in one data directory, shared by the journals, the snapshot store and the read journal
+ * of an actor system. Anything that may block on disk I/O runs on the store's executor or on
+ * dedicated threads, with one exception: with {@link Durability#PROCESS}, page cache writes run on
+ * the caller's thread.
  */
 public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
-  /** Copying waits for another node, so it must not use the store's few threads. */
+  /**
+   * Copying blocks on another node, so it must not use the store's small thread pool.
+   */
   private static final Executor COPYING = task -> new Thread(task, "herald-store-copy").start();
 
   private final DataDirectory data;
@@ -130,11 +132,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return store;
     } catch (IOException e) {
       throw new UncheckedIOException(
-          "cannot open the store in " + data.path() + ": " + FileTrouble.words(e), e);
+          "cannot open the store in " + data.path() + ": " + FileErrors.describe(e), e);
     }
   }
 
-  /** Whether the last write succeeded, and the disk answers. */
+  /** Whether the last write succeeded and the disk is responding. */
   public StoreHealth health() {
     return monitor.health();
   }
@@ -161,14 +163,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return data;
   }
 
-  /** The durability that {@code herald.persistence.embedded-journal} confirms. */
+  /**
+   * The durability level at which {@code herald.persistence.embedded-journal} acknowledges writes.
+   */
   public Durability durability() {
     return durability;
   }
 
   /**
-   * Finds logs that have disappeared since the store was closed, so that the loss is reported at
-   * once. Other damage is found when a log is first used.
+   * Finds logs that have disappeared since the store was closed, so that the loss is reported
+   * immediately. Other damage is found when a log is first used.
    */
   public CompletionStage<List<RepairReport>> findMissing() {
     return async(this::ids)
@@ -182,7 +186,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         .thenApply(all -> repairReports());
   }
 
-  /** All persistence ids, including those that only other nodes have. */
+  /** All persistence IDs, including those that exist only on other nodes. */
   public CompletableFuture<List<String>> persistenceIds() {
     return replication.isEmpty()
         ? async(this::ids)
@@ -195,8 +199,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * The persistence ids of which this node's copy is damaged, and how far each is known to go on
-   * other nodes at least. They cannot be read until {@link #renew} has copied them.
+   * The persistence IDs whose local replica is damaged, each with the highest sequence number known
+   * to exist on other nodes. They cannot be read until {@link #replaceLog} has copied them.
    */
   public Map<String, Long> damaged() {
     Map<String, Long> all = new HashMap<>();
@@ -207,9 +211,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Logs once what is wrong with one of the {@link #damaged} logs. For the time after Raft's log
-   * has been applied again: until then, a log that was deleted just before a crash seems to be
-   * lost.
+   * Logs the damage to one of the {@link #damaged} logs, once. Call this after the Raft log has
+   * been replayed: until then, a log that was deleted just before a crash appears to be lost.
    */
   public void reportDamage(String persistenceId) {
     damaged.report(persistenceId);
@@ -220,7 +223,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return afterWrites(persistenceId).thenApply(events -> events.view().highestSequenceNr());
   }
 
-  /** Marks a log as damaged, because other nodes have events up to a higher sequence number. */
+  /** Marks a log as damaged because other nodes have events up to a higher sequence number. */
   public void lacks(String persistenceId, long sequenceNr) {
     damaged.reject(persistenceId);
     damaged.add(persistenceId, sequenceNr, "other nodes have events up to " + sequenceNr);
@@ -230,14 +233,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     damaged.add(persistenceId, cause);
   }
 
-  void checkIsWhole(String persistenceId) throws IOException {
+  void checkIsComplete(String persistenceId) throws IOException {
     damaged.check(persistenceId);
   }
 
-  /** Allows reading a damaged log, because no node has a better copy. */
+  /** Allows reading a damaged log, because no node has a better replica. */
   public void accept(String persistenceId) {
     log.error(
-        "No node has an undamaged copy of {}; continuing with what can be read of this one",
+        "No node has an intact replica of {}; continuing with the readable part of"
+            + " the local replica",
         persistenceId);
     damaged.accept(persistenceId);
   }
@@ -252,12 +256,12 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Replaces this node's copy of a persistence id. Reads and writes wait meanwhile. If this fails,
-   * the log stays damaged.
+   * Replaces the local replica of a persistence ID. Reads and writes wait until it is done. If this
+   * fails, the log stays damaged.
    *
-   * @param changes what a {@link StoreCopy} on another node reads; null at the end
+   * @param changes supplies the changes read by a {@link StoreCopy} on another node, then null
    */
-  public CompletableFuture<?> renew(String persistenceId, Blocking<ByteBuffer> changes) {
+  public CompletableFuture<?> replaceLog(String persistenceId, Blocking<ByteBuffer> changes) {
     LogSlot renewed =
         slots.compute(
             persistenceId,
@@ -281,7 +285,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         });
   }
 
-  /** Makes a change on this node, or on all that have a copy. */
+  /** Applies a change locally, or on all replicas if the store is replicated. */
   private CompletableFuture<Done> change(
       String persistenceId, Supplier<CompletableFuture<Done>> here, Supplier<ByteBuffer> forAll) {
     return replication.isEmpty()
@@ -289,7 +293,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         : replication.get().replicate(persistenceId, forAll.get());
   }
 
-  /** The largest event of a persistence id that can be written now, in bytes. */
+  /** The largest event that can currently be written for a persistence ID, in bytes. */
   int eventBytesMax(String persistenceId) {
     int replicated =
         replication.map(all -> all.changeBytesMax(persistenceId)).orElse(Integer.MAX_VALUE);
@@ -302,8 +306,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Makes a change that {@link Replication} has brought, in the order of the calls for each
-   * persistence id. Until the returned future completes, the bytes must not change.
+   * Applies a change delivered by {@link Replication}. Changes to one persistence ID are applied in
+   * call order. The bytes must not be modified until the returned future completes.
    */
   public CompletableFuture<?> apply(ByteBuffer change) {
     return StoreChange.apply(change, this);
@@ -311,13 +315,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   CompletableFuture<Done> writeHere(LogRecord.Batch batch, Durability durability) {
     CompletableFuture<Done> written = null;
-    while (written == null) { // its slot may have been retired just now
+    while (written == null) { // its slot may just have been retired
       written = slot(batch.persistenceId()).write(stages.get(durability), batch);
     }
     return written;
   }
 
-  /** The log once every write submitted until now has been answered. */
+  /** Returns the log once all writes submitted so far have completed. */
   CompletableFuture<EventLog> afterWrites(String persistenceId) {
     return slot(persistenceId)
         .afterWrites()
@@ -325,7 +329,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             events ->
                 run(
                     () -> {
-                      events.checkIsWhole();
+                      events.checkIsComplete();
                       return events;
                     }));
   }
@@ -399,7 +403,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         persistenceId, () -> purgeHere(persistenceId), () -> StoreChange.purge(persistenceId));
   }
 
-  /** Deletes a persistence id on this node only. */
+  /** Deletes a persistence ID on this node only. */
   public CompletableFuture<Done> purgeHere(String persistenceId) {
     var purged = new CompletableFuture<Done>();
     LogSlot next =
@@ -418,14 +422,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                           purged.completeExceptionally(unwrap(error));
                         }
                       });
-              // Writes that come meanwhile wait until the old files are gone.
+              // Writes that arrive in the meantime wait until the old files are deleted.
               return new LogSlot(removal.thenApplyAsync(done -> recover(id), executor), executor);
             });
     var unused = next.opening().whenComplete((log, error) -> retire(persistenceId, next));
     return purged;
   }
 
-  /** Removes all files of a persistence id, even if they cannot be read. */
+  /** Removes all files of a persistence ID, even if they cannot be read. */
   private CompletableFuture<Done> removal(
       String persistenceId, LogSlot old, Consumer<EventLog> before) {
     return (isUsable(old) ? old : slotFor(persistenceId))
@@ -439,7 +443,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             executor);
   }
 
-  /** Most purged ids are never used again, and their slots would add up. */
+  /** Most purged IDs are never reused, so their slots would accumulate. */
   private void retire(String persistenceId, LogSlot purged) {
     slots.computeIfPresent(
         persistenceId, (id, slot) -> slot == purged && slot.retire() ? null : slot);
@@ -486,7 +490,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     try {
       return LogRecovery.open(context, persistenceId, directory);
     } catch (IOException e) {
-      throw new CompletionException(new IOException(FileTrouble.words(e), e));
+      throw new CompletionException(new IOException(FileErrors.describe(e), e));
     }
   }
 
@@ -498,7 +502,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return CompletableFuture.supplyAsync(() -> run(work), executor);
   }
 
-  /** Runs an operation within a future, which fails with its IOException. */
+  /** Runs an operation inside a future; an IOException fails the future. */
   private static <T> T run(Blocking<T> work) {
     try {
       return work.run();
@@ -507,14 +511,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
   }
 
-  /** The cause itself, without Java's wrapper around it. */
+  /** Strips the wrapper exception and returns the original cause. */
   static Throwable unwrap(Throwable error) {
     return error instanceof CompletionException && error.getCause() != null
         ? error.getCause()
         : error;
   }
 
-  /** Confirms all submitted writes, forces them to disk and closes all files. */
+  /** Commits all submitted writes, fsyncs them and closes all files. */
   @Override
   public synchronized void close() {
     if (closed) {
@@ -529,7 +533,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       if (slot.getValue().isOpen()) {
         isClean &= slot.getValue().opening().join().undoAtShutdown();
         synced.add(slot.getKey());
-      } else { // it may still be recovered or copied, too late for the last sync
+      } else { // recovery or copying may still finish, too late for the final sync
         synced.remove(slot.getKey());
       }
     }
@@ -541,7 +545,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       }
     } catch (IOException e) {
       log.warn(
-          "Could not close the store in {} cleanly; the next start will check its logs",
+          "Could not close the store in {} cleanly; the next startup will check its" + " logs",
           data.path(),
           e);
     }
@@ -566,7 +570,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Sets the highest known sequence number of a log, before its first use after a crash. If the log
+   * Sets the highest known sequence number of a log before its first use after a crash. If the log
    * turns out to be shorter, it is damaged.
    */
   public void expect(String persistenceId, long sequenceNr) {
@@ -574,8 +578,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Holds the log of one persistence id. Writes that arrive before it is recovered wait here, in
-   * their order.
+   * Holds the log of one persistence ID. Writes that arrive before the log is recovered are queued
+   * here in order.
    */
   static final class LogSlot {
     private final CompletableFuture<EventLog> opening;
@@ -583,7 +587,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     private CompletableFuture<Done> lastWrite =
         CompletableFuture.completedFuture(Done.getInstance());
     private boolean isQueueing;
-    private boolean isUsed; // for a write
+    private boolean isUsed; // whether a write has used this slot
     private boolean isRetired;
 
     LogSlot(CompletableFuture<EventLog> opening, Executor executor) {
@@ -603,7 +607,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return opening.isCompletedExceptionally() || opening.join().isClosed();
     }
 
-    /** Ends this slot if it has an open log and no write has used it; returns whether it did. */
+    /**
+     * Retires this slot if its log is open and no write has used it. Returns whether it was
+     * retired.
+     */
     synchronized boolean retire() {
       if (isOpen() && !isUsed) {
         opening.join().close();
@@ -613,9 +620,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Writes at once on this thread if the log is open and no earlier write is still waiting.
+     * Writes immediately on this thread if the log is open and no earlier write is queued.
      *
-     * @return null if the slot is retired: then the write belongs into another one
+     * @return null if the slot is retired; the caller must then use a new slot
      */
     synchronized CompletableFuture<Done> write(CommitStage stage, LogRecord.Batch batch) {
       if (isRetired) {
@@ -629,13 +636,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       CompletableFuture<Done> mine =
           afterWrites().thenComposeAsync(log -> submit(stage, log, batch), executor);
       lastWrite = mine;
-      // Not before: an earlier write that ends meanwhile may call caughtUp on this very thread.
+      // Set only now: an earlier write that completes in the meantime may call caughtUp on this
+      // thread.
       isQueueing = true;
       var unused = mine.whenComplete((done, error) -> caughtUp(mine));
       return mine;
     }
 
-    /** True if a write would be handed to its stage at once, on the calling thread. */
+    /** True if a write would be handed to its stage immediately, on the calling thread. */
     private boolean isIdle() {
       return isOpen() && !isQueueing;
     }
@@ -657,7 +665,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return opening.isDone() && !opening.isCompletedExceptionally();
     }
 
-    /** The log as soon as it is open and every write submitted until now has been answered. */
+    /** Returns the log once it is open and all writes submitted so far have completed. */
     synchronized CompletableFuture<EventLog> afterWrites() {
       return lastWrite
           .handle((done, error) -> Done.getInstance())

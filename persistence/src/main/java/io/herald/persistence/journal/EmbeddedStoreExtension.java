@@ -10,10 +10,10 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Finds or opens the one store of an actor system. The data directory comes from an {@link
- * EmbeddedStoreSetup} if there is one, else from {@code herald.embedded-store.dir}: one that this
- * JVM has already opened is used, else it is opened and belongs to the store. The store closes when
- * the system terminates.
+ * Finds or opens the single store of an actor system. The data directory comes from an {@link
+ * EmbeddedStoreSetup} if there is one, otherwise from {@code herald.embedded-store.dir}. A
+ * directory that is already open in this JVM is reused; otherwise the store opens and owns it. The
+ * store closes when the system terminates.
  */
 public final class EmbeddedStoreExtension extends AbstractExtensionId<EmbeddedStore>
     implements ExtensionIdProvider {

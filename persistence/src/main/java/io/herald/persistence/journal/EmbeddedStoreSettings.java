@@ -9,17 +9,19 @@ import java.time.Duration;
  * The settings of the embedded store, {@code herald.embedded-store} in reference.conf.
  *
  * @param directory the data directory; one per node, locked
- * @param durability the durability that {@code herald.persistence.embedded-journal} confirms
- * @param syncInterval longest time that written bytes stay without fsync
- * @param fsyncThreads how many files are forced at the same time
- * @param directCommitBytes a group of one log with at least this many bytes is written to its log
- *     file directly
+ * @param durability the level at which {@code herald.persistence.embedded-journal} acknowledges
+ *     writes
+ * @param syncInterval maximum time between a write and its fsync
+ * @param fsyncThreads number of files to fsync concurrently
+ * @param directCommitBytes a group of at least this size for a single log is written directly to
+ *     the log file
  * @param commitLogBytes size of each of the two files of the node-wide commit log
- * @param commitLogBufferBytes largest amount of data that is only in the commit log and in memory
+ * @param commitLogBufferBytes maximum amount of data that is only in the commit log and in memory
  * @param segmentFileBytes size at which a log file is rolled
  * @param indexIntervalBytes distance between two entries of a sparse index
- * @param openFilesMax largest number of open files
- * @param rollDeletedBytes an active file is rolled once more than this and half of it is deleted
+ * @param openFilesMax maximum number of open files
+ * @param rollDeletedBytes an active file is rolled once its deleted data exceeds this size and half
+ *     of the file
  * @param readChunkBytes size of one read from the disk
  */
 public record EmbeddedStoreSettings(
@@ -37,7 +39,7 @@ public record EmbeddedStoreSettings(
     int readChunkBytes) {
   private static final long COMMIT_LOG_BYTES_MIN = 1 << 20;
 
-  /** Refuses values that cannot work. */
+  /** Rejects invalid values. */
   public EmbeddedStoreSettings {
     atLeast("sync-interval (ms)", syncInterval.toMillis(), 1);
     atLeast("fsync-threads", fsyncThreads, 1);
@@ -51,7 +53,7 @@ public record EmbeddedStoreSettings(
     atLeast("read-chunk-bytes", readChunkBytes, 4096);
   }
 
-  /** The data directory that the configuration of an actor system names. */
+  /** The data directory set in an actor system's configuration. */
   static Path directory(Config root) {
     String directory = root.getString("herald.embedded-store.dir");
     if (directory.isEmpty()) {
@@ -61,9 +63,8 @@ public record EmbeddedStoreSettings(
   }
 
   /**
-   * Reads {@code herald.embedded-store}, and adapts it to a disk of this size and a limit of open
-   * files. The commit log takes at most a sixteenth of the disk, and data that waits in memory for
-   * its log file at most a 64th.
+   * Reads {@code herald.embedded-store} and adapts it to the disk size and the open file limit. The
+   * commit log uses at most 1/16 of the disk, and data buffered for log files at most 1/64.
    */
   static EmbeddedStoreSettings from(Config root, Path directory, long diskBytes, int filesMax) {
     Config config = root.getConfig("herald.embedded-store");

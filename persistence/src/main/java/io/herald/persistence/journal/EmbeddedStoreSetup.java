@@ -4,7 +4,7 @@ import akka.actor.setup.Setup;
 import java.util.Optional;
 
 /**
- * Hands the data directory, which was locked before the actor system starts, to the store: {@code
+ * Passes the store a data directory that was locked before the actor system starts: {@code
  * ActorSystemSetup.create(BootstrapSetup.create(config), new EmbeddedStoreSetup(directory))}. The
  * creator closes the directory after the system has terminated.
  */

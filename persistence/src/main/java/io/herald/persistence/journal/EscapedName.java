@@ -10,20 +10,21 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * The directory name of a persistence id: reversible, and safe for every Java string.
+ * Maps a persistence ID to a directory name. The mapping is reversible and safe for any Java
+ * string.
  *
  * <ul>
- *   <li>{@code a-z 0-9 _ # | -} and a dot that is not first stand for themselves;
- *   <li>{@code A-Z} become {@code +a}, so that names differing only in case stay apart on file
- *       systems that ignore it;
+ *   <li>{@code a-z 0-9 _ # | -} and any dot except a leading one are unchanged;
+ *   <li>{@code A-Z} become {@code +a}, so that names differing only in case remain distinct on
+ *       case-insensitive file systems;
  *   <li>every other ASCII character is {@code %XX}, every other UTF-16 unit {@code %uXXXX};
  *   <li>the empty string is {@code %};
  *   <li>a name longer than {@value #NAME_CHARS_MAX} characters becomes {@code ~prefix~hash}, and
- *       the directory holds the whole id in a file named {@value #ID_FILE}.
+ *       the directory stores the full ID in a file named {@value #ID_FILE}.
  * </ul>
  */
 final class EscapedName {
-  /** File name limit of common file systems is 255 bytes; some room is left for suffixes. */
+  /** Common file systems limit names to 255 bytes; this leaves space for suffixes. */
   static final int NAME_CHARS_MAX = 200;
 
   static final String ID_FILE = "persistence-id";
@@ -45,7 +46,7 @@ final class EscapedName {
     return name.startsWith("~");
   }
 
-  /** The persistence id of a directory; empty if it is not one of Herald's. */
+  /** The persistence ID of a directory; empty if it is not one of Herald's. */
   static Optional<String> persistenceIdOf(Path directory) throws IOException {
     String name = directory.getFileName().toString();
     if (!isAbbreviated(name)) {

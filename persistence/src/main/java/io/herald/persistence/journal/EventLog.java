@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The events of one persistence id: log files of which only the newest is written. One thread
- * writes at a time; readers work on the published {@link View} without a lock.
+ * The events of one persistence ID, stored in log files of which only the newest is appended to.
+ * One thread writes at a time; readers use the published {@link View} without locking.
  */
 final class EventLog {
   private static final Logger LOG = LoggerFactory.getLogger(EventLog.class);
@@ -28,7 +28,7 @@ final class EventLog {
   private final Path directory;
   private final byte[] directoryName; // ASCII
   private final long fileBytesMax;
-  private final Object deletion = new Object(); // taken before this
+  private final Object deletion = new Object(); // lock order: acquire before this object's monitor
   private boolean purged; // guarded by deletion
 
   // Guarded by this.
@@ -36,12 +36,12 @@ final class EventLog {
   private LogFile active; // null: the next append creates a file
   private long writtenSequenceNr;
   private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // end of the active file
-  private volatile long unwrittenBytes; // which only the commit log has; any thread may ask
+  private volatile long unwrittenBytes; // only in the commit log; readable from any thread
 
-  // What is left of failed writes; also guarded by this.
+  // Leftovers of failed writes; also guarded by this.
   private LogFile toTruncate; // the last file, if bytes after its end could not be removed
   private final List<LogFile> toDelete = new ArrayList<>(); // new files
-  private final List<LogFile> shortened = new ArrayList<>(); // until that is durable
+  private final List<LogFile> shortened = new ArrayList<>(); // until the truncation is durable
 
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
@@ -50,7 +50,8 @@ final class EventLog {
   private volatile boolean isReplaced; // by a copy from another node
 
   /**
-   * @param recovered the files and numbers {@link LogRecovery} found; its last file is appended to
+   * @param recovered the files and sequence numbers found by {@link LogRecovery}; appends go to the
+   *     last file
    */
   EventLog(Context context, String persistenceId, Path directory, View recovered) {
     this.context = context;
@@ -66,8 +67,9 @@ final class EventLog {
   }
 
   /**
-   * Events with these sequence numbers already exist, from another writer or from a repeated write.
-   * All copies of a log refuse such a write; any other failure concerns only one copy.
+   * Thrown when events with these sequence numbers already exist, from another writer or a retried
+   * write. All replicas of a log reject such a write, whereas any other failure affects only one
+   * replica.
    */
   static final class AlreadyWrittenException extends IllegalStateException {
     private static final long serialVersionUID = 1L;
@@ -77,7 +79,7 @@ final class EventLog {
     }
   }
 
-  /** The end of what has been written, confirmed or not. */
+  /** The end of the written data, whether committed or not. */
   record Mark(LogFile file, long end, long sequenceNr) {}
 
   View view() {
@@ -114,8 +116,8 @@ final class EventLog {
     writeBack();
     rollIfFull(batch);
     if (active == null) {
-      // Named after the next sequence number, even if that event is rejected. So the name of a file
-      // always gives the last number of the previous one.
+      // Named after the next sequence number, even if that event is rejected, so a file's name
+      // always implies the last number in the previous file.
       active = new LogFile(persistenceId, directory, writtenSequenceNr + 1, indexIntervalBytes());
     }
     long end = write(batch);
@@ -160,7 +162,9 @@ final class EventLog {
     return context.handles().create(file.path());
   }
 
-  /** Removes what is left of failed writes, at the latest before the next write. */
+  /**
+   * Removes the leftovers of failed writes. This must succeed before the next write.
+   */
   private void undo(Throwable cause) {
     try {
       undoPending();
@@ -170,9 +174,9 @@ final class EventLog {
   }
 
   /**
-   * Tries once more to remove what is left of failed writes, because no write will follow.
+   * Makes a final attempt to remove the leftovers of failed writes, because no write will follow.
    *
-   * @return false if something is still left
+   * @return false if some remain
    */
   synchronized boolean undoAtShutdown() {
     try {
@@ -181,16 +185,18 @@ final class EventLog {
         shortened.forEach(file -> context.sync().written(this, file));
       }
       return true;
-    } catch (NoSuchFileException gone) { // which the next start reports, if it finds the mark
+    } catch (
+        NoSuchFileException
+            gone) { // reported at the next startup, if the clean-shutdown marker exists
       return true;
     } catch (IOException e) {
-      context.monitor().failed("taking back a write to " + directory, e);
+      context.monitor().failed("rolling back a write to " + directory, e);
       return false;
     }
   }
 
   private void undoPending() throws IOException {
-    while (!toDelete.isEmpty()) { // the newest first, so that a crash leaves no hole
+    while (!toDelete.isEmpty()) { // newest first, so that a crash leaves no gap
       discard(toDelete.get(toDelete.size() - 1));
       toDelete.remove(toDelete.size() - 1);
     }
@@ -220,8 +226,8 @@ final class EventLog {
     long first = batch.firstSequenceNr();
     if (first <= writtenSequenceNr) {
       throw new AlreadyWrittenException(
-          ("sequence number %d of %s is already written (the highest is %d); is another actor writing"
-                  + " to the same persistence id?")
+          ("sequence number %d of %s has already been written (the highest is %d); is"
+                  + " another actor writing to the same persistence ID?")
               .formatted(first, persistenceId, writtenSequenceNr));
     }
   }
@@ -234,9 +240,9 @@ final class EventLog {
   }
 
   /**
-   * Whether a batch of this size may be written to the {@link CommitLog} first and into its log
-   * file later. The log file must have room for it, and must exist even after a crash of the
-   * process or, with {@link Durability#POWER}, after a power failure, with all that is in front.
+   * Whether a batch of this size may be written to the {@link CommitLog} first and to its log file
+   * later. The log file must have space for it. The file and all its earlier contents must also
+   * survive a process crash or, with {@link Durability#POWER}, a power failure.
    */
   synchronized boolean canReserve(long bytes, Durability durability) {
     return !closed
@@ -250,7 +256,8 @@ final class EventLog {
   }
 
   /**
-   * Reserves the place of a batch without writing it. {@link #canReserve} must have allowed that.
+   * Reserves a position for a batch without writing it. {@link #canReserve} must have returned
+   * true.
    */
   synchronized CommitLog.PlacedBatch reserve(LogRecord.Batch batch) {
     checkIsNext(batch);
@@ -262,7 +269,7 @@ final class EventLog {
     return new CommitLog.PlacedBatch(this, active, position, (int) bytes, batch, mark);
   }
 
-  /** Writes waiting batches to their places. If that fails, they continue to wait. */
+  /** Writes buffered batches to their reserved positions. On failure, they stay buffered. */
   void writeBack() throws IOException {
     if (unwrittenBytes == 0) {
       return;
@@ -311,7 +318,7 @@ final class EventLog {
     undo(cause);
   }
 
-  /** The end of a file without the batches that are only in the {@link CommitLog}. */
+  /** The end of a file, excluding the batches that are only in the {@link CommitLog}. */
   private synchronized long writtenTo(LogFile file) {
     return file == active ? file.end() - unwrittenBytes : file.end();
   }
@@ -359,12 +366,13 @@ final class EventLog {
   }
 
   /**
-   * Makes a file durable, its name included.
+   * Fsyncs a file and its directory entry.
    *
-   * @return up to which position
+   * @return the position up to which the file is durable
    */
   long force(LogFile file) throws IOException {
-    // Otherwise, a power cut would bring back failed writes with this file's numbers.
+    // Otherwise failed writes with this file's sequence numbers could reappear after a power
+    // failure.
     for (LogFile before : shortenedBefore(file)) {
       unlessDeleted(before, () -> force(before));
     }
@@ -372,7 +380,7 @@ final class EventLog {
       long end;
       int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
-        if (file.isDiscarded()) { // the next one of this name must hear of its own failures
+        if (file.isDiscarded()) { // a later file with this name must see its own failures
           throw new NoSuchFileException(file.path().toString());
         } else if (file.mustBeRewritten()) {
           restore(file);
@@ -410,7 +418,7 @@ final class EventLog {
         : shortened.stream().filter(any -> any.firstSequenceNr() < file.firstSequenceNr()).toList();
   }
 
-  /** Runs a task, which may fail if the file is not needed any more. */
+  /** Runs a task, ignoring a failure if the file has been deleted. */
   private static void unlessDeleted(LogFile file, FileTask task) throws IOException {
     try {
       task.run();
@@ -419,11 +427,11 @@ final class EventLog {
       if (!isGone && !file.isDiscarded()) {
         throw e;
       }
-      LOG.debug("{} was deleted before it was forced", file.path(), e);
+      LOG.debug("{} was deleted before it could be fsynced", file.path(), e);
     }
   }
 
-  /** How often {@link #force} has failed, on whichever thread. */
+  /** The number of times {@link #force} has failed, on any thread. */
   int failedFsyncs() {
     return failedFsyncs.get();
   }
@@ -432,7 +440,7 @@ final class EventLog {
    * Called by a reader that has found damage. Data that no fsync has covered yet can appear
    * damaged, because the operating system failed to write it and dropped it from its cache.
    *
-   * @return whether the file has been forced and, if necessary, repaired
+   * @return whether the file has been fsynced and, if necessary, repaired
    */
   boolean tryRepair(LogFile file, long damageEnd) throws IOException {
     synchronized (this) {
@@ -444,20 +452,18 @@ final class EventLog {
     return true;
   }
 
-  /** Restores data that a failed fsync may have lost from the {@link CommitLog}. */
+  /** Uses the {@link CommitLog} to restore data that a failed fsync may have lost. */
   private synchronized void restore(LogFile file) throws IOException {
     long end = writtenTo(file);
     LOG.debug(
-        "An fsync of {} has failed: writing its last {} bytes again",
-        file.path(),
-        end - file.durableTo());
+        "An fsync of {} failed; rewriting its last {} bytes", file.path(), end - file.durableTo());
     new CommitReplay(context.storage(), context.data(), 1).restore(file, end);
     rewrite(file);
   }
 
   /**
-   * Writes the part of a file that may not be on the disk over itself. Without that, an fsync does
-   * nothing for pages that the operating system considers written.
+   * Rewrites in place the part of a file that may not be on disk. Otherwise fsync would skip pages
+   * that the operating system considers clean.
    */
   synchronized void rewrite(LogFile file) throws IOException {
     long end = writtenTo(file);
@@ -474,7 +480,7 @@ final class EventLog {
     }
   }
 
-  /** Forces a file and completes its sparse index on disk, unless it has been deleted. */
+  /** Fsyncs a file and updates its sparse index on disk, unless the file has been deleted. */
   void sync(LogFile file) throws IOException {
     synchronized (deletion) {
       if (!purged) {
@@ -529,7 +535,7 @@ final class EventLog {
     isReplaced = true;
   }
 
-  /** Marks the log as damaged by a failure of the disk, unless it has been closed or replaced. */
+  /** Marks the log as damaged after a disk error, unless it has been closed or replaced. */
   void noteDamage(Exception cause) {
     if (!isReplaced && !closed) {
       context.damaged().add(persistenceId, cause);
@@ -537,23 +543,23 @@ final class EventLog {
   }
 
   /**
-   * Whether a batch would leave a hole in a damaged copy. After a restart, the log would look
-   * complete, and Raft's log could not fill the hole.
+   * Whether a batch would leave a gap in a damaged replica. After a restart, the log would look
+   * complete, and replaying the Raft log could not fill the gap.
    */
   boolean wouldHideLoss(LogRecord.Batch batch) {
     return batch.firstSequenceNr() > view.highestSequenceNr() + 1
         && context.damaged().contains(persistenceId);
   }
 
-  /** Fails if the log may lack events that other nodes have. */
-  void checkIsWhole() throws IOException {
+  /** Fails if the log may be missing events that other nodes have. */
+  void checkIsComplete() throws IOException {
     if (isReplaced) {
       throw new IOException(persistenceId + " has just been copied from another node");
     }
     context.damaged().check(persistenceId);
   }
 
-  /** Closes a log without writes; its next user recovers it from the files. */
+  /** Closes a log that has no writes. It is recovered from its files on next use. */
   synchronized void close() {
     closed = true;
   }
@@ -574,7 +580,9 @@ final class EventLog {
     }
   }
 
-  /** Runs a task while no file of this log can be deleted; 0 if the log has been purged. */
+  /**
+   * Runs a task while holding off file deletion in this log. Returns 0 if the log has been purged.
+   */
   long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
@@ -586,8 +594,8 @@ final class EventLog {
   }
 
   /**
-   * Deletes all events up to a sequence number: logically at once, and every file that holds no
-   * other events. Runs on the store's dispatcher.
+   * Deletes all events up to a sequence number. They become invisible immediately, and files that
+   * contain no other events are removed. Runs on the store's dispatcher.
    */
   void deleteTo(long sequenceNr) throws IOException {
     synchronized (deletion) {
@@ -596,7 +604,8 @@ final class EventLog {
         return;
       }
       List<LogFile> dropped = filesWithin(deletedTo);
-      // Before deleting files, because afterwards only the mark has the highest sequence number.
+      // Write the marker before deleting files: afterward it is the only record of the highest
+      // sequence number.
       DeletionMark.write(context.storage(), directory, deletedTo);
       synchronized (this) {
         files = without(files, dropped);
@@ -627,8 +636,8 @@ final class EventLog {
   }
 
   /**
-   * True if a file is worth replacing. An actor that keeps its last snapshots never deletes all, so
-   * half of a file is enough; the rest goes with a later deletion.
+   * Whether a file is worth rolling. An actor that retains its latest snapshots never deletes all
+   * events, so half of the file is enough; a later deletion removes the rest.
    */
   private boolean isMostlyDeleted(LogFile file, long deletedTo) {
     long deleted = file.end();
@@ -644,15 +653,16 @@ final class EventLog {
   }
 
   /**
-   * The part of a log that readers may see: an immutable snapshot of everything confirmed so far.
+   * The part of a log that readers may see: an immutable snapshot of everything committed so far.
    *
    * @param files oldest first
-   * @param end position in the last file behind the last confirmed record
-   * @param highestSequenceNr the highest confirmed sequence number, also if its event is deleted
+   * @param end position in the last file after the last committed record
+   * @param highestSequenceNr the highest committed sequence number, even if its event has been
+   *     deleted
    * @param deletedTo the highest deleted sequence number, 0 if none
    */
   record View(List<LogFile> files, long end, long highestSequenceNr, long deletedTo) {
-    /** The index of the file that holds a sequence number or, if none does, the next higher one. */
+    /** The index of the file that holds a sequence number or, if none does, of the next file. */
     int fileOf(long sequenceNr) {
       int at = files.size() - 1;
       while (at > 0 && files.get(at).firstSequenceNr() > sequenceNr) {
@@ -666,7 +676,8 @@ final class EventLog {
     }
 
     /**
-     * The file after another one, even if that has been deleted meanwhile; null if there is none.
+     * The file that follows the given file, even if the given file has since been deleted; null if
+     * there is none.
      */
     LogFile after(LogFile file) {
       for (LogFile candidate : files) {
@@ -681,8 +692,8 @@ final class EventLog {
   /**
    * Shared by all logs of a store.
    *
-   * @param before the mark of the last clean shutdown
-   * @param isReplicated whether writes that are not durable yet will be repeated after a crash
+   * @param before the marker from the last clean shutdown
+   * @param isReplicated whether writes that are not durable yet will be replayed after a crash
    */
   record Context(
       DataDirectory data,

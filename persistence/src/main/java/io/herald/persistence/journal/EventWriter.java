@@ -9,28 +9,31 @@ import java.util.concurrent.CompletableFuture;
 import scala.Option;
 
 /**
- * Writes the events of a persistence id without an actor. An event-sourced actor can recover from
- * them as if it had persisted them itself. The caller must be the only writer of the id, and wait
- * for each write before it starts the next.
+ * Writes the events of a persistence ID without an actor. An event-sourced actor can recover from
+ * them as if it had persisted them itself. The caller must be the only writer for the ID and must
+ * wait for each write before starting the next.
  */
 public interface EventWriter {
   /**
    * Stores one event.
    *
-   * @param sequenceNr one more than that of the event before
-   * @return completes when the event is as durable as the store promises, which may be before this
-   *     returns; if it fails, a shared store may still store it, and the id must be recovered
-   *     before the next write
+   * @param sequenceNr the previous event's number plus one
+   * @return completes when the event is as durable as the store guarantees, possibly before this
+   *     method returns. After a failure, a shared store may still persist the event, and the ID
+   *     must be recovered before the next write
    */
   CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event);
 
   /** Stores the state after all events up to a sequence number. */
   CompletableFuture<Done> saveSnapshot(String persistenceId, long sequenceNr, Object state);
 
-  /** The largest event of a persistence id that can be written now, in bytes. */
+  /** The largest event that can currently be written for a persistence ID, in bytes. */
   int eventBytesMax(String persistenceId);
 
-  /** Whether no node has an undamaged copy of a log, so that its copies may differ in length. */
+  /**
+   * Whether no node has an intact replica of a log, in which case the replicas may differ in
+   * length.
+   */
   boolean isDamaged(String persistenceId);
 
   /** Writes to the embedded store of an actor system. */

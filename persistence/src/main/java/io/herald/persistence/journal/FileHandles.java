@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The open files of the store, at most {@code openFilesMax}: the least recently used idle one is
- * closed first. Thousands of persistence ids need no more file descriptors than that; a handle that
- * was closed is opened again at its next use.
+ * An LRU cache of at most {@code openFilesMax} open files, which bounds the number of file
+ * descriptors even with thousands of persistence IDs. Only idle handles are evicted, and an evicted
+ * file is reopened on next use.
  */
 final class FileHandles implements AutoCloseable {
   private final Storage storage;
@@ -23,12 +23,12 @@ final class FileHandles implements AutoCloseable {
     this.openFilesMax = openFilesMax;
   }
 
-  /** Opens an existing file, or takes the handle that is open; close the lease after use. */
+  /** Opens an existing file or reuses its open handle. Close the lease after use. */
   Lease open(Path path) throws IOException {
     return lease(path, false);
   }
 
-  /** Creates a file. A handle that is left of an earlier one of this name is not used again. */
+  /** Creates a file. A handle left over from an earlier file with the same name is not reused. */
   Lease create(Path path) throws IOException {
     forget(path);
     return lease(path, true);
@@ -75,8 +75,8 @@ final class FileHandles implements AutoCloseable {
   }
 
   /**
-   * Closes the handle of a deleted file, as soon as it is not in use. Call it after the deletion:
-   * otherwise a reader may open the file again.
+   * Closes the handle of a deleted file once it is idle. Call it after the deletion: otherwise a
+   * reader may open the file again.
    */
   void forget(Path path) throws IOException {
     closeAll(remove(List.of(path)));
@@ -106,7 +106,9 @@ final class FileHandles implements AutoCloseable {
     return idle;
   }
 
-  /** Goes on after a failure, because a deleted file keeps its space while it is open. */
+  /**
+   * Continues after a failure, because a deleted file uses disk space for as long as it is open.
+   */
   private static void closeAll(List<Handle> all) throws IOException {
     IOException failure = null;
     for (Handle handle : all) {
@@ -135,7 +137,7 @@ final class FileHandles implements AutoCloseable {
     closeAll(all);
   }
 
-  /** A path with its file, which is opened outside the lock of the whole table. */
+  /** A path and its file, which is opened without holding the table lock. */
   private static final class Handle {
     private final Path path;
     private int users; // guarded by the table
@@ -161,7 +163,7 @@ final class FileHandles implements AutoCloseable {
     }
   }
 
-  /** The right to use an open file until closed. */
+  /** Grants use of an open file until the lease is closed. */
   final class Lease implements AutoCloseable {
     private final Handle handle;
     private final Storage.File file;

@@ -8,8 +8,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Forces many files at once. File systems merge the journal commits of fsyncs that wait together:
- * eight files took 20 ms one after the other and 1.5 ms on eight threads (ext4, virtual disk).
+ * Fsyncs many files concurrently. File systems merge the journal commits of concurrent fsyncs:
+ * eight files took 20 ms sequentially and 1.5 ms on eight threads (ext4, virtual disk).
  */
 final class FsyncThreads implements AutoCloseable {
   private final ThreadPoolExecutor threads;
@@ -22,8 +22,8 @@ final class FsyncThreads implements AutoCloseable {
   }
 
   /**
-   * Runs all tasks, the first one on this thread, and returns when the last one is done, also if
-   * some have failed.
+   * Runs all tasks, the first on this thread, and waits for all of them to finish, even if some
+   * fail.
    */
   void runAll(List<Runnable> tasks) {
     CompletableFuture<?>[] all = new CompletableFuture<?>[tasks.size()];
@@ -33,7 +33,7 @@ final class FsyncThreads implements AutoCloseable {
     CompletableFuture.allOf(all).join();
   }
 
-  /** Runs a task soon, on another thread, or on this one if the system has no more threads. */
+  /** Runs a task on another thread, or on this one if no thread can be created. */
   void execute(Runnable task) {
     try {
       threads.execute(task);

@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Creates and lists the directories of persistence ids below {@code journal} or {@code snapshots}.
+ * Creates and lists the directories of persistence IDs under {@code journal} or {@code snapshots}.
  */
 final class LogDirectories {
   private static final String TEMPORARY = "~new~";
 
   private LogDirectories() {}
 
-  /** Creates the directory of a persistence id; for a long id together with its id file. */
+  /** Creates the directory for a persistence ID, including the ID file if the ID is long. */
   static void create(Storage storage, Path directory, String persistenceId) throws IOException {
     if (!EscapedName.isAbbreviated(directory.getFileName().toString())) {
       // Does not create the parents: if they are missing, so are the messages, and the write must
@@ -28,7 +28,7 @@ final class LogDirectories {
       }
       return;
     }
-    // A directory under its final name always has its id file: it is renamed when complete.
+    // Rename the directory only when it is complete, so that it always has its ID file.
     Path temporary = Files.createTempDirectory(directory.getParent(), TEMPORARY);
     try (Storage.File file = storage.create(temporary.resolve(EscapedName.ID_FILE))) {
       writeId(file, persistenceId);
@@ -41,7 +41,7 @@ final class LogDirectories {
     file.writeFully(ByteBuffer.wrap(id), 0);
   }
 
-  /** Makes the directory of a persistence id durable, but not its files. */
+  /** Makes the directory of a persistence ID durable, but not its files. */
   static void makeDurable(Storage storage, Path directory, String persistenceId)
       throws IOException {
     if (EscapedName.isAbbreviated(directory.getFileName().toString())) {
@@ -54,7 +54,7 @@ final class LogDirectories {
     storage.syncDirectory(directory.getParent());
   }
 
-  /** All persistence ids that have a directory here. */
+  /** All persistence IDs that have a directory here. */
   static List<String> persistenceIds(Path parent) throws IOException {
     var found = new ArrayList<String>();
     try (Stream<Path> directories = Files.list(parent)) {

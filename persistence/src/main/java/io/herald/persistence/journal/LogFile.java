@@ -13,9 +13,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 
 /**
- * One append-only file of events. Its name is its first sequence number in 19 digits, so that a
- * sorted directory listing is the order of the log, and the last number of a file is the one before
- * the name of the next.
+ * One append-only file of events. It is named after its first sequence number, padded to 19 digits,
+ * so a sorted directory listing gives the log order and each name implies the last number in the
+ * previous file.
  *
  * <pre>
  *  0  magic    8  "HERALDLG"
@@ -45,7 +45,7 @@ final class LogFile {
   private int truncations;
   private boolean created;
   private boolean sealed;
-  // Written by the thread that forces the file.
+  // Written by the thread that fsyncs the file.
   private volatile boolean nameDurable;
   private volatile boolean mustBeRewritten;
   private volatile boolean discarded;
@@ -62,14 +62,14 @@ final class LogFile {
     return "0".repeat(NAME_DIGITS - digits.length()) + digits + SUFFIX;
   }
 
-  /** The first sequence number of each log file in a directory, in their order. */
+  /** The first sequence number of each log file in a directory, in ascending order. */
   static List<Long> firstSequenceNrs(Path directory) throws IOException {
     try (Stream<Path> paths = Files.list(directory)) {
       return paths.map(LogFile::firstSequenceNrOf).flatMap(Optional::stream).sorted().toList();
     }
   }
 
-  /** The first sequence number in a file name, or empty if it is no log file's. */
+  /** The first sequence number in a file name, or empty if the file is not a log file. */
   static Optional<Long> firstSequenceNrOf(Path path) {
     String name = path.getFileName().toString();
     if (name.length() != NAME_DIGITS + SUFFIX.length() || !name.endsWith(SUFFIX)) {
@@ -84,8 +84,8 @@ final class LogFile {
   }
 
   /**
-   * A salt that differs between files. It is computed, because a random one would have to be stored
-   * in the file, where it could be damaged.
+   * A per-file salt. It is derived rather than random, because a random salt would have to be
+   * stored in the file, where it could be damaged.
    */
   static long salt(String persistenceId, long firstSequenceNr) {
     long mixed = firstSequenceNr * 0x9E3779B97F4A7C15L;
@@ -110,7 +110,7 @@ final class LogFile {
     return isIntact ? OptionalInt.of(header.getInt(12)) : OptionalInt.empty();
   }
 
-  /** Distinguishes the file from an earlier one of the same name, which has been purged. */
+  /** Distinguishes this file from an earlier, purged file with the same name. */
   int incarnation() {
     return incarnation;
   }
@@ -141,7 +141,7 @@ final class LogFile {
     return index;
   }
 
-  /** Whether the file has the record of an index entry. */
+  /** Whether the file contains the record that an index entry points to. */
   boolean hasRecordAt(Storage.File target, long bytes, SparseIndex.Entry entry) throws IOException {
     if (entry.position() + LogRecord.Header.BYTES > bytes) {
       return false;
@@ -152,7 +152,7 @@ final class LogFile {
     return header != null && header.sequenceNr() == entry.sequenceNr();
   }
 
-  /** Position behind the last record, published or not. */
+  /** The position after the last record, published or not. */
   long end() {
     return end;
   }
@@ -164,27 +164,27 @@ final class LogFile {
     durableTo = Math.min(durableTo, position);
   }
 
-  /** Marks everything so far as possibly only in the operating system's page cache. */
+  /** Marks all data so far as possibly being only in the page cache. */
   void markCached() {
     cachedTo = end;
   }
 
-  /** Notes that bytes after the end have been removed from the file. */
+  /** Records that bytes after the end have been removed from the file. */
   void markTruncated() {
     truncations++;
   }
 
-  /** Changes whenever the file is shortened. */
+  /** Changes whenever the file is truncated. */
   int truncations() {
     return truncations;
   }
 
   /**
-   * Notes that an fsync has succeeded.
+   * Records a successful fsync.
    *
-   * @param position the end of the file when the fsync began
-   * @param truncationsBefore {@link #truncations} at that time; if it has changed since, the end of
-   *     the file may have other content, and the answer is false
+   * @param position the end of the file when the fsync started
+   * @param truncationsBefore {@link #truncations} at that time; if it has changed, the end of the
+   *     file may have different content and this method returns false
    */
   boolean markDurable(long position, int truncationsBefore) {
     if (truncations == truncationsBefore) {
@@ -199,7 +199,7 @@ final class LogFile {
     return durableTo;
   }
 
-  /** Whether a power cut can only destroy data that the {@link CommitLog} also has. */
+  /** Whether a power failure can lose only data that is also in the {@link CommitLog}. */
   boolean isDurable() {
     return nameDurable && durableTo >= cachedTo;
   }
@@ -227,7 +227,7 @@ final class LogFile {
     created = true;
   }
 
-  /** True once it is being deleted. Its path may be another file's then. */
+  /** True once deletion has started. The path may then belong to another file. */
   boolean isDiscarded() {
     return discarded;
   }
@@ -245,7 +245,7 @@ final class LogFile {
     nameDurable = true;
   }
 
-  /** True once nothing will be appended any more. */
+  /** True once the file accepts no more appends. */
   boolean isSealed() {
     return sealed;
   }
@@ -257,7 +257,8 @@ final class LogFile {
   /**
    * Maps sequence numbers to positions in a log file, with one entry for every {@code
    * intervalBytes} of the file. Entries always point at the first record of an atomic write. The
-   * copy on disk, the sidecar, may be deleted at any time, because it is rebuilt from the log file.
+   * on-disk copy (the sidecar) is safe to delete at any time, because it can be rebuilt from the
+   * log file.
    *
    * <pre>
    *  0  magic 8 "HERALDIX"
@@ -323,16 +324,14 @@ final class LogFile {
       sidecarIsWrong = true;
     }
 
-    /** Removes the entries from a position on, because the file has been shortened. */
+    /** Removes the entries at or after a position, because the file has been truncated. */
     synchronized void dropFrom(long position) {
       while (size > 0 && positions[size - 1] >= position) {
         dropLast();
       }
     }
 
-    /**
-     * True if the last entry is about as near to the end of the file as entries are to each other.
-     */
+    /** True if the last entry is within about one index interval of the end of the file. */
     synchronized boolean isComplete(long fileBytes) {
       long last = size == 0 ? HEADER_BYTES : positions[size - 1];
       return fileBytes - last <= 4L * intervalBytes + (1 << 22);
@@ -413,7 +412,7 @@ final class LogFile {
         long sequenceNr = bytes.getLong();
         boolean ascending = size == 0 || position > positions[size - 1];
         if (bytes.getInt() != checksum(position, sequenceNr) || !ascending) {
-          // The rest is written again by the next flush.
+          // The next flush rewrites the rest.
           flushed = 0;
           return true;
         }

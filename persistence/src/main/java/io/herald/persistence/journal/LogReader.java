@@ -5,8 +5,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 
 /**
- * Reads the confirmed events of a log in order, one chunk per call. Between calls, a reader holds
- * only its position. Blocks, so it belongs on the store's dispatcher. Reports damage and skips it.
+ * Reads the committed events of a log in order, one chunk per call. Between calls, a reader holds
+ * only its position. Blocking, so it must run on the store's dispatcher. Reports damage and skips
+ * it.
  */
 final class LogReader {
   private final EventLog log;
@@ -14,8 +15,8 @@ final class LogReader {
   private final long toSequenceNr;
   private LogFile file; // null: locate nextSequenceNr first
   private long position;
-  private long lastSequenceNr; // of the records before the position
-  private long nextSequenceNr; // the lowest wanted number
+  private long lastSequenceNr; // of the last record before the position
+  private long nextSequenceNr; // the lowest requested number
   private boolean done;
 
   LogReader(EventLog log, long fromSequenceNr, long toSequenceNr) {
@@ -34,27 +35,25 @@ final class LogReader {
     return nextSequenceNr;
   }
 
-  /**
-   * True if the log has been recovered or purged since, so that this reader finds no new events.
-   */
+  /** True if the log has since been recovered or purged, so this reader will not see new events. */
   boolean isStale() {
     return log.isClosed();
   }
 
-  /** True if no further record is wanted, not even of those that will still be written. */
+  /** True if no more records are needed, including records that have yet to be written. */
   boolean isDone() {
     return done || nextSequenceNr > toSequenceNr;
   }
 
   /**
-   * Hands about one chunk of records to the sink.
+   * Passes about one chunk of records to the sink.
    *
-   * @return false if everything confirmed so far has been read
+   * @return false if everything committed so far has been read
    */
   boolean read(Sink sink) throws IOException {
-    log.checkIsWhole();
+    log.checkIsComplete();
     boolean hasMore = readChunk(sink);
-    log.checkIsWhole(); // otherwise, this may be the end of an incomplete copy
+    log.checkIsComplete(); // an incomplete replica must not look like the end of the log
     return hasMore;
   }
 
@@ -99,7 +98,7 @@ final class LogReader {
   private LogFile.SparseIndex.Entry indexed(long sequenceNr) throws IOException {
     if (!file.index().isOnDiskOnly()) {
       LogFile.SparseIndex.Entry entry = file.index().floor(sequenceNr);
-      // Released by the background sync just now: read the sidecar instead.
+      // The background sync has just released the index, so read the sidecar instead.
       if (entry != null || !file.index().isOnDiskOnly()) {
         return entry;
       }
@@ -174,8 +173,7 @@ final class LogReader {
     }
     long missingTo = next.firstSequenceNr() - 1;
     if (lastSequenceNr < missingTo) {
-      // The end of the file is missing, exactly from the beginning of a record, which only its
-      // length shows.
+      // The file was truncated exactly at a record boundary, which only its length reveals.
       long from = lastSequenceNr + 1;
       var kind = RepairReport.Kind.MISSING_BYTES;
       report(
@@ -189,7 +187,7 @@ final class LogReader {
 
   private void scan(Storage.File target, long limit, Sink sink) throws IOException {
     int chunkBytes = context.settings().readChunkBytes();
-    // A little less than a window: a record that straddles its end waits for the next chunk.
+    // Slightly less than one window. A record that crosses the limit is read with the next chunk.
     long until = position + chunkBytes - chunkBytes / 4;
     var scanner =
         new RecordScanner(target, file.salt(), position, limit, lastSequenceNr, chunkBytes);
@@ -203,7 +201,7 @@ final class LogReader {
       boolean isIntact = isWanted && scanner.isBodyIntact();
       boolean isDamaged = found == RecordScanner.Found.DAMAGE || (isWanted && !isIntact);
       if (isDamaged && log.tryRepair(file, scanner.nextPosition())) {
-        return; // the same place again
+        return; // retry at the same position
       }
       if (found == RecordScanner.Found.DAMAGE) {
         reportDamage(scanner);
@@ -246,15 +244,15 @@ final class LogReader {
   }
 
   private void report(RepairReport damage) throws IOException {
-    log.checkIsWhole();
+    log.checkIsComplete();
     context.repairs().add(damage);
-    log.checkIsWhole(); // fails if other nodes have the lost events
+    log.checkIsComplete(); // fails if other nodes have the lost events
   }
 
   /** Receives the records from a {@link LogReader}. */
   interface Sink {
     /**
-     * Takes one record.
+     * Receives one record.
      *
      * @param body manifest, writer, adapter manifest, metadata, payload; valid during the call only
      * @return false if no more records are wanted

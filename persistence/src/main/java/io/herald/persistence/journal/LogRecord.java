@@ -23,10 +23,10 @@ import scala.Option;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * One event or snapshot as it is stored. This file has everything that knows the layout of a
- * record: the {@link Header}, the {@link Converter} from and to objects, and the {@link Batch} of
+ * The stored form of one event or snapshot. This file contains all code that depends on the record
+ * layout: the {@link Header}, the {@link Converter} to and from objects, and the {@link Batch} of
  * records that are written together. An instance is a record that is about to be written; its
- * payload is not copied before that. Big endian:
+ * payload is not copied until then. Big-endian layout:
  *
  * <pre>
  *  0  magic             4  "HREC"
@@ -34,21 +34,21 @@ import scala.jdk.javaapi.CollectionConverters;
  *  5  reserved          1  0
  *  6  manifest bytes    2  serializer manifest
  *  8  writer bytes      2  writerUuid
- * 10  adapter bytes     2  manifest of the event adapter, mostly none
- * 12  metadata bytes    4  metadata of the event, mostly none
+ * 10  adapter bytes     2  manifest of the event adapter, usually empty
+ * 12  metadata bytes    4  metadata of the event, usually empty
  * 16  payload bytes     4
  * 20  remaining         4  records of the same atomic write that follow this one
  * 24  sequence number   8
- * 32  timestamp         8  milliseconds since 1970
- * 40  serializer id     4
- * 44  body checksum     4  CRC32C of everything behind the header
+ * 32  timestamp         8  epoch milliseconds
+ * 40  serializer ID     4
+ * 44  body checksum     4  CRC32C of everything after the header
  * 48  header checksum   4  CRC32C of the file's salt and bytes 0 to 47
  * 52  manifest, writer, adapter manifest, metadata, payload
  * </pre>
  *
- * The salt (see {@link LogFile#salt}) differs from file to file. It keeps the search behind a
- * corrupt header from taking a record that somebody <em>published as a message</em> for one of this
- * file.
+ * The salt (see {@link LogFile#salt}) differs from file to file. When scanning past a corrupt
+ * header, it prevents a record that was <em>published as a message body</em> from being mistaken
+ * for a real record.
  */
 final class LogRecord {
   private final Header header;
@@ -94,7 +94,7 @@ final class LogRecord {
     for (byte[] name : names.inOrder().subList(0, 3)) {
       if (name.length > Header.NAME_BYTES_MAX) {
         throw new IllegalArgumentException(
-            "the manifest or writer id of an event is longer than 65535 bytes");
+            "the manifest or writer ID of an event is longer than 65535 bytes");
       }
     }
     if (payloadBytes + names.metadata().length > Header.BODY_BYTES_MAX) {
@@ -112,7 +112,7 @@ final class LogRecord {
     return (int) crc.getValue();
   }
 
-  /** The CRC32C of what remains in a buffer, which it consumes. */
+  /** The CRC32C of a buffer's remaining bytes. Consumes the buffer. */
   static int crc32c(ByteBuffer bytes) {
     var crc = new CRC32C();
     crc.update(bytes);
@@ -128,9 +128,9 @@ final class LogRecord {
   }
 
   /**
-   * Writes the record into a buffer, in the format of a file.
+   * Writes the record to a buffer in the on-disk format.
    *
-   * @param remaining records of the same atomic write that follow
+   * @param remaining the number of records that follow in the same atomic write
    */
   void encode(ByteBuffer target, int remaining, long salt) {
     header.encode(target, remaining, salt);
@@ -140,7 +140,7 @@ final class LogRecord {
     }
   }
 
-  /** Reads a record that {@link #encode} has written; keeps a view of its payload. */
+  /** Reads a record written by {@link #encode}. The payload is a view, not a copy. */
   static LogRecord decode(ByteBuffer source, long salt) {
     Header header = Header.decode(source, source.position(), salt);
     if (header == null) {
@@ -181,9 +181,9 @@ final class LogRecord {
   }
 
   /**
-   * The records of one persistence id that are written together, in order.
+   * The records of one persistence ID that are written together, in order.
    *
-   * @param writes one list per atomic write: all of it is stored, or nothing
+   * @param writes one list per atomic write, which is stored completely or not at all
    */
   record Batch(String persistenceId, List<List<LogRecord>> writes) {
     long firstSequenceNr() {
@@ -206,7 +206,7 @@ final class LogRecord {
       return bytes;
     }
 
-    /** Writes all records in the format of a file with this salt. */
+    /** Writes all records in the on-disk format, using the given salt. */
     void writeTo(WriteBuffer buffer, long salt) throws IOException {
       for (List<LogRecord> write : writes) {
         for (LogRecord record : write) {
@@ -239,7 +239,7 @@ final class LogRecord {
     private static final int CHECKED_BYTES = 48;
     private static final byte VERSION = 1;
 
-    /** The header of a filler, whose body consists of zeros. */
+    /** The header of a filler, whose body is all zeros. */
     static Header filler(long sequenceNr, long recordBytes) {
       int body = (int) recordBytes - BYTES;
       return new Header(
@@ -263,7 +263,7 @@ final class LogRecord {
       encode(target, remaining, salt);
     }
 
-    /** The same with another number of records that follow in the same atomic write. */
+    /** Encodes the header with a different count of remaining records in the atomic write. */
     void encode(ByteBuffer target, int others, long salt) {
       int start = target.position();
       target.putInt(MAGIC).put(VERSION).put((byte) 0);
@@ -275,8 +275,8 @@ final class LogRecord {
     }
 
     /**
-     * Reads the header at an absolute index, or returns null if there is no intact one. The source
-     * must hold {@link #BYTES} bytes from there.
+     * Reads the header at an absolute index, or returns null if it is not intact. The source must
+     * hold {@link #BYTES} bytes starting at that index.
      */
     static Header decode(ByteBuffer source, int at, long salt) {
       if (source.getInt(at) != MAGIC
@@ -299,7 +299,7 @@ final class LogRecord {
       return header.isPlausible() ? header : null;
     }
 
-    /** True if the body at an absolute index of the source is what was written. */
+    /** True if the body at an absolute index in the source matches its checksum. */
     boolean isIntact(ByteBuffer source, int bodyAt) {
       return crc32c(source.duplicate().position(bodyAt).limit(bodyAt + bodyBytes()))
           == bodyChecksum;
@@ -314,13 +314,13 @@ final class LogRecord {
     }
 
     private static int checksum(ByteBuffer bytes, int start, long salt) {
-      // CRC32C takes no seed; mixing the salt into its result does the same for our purpose.
+      // CRC32C has no seed; mixing the salt into the result is equivalent for our purpose.
       return crc32c(bytes.duplicate().position(start).limit(start + CHECKED_BYTES))
           ^ Long.hashCode(salt);
     }
   }
 
-  /** Converts events and snapshots to records and back, with Akka's serializers. */
+  /** Converts events and snapshots to records and back, using Akka serializers. */
   static final class Converter {
     private static final byte[] NONE = new byte[0];
 
@@ -333,7 +333,7 @@ final class LogRecord {
       this.serialization = SerializationExtension.get(system);
     }
 
-    /** The records of one atomic write. Throws what the serializer throws. */
+    /** The records of one atomic write. Propagates serializer exceptions. */
     List<LogRecord> records(AtomicWrite write, long now) {
       return withTransportInformation(
           () -> {
@@ -358,7 +358,7 @@ final class LogRecord {
           event.metadata());
     }
 
-    /** The record of a snapshot, or of an event that is an atomic write of its own. */
+    /** The record for a snapshot, or for an event that is alone in its atomic write. */
     LogRecord record(long sequenceNr, long timestamp, Object payload, Option<Object> metadata) {
       return withTransportInformation(
           () -> record(sequenceNr, timestamp, 0, payload, "", "", metadata));
@@ -393,7 +393,7 @@ final class LogRecord {
     }
 
     /**
-     * Serializer id 4, manifest bytes 2, manifest, the rest: the metadata's own serialized form.
+     * Layout: serializer ID (4 bytes), manifest length (2 bytes), manifest, serialized metadata.
      */
     private byte[] metadata(Option<Object> metadata) {
       if (metadata.isEmpty()) {
@@ -415,12 +415,12 @@ final class LogRecord {
       return text.isEmpty() ? NONE : text.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Creates a decoder, which is for one thread. */
+    /** Creates a decoder, which is not thread-safe. */
     Decoder decoder() {
       return new Decoder();
     }
 
-    /** Decodes the bodies of records, one after the other. */
+    /** Decodes record bodies sequentially. */
     final class Decoder {
       private String writer = "";
       private String adapter = "";
@@ -491,7 +491,7 @@ final class LogRecord {
           });
     }
 
-    /** Actor references inside an event need to know the address of this system. */
+    /** Serializing actor references inside an event requires the address of this system. */
     private <T> T withTransportInformation(Supplier<T> work) {
       return Serialization$.MODULE$.withTransportInformation(system, work::get);
     }

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.OptionalInt;
 
 /**
- * Opens the log of a persistence id at its first use. Reads only the part of the newest file that
- * the sparse index does not cover; of older files, only the names.
+ * Opens the log of a persistence ID on first use. Reads only the part of the newest file that the
+ * sparse index does not cover, and only the names of older files.
  */
 record LogRecovery(
     EventLog.Context context, String persistenceId, Path directory, boolean wasClosedCleanly) {
@@ -29,7 +29,7 @@ record LogRecovery(
       }
       return log;
     } catch (IOException e) {
-      context.damaged().add(persistenceId, expected, FileTrouble.words(e));
+      context.damaged().add(persistenceId, expected, FileErrors.describe(e));
       throw e;
     }
   }
@@ -74,10 +74,10 @@ record LogRecovery(
   }
 
   /**
-   * Makes the last events durable, which may be only in the page cache after a crash. Otherwise, a
-   * later power cut could destroy events that an actor has recovered. The interrupted write may
+   * Fsyncs the last events, which may be only in the page cache after a crash. Otherwise a later
+   * power failure could lose events that an actor has already recovered. The interrupted write may
    * have touched the last two files. An fsync may have failed before the crash, so everything that
-   * the index does not cover is written again.
+   * the index does not cover is rewritten.
    */
   private void makeDurable(EventLog log, List<LogFile> files) throws IOException {
     boolean isForced = context.settings().durability() == Durability.POWER;
@@ -120,10 +120,10 @@ record LogRecovery(
   }
 
   /**
-   * Finds the end of the newest file of a log. Starts at the last usable entry of its sparse index,
-   * checks every record behind it, cuts off what comes after the last complete atomic write, and
-   * isolates damage that has intact records behind it. After a crash, such damage comes from
-   * unconfirmed writes, which the disk performs in any order. A filler replaces it.
+   * Finds the end of the newest file in a log. Starts at the last usable sparse index entry, checks
+   * every later record, truncates the file after the last complete atomic write, and isolates
+   * damage that is followed by intact records. After a crash, such damage comes from unacknowledged
+   * writes, which the disk may reorder. It is replaced with a filler record.
    */
   private final class TailRecovery {
     private final LogFile file;
@@ -138,7 +138,10 @@ record LogRecovery(
       this.file = file;
     }
 
-    /** Repairs the file and returns the highest sequence number that is left in or before it. */
+    /**
+     * Repairs the file and returns the highest sequence number that remains in it or in an earlier
+     * file.
+     */
     long recover() throws IOException {
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
         Storage.File target = lease.file();
@@ -163,7 +166,7 @@ record LogRecovery(
           fillIsolated(target);
         }
         if (promised > highestSeen) {
-          // The index is sparse: more records may have followed the last one it knows.
+          // The index is sparse: more records may have followed the last indexed one.
           report(RepairReport.Kind.MISSING_BYTES, keptEnd, 0, 0);
         }
         file.end(keptEnd);
@@ -185,7 +188,8 @@ record LogRecovery(
       if (bytes > LogFile.HEADER_BYTES) {
         report(RepairReport.Kind.CORRUPT_FILE_HEADER, 0, LogFile.HEADER_BYTES, keptSequenceNr);
       } else {
-        // Also an empty file: the header is written together with the first records.
+        // This includes an empty file, because the header is written together with the first
+        // records.
         report(RepairReport.Kind.TORN_TAIL, 0, bytes, 0);
       }
       var header = ByteBuffer.allocate(LogFile.HEADER_BYTES);
@@ -193,9 +197,7 @@ record LogRecovery(
       target.writeFully(header.flip(), 0);
     }
 
-    /**
-     * Moves the start to the end of the indexed part; returns the highest sequence number there.
-     */
+    /** Skips the indexed part of the file and returns the highest sequence number in that part. */
     private long startFromIndex(Storage.File target, long bytes) throws IOException {
       LogFile.SparseIndex index = file.index();
       if (!index.load(context.storage(), file.indexPath())) {
@@ -252,8 +254,8 @@ record LogRecovery(
     }
 
     /**
-     * Called after a complete atomic write. All damage before it is inside the file and stays
-     * there.
+     * Called after a complete atomic write. Any damage before it is not at the tail and is left in
+     * place.
      */
     private void keep(RecordScanner scanner) {
       damage.forEach(context.repairs()::add);
@@ -265,7 +267,7 @@ record LogRecovery(
 
     private void report(RepairReport.Kind kind, long position, long bytes, long to) {
       if (context.isReplicated()) {
-        return; // writes that were not durable yet will be repeated
+        return; // writes that were not durable yet will be replayed
       }
       long from = keptSequenceNr + 1;
       context

@@ -4,11 +4,11 @@ import akka.Done;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Deletes everything of a persistence id: events, snapshots, sequence numbers. The caller must
- * ensure that no actor with this id is running. An interrupted purge may be repeated; purging an
- * unknown id succeeds.
+ * Deletes all data of a persistence ID: events, snapshots and sequence numbers. The caller must
+ * ensure that no actor with this ID is running. An interrupted purge can be retried, and purging an
+ * unknown ID succeeds.
  */
 public interface PersistenceIdPurge {
-  /** Completes when nothing of the id can be read any more. */
+  /** Completes when none of the ID's data is readable. */
   CompletionStage<Done> purge(String persistenceId);
 }

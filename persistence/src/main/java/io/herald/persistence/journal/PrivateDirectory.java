@@ -17,8 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Directories with messages, which other users of the machine must not read. The directory is what
- * protects its files, so that these cost nothing, whoever creates them.
+ * Directories that contain messages, which other users on the machine must not read. Permissions
+ * are set on the directory, so its files are protected at no extra cost, whichever code creates
+ * them.
  */
 public final class PrivateDirectory {
   private static final Logger LOG = LoggerFactory.getLogger(PrivateDirectory.class);
@@ -28,9 +29,10 @@ public final class PrivateDirectory {
   private PrivateDirectory() {}
 
   /**
-   * Creates a directory for this user alone. If there is one that everybody can enter, as older
-   * versions made them, it is closed to all others; one that only a group can enter stays as it is,
-   * because somebody wanted that. Who can enter it can read files whose names he guesses.
+   * Creates a directory that only this user can access. An existing world-accessible directory, as
+   * created by older versions, is restricted to its owner. A directory that is only
+   * group-accessible is assumed to be intentional and left unchanged. Anyone who can enter the
+   * directory can read files by guessing their names.
    */
   public static void create(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
@@ -43,12 +45,15 @@ public final class PrivateDirectory {
       try {
         Files.setPosixFilePermissions(directory, OWNER);
       } catch (IOException notOurs) {
-        LOG.warn("every user of this machine can read {}, and that cannot be changed", directory);
+        LOG.warn(
+            "{} is readable by all users on this machine, and its permissions could not"
+                + " be changed",
+            directory);
       }
     }
   }
 
-  /** Makes the names in a directory durable. */
+  /** Fsyncs a directory. */
   public static void sync(Path directory) throws IOException {
     try (FileChannel names = FileChannel.open(directory, StandardOpenOption.READ)) {
       names.force(true);
@@ -56,14 +61,14 @@ public final class PrivateDirectory {
   }
 
   /**
-   * Replaces a file as a whole: after a power cut, it is either the old one or the new one. The
-   * caller forces the directory, too, if it must be the new one.
+   * Replaces a file atomically: after a power failure, it has either the old or the new content. To
+   * guarantee the new content, the caller must also fsync the directory.
    */
   public static void replace(Path file, byte[] content) throws IOException {
     new Storage.Disk().replace(file, ByteBuffer.wrap(content));
   }
 
-  /** Deletes a file, or a directory with everything in it; nothing if it does not exist. */
+  /** Deletes a file or a directory tree. Does nothing if it does not exist. */
   public static void delete(Path root) throws IOException {
     if (Files.exists(root, LinkOption.NOFOLLOW_LINKS)) {
       try (Stream<Path> all = Files.walk(root)) {

@@ -12,9 +12,9 @@ final class RecordScanner {
   enum Found {
     /** An intact header. {@link #isBodyIntact()} checks the body. */
     RECORD,
-    /** No intact header; the damage reaches to {@link #nextPosition()}. */
+    /** No intact header; the damage extends to {@link #nextPosition()}. */
     DAMAGE,
-    /** The limit. */
+    /** The limit was reached. */
     END
   }
 
@@ -57,7 +57,7 @@ final class RecordScanner {
     return Found.RECORD;
   }
 
-  /** Brings the body into memory and checks it. */
+  /** Reads the body into memory and verifies its checksum. */
   boolean isBodyIntact() throws IOException {
     int at = window.indexOf(position, header.recordBytes());
     if (at < 0) {
@@ -89,13 +89,13 @@ final class RecordScanner {
     return lastSequenceNr;
   }
 
-  /** The sequence number of the record that comes next, or 0 if none does. */
+  /** The sequence number of the next record, or 0 if there is none. */
   long peekSequenceNr() throws IOException {
     LogRecord.Header following = headerAt(nextPosition);
     return following == null ? 0 : following.sequenceNr();
   }
 
-  /** The header at a position, if it is intact and its record can be there; else null. */
+  /** The header at a position, or null if it is not intact or its record is not plausible there. */
   private LogRecord.Header headerAt(long at) throws IOException {
     int index = window.indexOf(at, LogRecord.Header.BYTES);
     if (index < 0) {
@@ -134,9 +134,8 @@ final class RecordScanner {
   }
 
   /**
-   * The part of a file that is in memory. Usually one direct buffer of this thread, which is filled
-   * again and again; a record larger than that gets a buffer of its own for as long as it is
-   * needed.
+   * The part of a file that is in memory. Normally uses a reusable thread-local direct buffer. A
+   * larger record gets a dedicated buffer for as long as it is needed.
    */
   static final class ReadWindow {
     private static final int STEP_BYTES = 256 * 1024;
@@ -149,7 +148,7 @@ final class RecordScanner {
     private long start;
 
     /**
-     * @param limit position in the file behind which nothing is read
+     * @param limit position in the file beyond which nothing is read
      * @param windowBytes usual size of the window
      */
     ReadWindow(Storage.File file, long limit, int windowBytes) {
@@ -169,8 +168,8 @@ final class RecordScanner {
     }
 
     /**
-     * The index of a position in {@link #bytes}, which then holds at least {@code bytes} bytes from
-     * there on; −1 beyond the limit.
+     * The index of a position in {@link #bytes}, which then holds at least {@code bytes} bytes
+     * starting at that index; −1 beyond the limit.
      */
     int indexOf(long position, int bytes) throws IOException {
       if (position + bytes > limit) {
@@ -195,7 +194,7 @@ final class RecordScanner {
       window.clear();
       start = position;
       int wanted = (int) Math.min(window.capacity(), limit - position);
-      // In steps, because a heap buffer is filled through a native one of the same size as the
+      // Read in steps, because a heap buffer is filled through a native buffer as large as the
       // read.
       while (window.position() < wanted) {
         window.limit(Math.min(wanted, window.position() + STEP_BYTES));

@@ -8,13 +8,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Damage that the store has found, and its repair. Every repair is reported this way and with a
- * warning in the log.
+ * Describes damage that the store found and how it was repaired. Every repair produces a report and
+ * a warning in the log.
  *
  * @param kind what happened
- * @param persistenceId whose file it is
+ * @param persistenceId the persistence ID that the file belongs to
  * @param file the damaged file
- * @param position first damaged byte, from 0
+ * @param position zero-based position of the first damaged byte
  * @param bytes length of the damaged region
  * @param fromSequenceNr first sequence number that may be lost, 0 if unknown
  * @param toSequenceNr last sequence number that may be lost, 0 if unknown
@@ -29,19 +29,19 @@ public record RepairReport(
     long toSequenceNr) {
 
   public enum Kind {
-    /** The end of the newest file was incomplete, as after a crash, and was cut off. */
+    /** The end of the newest file was incomplete, as after a crash, and was truncated. */
     TORN_TAIL,
     /**
      * A region inside a file is unreadable. It stays in place, and everything around it is read.
      */
     CORRUPT_RECORD,
-    /** Files of events are gone, or all files of a log. */
+    /** Some or all files of a log are missing. */
     MISSING_FILE,
-    /** A file is shorter than what had been written to it. */
+    /** A file is shorter than the data that was written to it. */
     MISSING_BYTES,
     /** The header of a file is damaged; its records are still read. */
     CORRUPT_FILE_HEADER,
-    /** The mark of deleted events is unreadable; deleted events whose file is left reappear. */
+    /** The deletion marker is unreadable, so deleted events whose file still exists reappear. */
     CORRUPT_DELETION_MARK,
     /** A snapshot is unreadable; the previous one is used. */
     CORRUPT_SNAPSHOT
@@ -56,9 +56,9 @@ public record RepairReport(
   }
 
   /**
-   * Reports the damaged region at which a scanner stands.
+   * Reports the damaged region at a scanner's current position.
    *
-   * @param to the last sequence number that may be lost; 0 = only the first
+   * @param to the last sequence number that may be lost; 0 if only the first is affected
    */
   static RepairReport corruptRecord(
       String persistenceId, Path file, RecordScanner scanner, long from, long to) {
@@ -89,9 +89,9 @@ public record RepairReport(
         .formatted(kind, file, persistenceId, bytes, position, lost);
   }
 
-  /** Collects the damage found since the store was opened; each damaged place is reported once. */
+  /** Collects the damage found since the store was opened; each damaged region is reported once. */
   static final class Collector {
-    /** Further reports are logged, but not kept. */
+    /** Further reports are logged but not retained. */
     static final int KEPT_MAX = 1000;
 
     private static final Logger log = LoggerFactory.getLogger(RepairReport.class);
@@ -126,7 +126,7 @@ public record RepairReport(
       return report.kind() == Kind.MISSING_FILE && damaged.isReplicated();
     }
 
-    /** Notes that a persistence id has been deleted, so its files are not missing. */
+    /** Records that a persistence ID was deleted, so that its files are not reported as missing. */
     synchronized void deleted(String persistenceId) {
       reports
           .values()

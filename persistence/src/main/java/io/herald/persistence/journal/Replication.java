@@ -6,28 +6,27 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Makes the changes of a store on all nodes that have a copy of it. */
+/** Replicates a store's changes to all of its replicas. */
 public interface Replication {
   /**
-   * Makes a change on most nodes, this one included.
+   * Replicates a change to a majority of nodes, including this one.
    *
-   * @param persistenceId the persistence id to change; its changes are made in the order of the
-   *     calls
+   * @param persistenceId the persistence ID to change; its changes are applied in call order
    * @param change for {@link EmbeddedStore#apply}
-   * @return completes when the change is durable on most nodes and made on this one. If it fails,
-   *     the change may still be made
+   * @return completes when the change is durable on a majority and applied locally. After a
+   *     failure, the change may still be applied
    */
   CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change);
 
-  /** The largest change of a persistence id that all nodes accept now, in bytes. */
+  /** The largest change to a persistence ID that all nodes currently accept, in bytes. */
   default int changeBytesMax(String persistenceId) {
     return Integer.MAX_VALUE;
   }
 
   /**
-   * All persistence ids of the store, of which this node may have only some. Waits for other nodes.
+   * All persistence IDs of the store, of which this node may have only some. Waits for other nodes.
    *
-   * @param here the persistence ids on this node
+   * @param here the persistence IDs on this node
    */
   List<String> allIds(List<String> here) throws IOException;
 }

@@ -17,11 +17,11 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 
-/** Reads a {@link Backup}, and makes a data directory from it. */
+/** Restores a data directory from a {@link Backup}. */
 public final class Restore {
   private static final String DAMAGED = "the backup is damaged";
 
-  /** An empty disk has it where it is mounted. */
+  /** Exists at the mount point of an otherwise empty disk. */
   private static final String LOST_FOUND = "lost+found";
 
   private static final Storage DISK = new Storage.Disk();
@@ -32,7 +32,7 @@ public final class Restore {
     this.directory = directory;
   }
 
-  /** Learns how many bytes of how many have been read. */
+  /** Receives the number of bytes read so far and the total. */
   public interface Progress {
     void read(long bytes, long total);
   }
@@ -42,9 +42,9 @@ public final class Restore {
   }
 
   /**
-   * Copies a backup to its end.
+   * Copies an entire backup.
    *
-   * @throws IOException with a sentence for the operator if it is damaged or not complete
+   * @throws IOException with a message for the operator if the backup is damaged or incomplete
    */
   public static void copy(InputStream backup, OutputStream copy, Progress progress)
       throws IOException {
@@ -71,15 +71,15 @@ public final class Restore {
   }
 
   /**
-   * Makes a data directory from a backup. If that fails, the directory is left empty. If the
-   * process is killed, no node starts with the directory, and the restore can be repeated.
+   * Creates a data directory from a backup. On failure, the directory is left empty. If the process
+   * is killed, no node can start on the directory, and the restore can be retried.
    *
-   * @param directory is created if it does not exist
-   * @throws IOException with a sentence for the operator if it has something in it, or the backup
-   *     is damaged or not complete
+   * @param directory created if it does not exist
+   * @throws IOException with a message for the operator if the directory is not empty, or the
+   *     backup is damaged or incomplete
    */
   public static void run(InputStream backup, Path directory, Progress progress) throws IOException {
-    checkUnused(directory); // before a lock file is left in it
+    checkUnused(directory); // before creating a lock file in it
     try (DataDirectory data = DataDirectory.openToRestore(directory)) {
       checkUnused(directory); // another restore may have completed meanwhile
       Path mark = data.path().resolve(DataDirectory.RESTORING);
@@ -102,7 +102,7 @@ public final class Restore {
     }
   }
 
-  /** Accepts what an interrupted restore has left, because no node has used that. */
+  /** Accepts the leftovers of an interrupted restore, because no node has used them. */
   private static void checkUnused(Path directory) throws IOException {
     if (Files.notExists(directory) || Files.exists(directory.resolve(DataDirectory.RESTORING))) {
       return;
@@ -111,7 +111,7 @@ public final class Restore {
       if (files.anyMatch(
           file -> !file.endsWith(LOST_FOUND) && !file.endsWith(DataDirectory.LOCK))) {
         throw new IOException(
-            directory + " is not empty: name a new directory, or move what is in it away");
+            directory + " is not empty: specify a new directory or move its contents elsewhere");
       }
     }
   }
@@ -135,7 +135,7 @@ public final class Restore {
     for (Path root : roots) {
       try (Stream<Path> files = Files.walk(root)) {
         for (Path each : (Iterable<Path>) files::iterator) {
-          DISK.syncDirectory(each); // or a file
+          DISK.syncDirectory(each); // also works for a file
         }
       }
     }
@@ -156,12 +156,13 @@ public final class Restore {
     var in = new DataInputStream(checked);
     try {
       if (in.readLong() != Backup.MAGIC) {
-        throw new IOException("this is no backup of Herald");
+        throw new IOException("this is not a Herald backup");
       }
       int format = in.readInt();
       if (format != DataDirectory.FORMAT) {
         throw new IOException(
-            "the backup has data format %d, but this release reads %d: use the release that made it"
+            ("the backup has data format %d, but this release reads %d: use the release"
+                    + " that created it")
                 .formatted(format, DataDirectory.FORMAT));
       }
       long total = in.readLong();
@@ -188,11 +189,12 @@ public final class Restore {
         throw new IOException(DAMAGED);
       }
     } catch (EOFException truncated) {
-      throw new IOException("the backup is not complete: its end is missing", truncated);
+      throw new IOException("the backup is incomplete: it is truncated", truncated);
     }
   }
 
   private static IOException failed(InputStream reason) throws IOException {
-    return new IOException("the node cannot go on: " + new String(reason.readAllBytes(), UTF_8));
+    return new IOException(
+        "the node aborted the backup: " + new String(reason.readAllBytes(), UTF_8));
   }
 }

@@ -9,9 +9,10 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 
 /**
- * The file {@code DIR/restored}, whose modification time says when the store was restored from a
- * backup. {@link Restore} creates it. After any other way of restoring the operator does, because a
- * node cannot tell that from a restart. It stays; each partition records that it has seen it.
+ * The file {@code DIR/restored}, whose modification time is the time at which the store was
+ * restored from a backup. {@link Restore} creates it. After restoring by any other means, the
+ * operator must create it, because a node cannot distinguish a restore from a restart. The file is
+ * never removed; each partition records that it has seen it.
  */
 public final class RestoreMark {
   static final String FILE = "restored";
@@ -28,7 +29,8 @@ public final class RestoreMark {
     try {
       long marked = Files.getLastModifiedTime(file).toMillis();
       long now = NodeClock.millis();
-      if (NodeClock.isFuture(marked, now)) { // or every topic would count as older than it
+      if (NodeClock.isFuture(
+          marked, now)) { // otherwise every topic would appear older than the restore
         Files.setLastModifiedTime(file, FileTime.fromMillis(now));
         return now;
       }
@@ -37,7 +39,7 @@ public final class RestoreMark {
       return 0;
     } catch (IOException failure) {
       throw new UncheckedIOException(
-          "cannot use " + file + ": " + FileTrouble.words(failure), failure);
+          "cannot use " + file + ": " + FileErrors.describe(failure), failure);
     }
   }
 }

@@ -16,9 +16,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The snapshots of all persistence ids, one file each, named {@code SEQNR-TIMESTAMP.snap}. A file
- * holds one record ({@link LogRecord}) and appears under its name only when it is complete and on
- * disk. Blocks; for the store's dispatcher.
+ * The snapshots of all persistence IDs, one file each, named {@code SEQNR-TIMESTAMP.snap}. A file
+ * holds one record ({@link LogRecord}) and gets its final name only when it is complete and on
+ * disk. Blocking; use the store's dispatcher.
  */
 final class SnapshotFiles {
   private static final String SUFFIX = ".snap";
@@ -67,7 +67,7 @@ final class SnapshotFiles {
     return data.snapshots().resolve(EscapedName.of(persistenceId));
   }
 
-  /** Runs a task with exclusive access to the snapshots of a persistence id. */
+  /** Runs a task with exclusive access to the snapshots of a persistence ID. */
   void exclusively(String persistenceId, EventLog.FileTask work) throws IOException {
     synchronized (stripe(persistenceId)) {
       work.run();
@@ -79,8 +79,8 @@ final class SnapshotFiles {
   }
 
   /**
-   * Writes a snapshot; one of the same sequence number is replaced, and the oldest are deleted.
-   * Durable on return.
+   * Writes a snapshot, replacing any with the same sequence number, and deletes the oldest
+   * snapshots. Durable on return.
    */
   void save(String persistenceId, LogRecord record, long timestamp) throws IOException {
     synchronized (stripe(persistenceId)) {
@@ -111,7 +111,7 @@ final class SnapshotFiles {
     }
   }
 
-  /** The snapshots of a persistence id that match, newest first. */
+  /** The snapshots of a persistence ID that match, newest first. */
   List<SnapshotName> find(String persistenceId, Predicate<SnapshotName> criteria)
       throws IOException {
     Path directory = directory(persistenceId);
@@ -139,7 +139,7 @@ final class SnapshotFiles {
     }
   }
 
-  /** Decodes a snapshot; if it is damaged, reports that and returns nothing. */
+  /** Decodes a snapshot. If it is damaged, reports the damage and returns empty. */
   <T> Optional<T> read(
       String persistenceId, SnapshotName name, BiFunction<LogRecord.Header, ByteBuffer, T> decoder)
       throws IOException {
@@ -152,7 +152,7 @@ final class SnapshotFiles {
     }
   }
 
-  /** A scanner at the record of a snapshot, or empty if that is damaged. */
+  /** A scanner positioned at a snapshot's record, or empty if the record is damaged. */
   static Optional<RecordScanner> intact(Storage.File file, String persistenceId, SnapshotName name)
       throws IOException {
     long salt = LogFile.salt(persistenceId, name.sequenceNr());

@@ -13,31 +13,31 @@ import java.util.Set;
 import java.util.zip.CRC32C;
 
 /**
- * The file operations on which durability depends, apart from plain reads of names. Tests replace
- * it with a disk that fails or fills up.
+ * The file operations that durability depends on, excluding directory listings. Tests substitute a
+ * disk that fails or fills up.
  */
 interface Storage {
   /** Opens an existing file for reading and writing. */
   File open(Path path) throws IOException;
 
-  /** Creates a file, or empties an existing one, for reading and writing. */
+  /** Creates a file, or truncates an existing one, for reading and writing. */
   File create(Path path) throws IOException;
 
   /**
-   * Creates a file like {@link #create} whose beginning is mapped into memory. Bytes that have been
-   * written there once are overwritten in memory, without a system call. Like other writes, this
-   * survives the end of the process.
+   * Like {@link #create}, but memory-maps the start of the file. Once a region has been written,
+   * later writes to it go through memory without a system call. Like other writes, they survive a
+   * process crash.
    *
-   * @return null if this storage has no such files
+   * @return null if this storage does not support memory-mapped files
    */
   default File createMapped(Path path, long mappedBytes) throws IOException {
     return null;
   }
 
-  /** Makes the names in a directory durable. */
+  /** Fsyncs a directory. */
   void syncDirectory(Path directory) throws IOException;
 
-  /** Replaces a file as a whole; its name is durable when the directory has been forced. */
+  /** Replaces a file atomically. The replacement is durable once the directory has been fsynced. */
   default void replace(Path path, ByteBuffer content) throws IOException {
     Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
     try (File file = create(temporary)) {
@@ -53,7 +53,7 @@ interface Storage {
     /** Reads at least one byte, or returns -1 at the end of the file. */
     int read(ByteBuffer target, long position) throws IOException;
 
-    /** Writes at least one byte of the source; the caller repeats until all is written. */
+    /** Writes at least one byte of the source; the caller loops until everything is written. */
     int write(ByteBuffer source, long position) throws IOException;
 
     /** Makes the content and the length durable (fdatasync). */
@@ -66,7 +66,7 @@ interface Storage {
     @Override
     void close() throws IOException;
 
-    /** Fills the target as far as the file goes and returns how many bytes came. */
+    /** Reads until the target is full or the file ends, and returns the number of bytes read. */
     default int readFully(ByteBuffer target, long position) throws IOException {
       int start = target.position();
       while (target.hasRemaining()) {
@@ -78,7 +78,7 @@ interface Storage {
       return target.position() - start;
     }
 
-    /** Writes everything that remains in the source and returns the position behind it. */
+    /** Writes all remaining bytes of the source and returns the position after them. */
     default long writeFully(ByteBuffer source, long position) throws IOException {
       long end = position;
       while (source.hasRemaining()) {
@@ -87,7 +87,7 @@ interface Storage {
       return end;
     }
 
-    /** Starts a write of many parts at a position, which ends with {@link WriteBuffer#finish}. */
+    /** Starts a gathering write at a position. Complete it with {@link WriteBuffer#finish}. */
     default WriteBuffer writeAt(long position) {
       return WriteBuffer.PER_THREAD.get().start(this, position);
     }
@@ -142,7 +142,10 @@ interface Storage {
       }
     }
 
-    /** The buffer itself, with room for this many bytes, which must be less than {@link #BYTES}. */
+    /**
+     * Returns the underlying buffer with this many bytes free, which must be less than {@link
+     * #BYTES}.
+     */
     ByteBuffer room(int bytes) throws IOException {
       if (buffer.remaining() < bytes) {
         flush();
@@ -156,7 +159,7 @@ interface Storage {
       }
     }
 
-    /** Takes all that remains in the source. */
+    /** Appends all remaining bytes of the source. */
     void put(ByteBuffer source) throws IOException {
       if (source.isDirect() && source.remaining() >= BYTES) {
         flush();
@@ -177,7 +180,7 @@ interface Storage {
       }
     }
 
-    /** Writes what is left and returns the position behind the batch. */
+    /** Flushes the buffer and returns the position after the batch. */
     long finish() throws IOException {
       flush();
       file = null;
@@ -193,11 +196,11 @@ interface Storage {
     }
   }
 
-  /** The real disk through {@link FileChannel}. */
+  /** The real disk, accessed through {@link FileChannel}. */
   static final class Disk implements Storage {
     /**
-     * File systems that overwrite data in place. Others may need new space for it, and fail if the
-     * disk is full.
+     * File systems that overwrite data in place. Others may need to allocate space, which fails if
+     * the disk is full.
      */
     private static final Set<String> MAPPED_FILE_SYSTEMS = Set.of("ext3", "ext4", "xfs", "tmpfs");
 
@@ -283,17 +286,17 @@ interface Storage {
   }
 
   /**
-   * A file whose beginning is mapped into memory. Existing data is overwritten there in small
-   * pieces. New data is written to the file: on a full disk, that fails with an exception, whereas
-   * mapped memory would raise a signal. One thread writes at a time.
+   * A file whose start is memory-mapped. Small overwrites of existing data go through the mapping.
+   * New data is written through the file, because on a full disk that throws an exception, whereas
+   * a mapped write would raise a signal. One thread writes at a time.
    */
   static final class MappedFile implements File {
-    /** Two pages. From here on the system call is cheaper than the page faults. */
+    /** Two pages. Above this size, a system call is cheaper than the page faults. */
     private static final int COPIED_BYTES_MAX = 8192;
 
     private final File file;
     private final ByteBuffer memory;
-    private long onDisk; // number of bytes from the beginning that have space on the disk
+    private long onDisk; // length of the prefix that is allocated on disk
 
     MappedFile(File file, ByteBuffer memory) {
       this.file = file;
@@ -318,7 +321,7 @@ interface Storage {
       try {
         memory.put((int) position, source, source.position(), count);
       } catch (InternalError e) {
-        throw new IOException("the disk failed under a mapped file", e);
+        throw new IOException("disk error while writing to a memory-mapped file", e);
       }
       source.position(source.limit());
       return count;
@@ -331,7 +334,7 @@ interface Storage {
 
     @Override
     public void truncate(long bytes) throws IOException {
-      throw new IOException("a mapped file cannot be made shorter");
+      throw new IOException("a memory-mapped file cannot be truncated");
     }
 
     @Override

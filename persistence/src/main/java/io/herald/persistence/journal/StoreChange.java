@@ -11,13 +11,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Serialized changes of an embedded store, for other nodes. Repeating a change is harmless if all
- * later changes are repeated as well.
+ * Serializes changes to an embedded store for replication. Replaying a change is safe as long as
+ * all later changes are replayed too.
  *
  * <pre>
  *  0  kind      1  0 to 4
- *  1  id bytes  2
- *  3  persistence id, and then for
+ *  1  ID bytes  2
+ *  3  persistence ID, and then for
  *     WRITE             the events as in a log file ({@link LogRecord}) whose salt is 0
  *     SAVE_SNAPSHOT     its time 8, and the snapshot like an event
  *     DELETE_SNAPSHOTS  highest sequence number, latest time, lowest number, earliest time, 8 each
@@ -36,12 +36,12 @@ public final class StoreChange {
 
   private StoreChange() {}
 
-  /** A change that no node of this release has written, or whose bytes are damaged. */
+  /** Thrown for a change that is corrupt or was written by a different release. */
   public static final class UnreadableException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     public UnreadableException(RuntimeException cause) {
-      super("a change of the store cannot be read: " + cause, cause);
+      super("cannot read a store change: " + cause, cause);
     }
   }
 
@@ -91,8 +91,8 @@ public final class StoreChange {
   }
 
   /**
-   * Makes a change in the store of this node. The future fails with {@link UnreadableException} if
-   * it cannot be read, before anything is changed.
+   * Applies a change to the local store. If the change cannot be read, the future fails with {@link
+   * UnreadableException} and nothing is modified.
    */
   static CompletableFuture<?> apply(ByteBuffer change, EmbeddedStore store) {
     String id;
@@ -157,12 +157,12 @@ public final class StoreChange {
     }
   }
 
-  /** The persistence id that a change concerns, which stays unread. */
+  /** The persistence ID that a change applies to. Does not consume the buffer. */
   public static String persistenceId(ByteBuffer change) {
     return id(change.duplicate().position(change.position() + 1));
   }
 
-  /** Whether a change deletes all data of a persistence id. */
+  /** Whether a change deletes all data of a persistence ID. */
   public static boolean isPurge(ByteBuffer change) {
     return change.get(change.position()) == PURGE;
   }

@@ -15,8 +15,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Checks all checksums in the data directory of a stopped node: all records of all logs, all
- * snapshots, the commit log. Writes nothing. No node can start there meanwhile.
+ * Verifies every checksum in a stopped node's data directory: all log records, all snapshots and
+ * the commit log. Read-only. No node can start on the directory during the check.
  */
 public final class StoreCheck {
   private final Storage storage = new Storage.ReadOnlyDisk();
@@ -33,15 +33,15 @@ public final class StoreCheck {
   private long damages;
 
   /**
-   * The extent of a check.
+   * Totals for a check.
    *
-   * @param damagedPlaces number of reported places
-   * @param logs persistence ids with events
-   * @param files of events
+   * @param damagedPlaces number of damaged regions reported
+   * @param logs persistence IDs with events
+   * @param files number of event files
    * @param records number of intact events
    * @param bytes total size of all event files
    * @param snapshots number of snapshot files, including damaged ones
-   * @param waitingBatches batches in the commit log that the next start will write to their log
+   * @param waitingBatches batches in the commit log that the next startup will write to their log
    *     files
    */
   public record Summary(
@@ -54,17 +54,17 @@ public final class StoreCheck {
       long waitingBatches) {}
 
   /**
-   * Interprets some of the events, to determine which other logs must exist. Receives the snapshots
-   * of a persistence id first, then its events, each in order.
+   * Interprets some of the events to determine which other logs must exist. Receives the snapshots
+   * of a persistence ID first, then its events, each in order.
    */
   public interface Contents {
-    /** Whether to read the events of this persistence id. */
+    /** Whether to read the events of this persistence ID. */
     boolean wants(String persistenceId);
 
-    /** Takes a snapshot or an event. */
+    /** Receives a snapshot or an event. */
     void read(String persistenceId, long sequenceNr, String manifest, byte[] payload);
 
-    /** The persistence ids that should have a log and have none. */
+    /** The persistence IDs that should have a log but do not. */
     List<String> missing(Predicate<String> exists);
   }
 
@@ -77,9 +77,9 @@ public final class StoreCheck {
   /**
    * Runs the check.
    *
-   * @param damaged receives each damaged place when it is found
+   * @param damaged receives each damaged region as it is found
    * @param contents determines which logs must exist
-   * @throws DataDirectoryException if a node uses the directory
+   * @throws DataDirectoryException if a node is using the directory
    * @throws IOException if there is no data directory, or it cannot be read
    */
   public static Summary run(Path directory, Consumer<RepairReport> damaged, Contents contents)
@@ -190,7 +190,7 @@ public final class StoreCheck {
   private final class LogCheck {
     private static final int WINDOW_BYTES = 1 << 20;
 
-    /** Indexes are only read here, so the distance of new entries does not matter. */
+    /** Indexes are only read here, so the interval for new entries does not matter. */
     private static final int INDEX_INTERVAL_BYTES = 1 << 20;
 
     private final String persistenceId;
@@ -209,7 +209,7 @@ public final class StoreCheck {
       long expected = deletedTo() + 1;
       long last = firsts.isEmpty() ? expectedSequenceNr : firsts.get(0) - 1;
       if (expected > 0 && last >= expected) {
-        // whole files are missing: the first one after the deleted events begins too late, or does
+        // whole files are missing: the first file after the deleted events starts too late or does
         // not exist
         report(RepairReport.missingFile(persistenceId, directory, expected - 1, last));
       }
@@ -259,7 +259,7 @@ public final class StoreCheck {
       long before = file.firstSequenceNr() - 1;
       var scanner =
           new RecordScanner(source, file.salt(), LogFile.HEADER_BYTES, size, before, WINDOW_BYTES);
-      List<RepairReport> open = new ArrayList<>(); // damage that no complete write follows yet
+      List<RepairReport> open = new ArrayList<>(); // damage not yet followed by a complete write
       long keptEnd = LogFile.HEADER_BYTES;
       long keptSequenceNr = before;
       long last = before;
@@ -297,8 +297,8 @@ public final class StoreCheck {
     }
 
     /**
-     * Reports the bytes after the last complete write of the newest file, which the next start
-     * would cut off.
+     * Reports the bytes after the last complete write in the newest file, which the next startup
+     * would truncate.
      */
     private void endOfLog(LogFile file, long size, long keptEnd, long keptSequenceNr, long last)
         throws IOException {

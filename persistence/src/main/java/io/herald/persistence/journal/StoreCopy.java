@@ -14,15 +14,15 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 
 /**
- * Reads what another replica lacks of this store's logs, as {@link StoreChange}s. The other replica
- * describes each of its logs by a {@link Position}, so no state is kept between pages, and a
- * transfer can resume from any node at any time.
+ * Reads the data that another replica is missing from this store's logs, as {@link
+ * StoreChange}s. The other replica describes each of its logs by a {@link Position}, so no state
+ * is kept between pages, and a transfer can resume from any node at any time.
  *
- * <p>The store may change while it is read. The other replica then has parts of later changes, and
- * converges when it applies those changes in order. All methods block.
+ * <p>The store may change while it is read. The other replica may then contain parts of later
+ * changes; it converges when it applies those changes in order. All methods block.
  */
 public final class StoreCopy {
-  /** A page ends with the first change that takes it beyond this size. */
+  /** A page ends with the first change that makes it exceed this size. */
   private static final int PAGE_BYTES = 2 << 20;
 
   private final EmbeddedStore store;
@@ -31,12 +31,12 @@ public final class StoreCopy {
   private long bytes;
 
   /**
-   * How much of a log a replica has.
+   * A replica's position in a log.
    *
    * @param highest the highest sequence number; 0 if the replica lacks the log
    * @param deletedTo the highest deleted sequence number; 0 if none
-   * @param fingerprint identifies the event at {@code highest}, because a persistence id can be
-   *     purged and used again; 0 if that event is deleted
+   * @param fingerprint identifies the event at {@code highest}, because a persistence ID can be
+   * purged and used again; 0 if that event is deleted
    */
   public record Position(
       String persistenceId,
@@ -58,16 +58,16 @@ public final class StoreCopy {
   }
 
   /**
-   * How far a page has come in the requested logs.
+   * Progress through the requested logs after a page.
    *
-   * @param completed the number of logs, from the first one on, that are complete after this page
+   * @param completed the number of leading logs that are complete after this page
    * @param next the position of the following log, if the page ends inside it
-   * @param hasDiverged whether the following log is no prefix of this store's, so that the other
-   *     replica must replace it
+   * @param hasDiverged whether the following log is not a prefix of this store's log, in which case
+   *     the other replica must replace it
    */
   public record Progress(int completed, Optional<Position> next, boolean hasDiverged) {}
 
-  /** Changes for another replica. Those of one log must be applied in order. */
+  /** Changes for another replica. Changes to the same log must be applied in order. */
   public record Page(List<ByteBuffer> changes, Progress progress) {}
 
   private StoreCopy(EmbeddedStore store, int pageBytes) {
@@ -75,7 +75,7 @@ public final class StoreCopy {
     this.pageBytes = pageBytes;
   }
 
-  /** The size of the files of some logs, in bytes. */
+  /** The total file size of the given logs, in bytes. */
   public static long bytes(EmbeddedStore store, Collection<String> ids) throws IOException {
     long sum = 0;
     for (String id : ids) {
@@ -90,7 +90,7 @@ public final class StoreCopy {
   }
 
   /**
-   * How much of a log a store has.
+   * Returns a store's position in a log.
    *
    * @throws IOException if the log is damaged
    */
@@ -106,7 +106,7 @@ public final class StoreCopy {
   }
 
   /**
-   * Reads about 2 MiB of what a replica lacks.
+   * Reads about 2 MiB of the data that a replica is missing.
    *
    * @throws IOException if one of the logs is damaged in this store
    */
@@ -114,7 +114,7 @@ public final class StoreCopy {
     return read(store, positions, PAGE_BYTES);
   }
 
-  /** The same with pages of about {@code pageBytes}, which must be positive. */
+  /** Reads a page of about {@code pageBytes}, which must be positive. */
   public static Page read(EmbeddedStore store, List<Position> positions, int pageBytes)
       throws IOException {
     var copy = new StoreCopy(store, pageBytes);
@@ -141,11 +141,14 @@ public final class StoreCopy {
     try {
       return store.afterWrites(id).join();
     } catch (CompletionException e) {
-      throw new IOException(FileTrouble.words(e.getCause()), e);
+      throw new IOException(FileErrors.describe(e.getCause()), e);
     }
   }
 
-  /** Events that this store has deleted need no check, because the replica deletes them, too. */
+  /**
+   * Events that this store has deleted are not checked, because the replica will also delete
+   * them.
+   */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
     return theirs.highest() <= log.view().deletedTo()
         || (theirs.fingerprint() != 0
@@ -182,7 +185,10 @@ public final class StoreCopy {
     bytes += change.remaining();
   }
 
-  /** Adds the snapshots that the replica lacks, and then deletes those that this store has not. */
+  /**
+   * Adds the snapshots that the replica is missing, then deletes those that this store no longer
+   * has.
+   */
   private Position addSnapshots(Position theirs) throws IOException {
     String id = theirs.persistenceId();
     List<Snapshot> there = new ArrayList<>(theirs.snapshots());
@@ -214,7 +220,7 @@ public final class StoreCopy {
               (header, body) -> StoreChange.saveSnapshot(id, event(header, body), name.timestamp()))
           .ifPresent(this::add);
     } catch (NoSuchFileException deleted) {
-      return; // meanwhile, so a later change brings a newer one
+      return; // deleted in the meantime, so a later change will supply a newer one
     }
   }
 
@@ -248,7 +254,7 @@ public final class StoreCopy {
   /** Adds whole atomic writes until the page is full. */
   private final class Events implements LogReader.Sink {
     private final String id;
-    private final List<LogRecord> write = new ArrayList<>(); // not complete yet
+    private final List<LogRecord> write = new ArrayList<>(); // the current, incomplete write
     private long highest;
     private long fingerprint;
 
@@ -278,7 +284,7 @@ public final class StoreCopy {
         sequenceNr, 0, 0, LogRecord.Header.FILLER, names, new ByteBuffer[] {ByteBuffer.wrap(none)});
   }
 
-  /** Copies the body, whose buffer is used again. */
+  /** Copies the body, because its buffer is reused. */
   private static LogRecord event(LogRecord.Header header, ByteBuffer body) {
     var record = ByteBuffer.allocate(header.recordBytes());
     header.encode(record, 0);

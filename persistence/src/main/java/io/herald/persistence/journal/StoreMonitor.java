@@ -17,33 +17,34 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the {@link StoreHealth}. The store is unhealthy from a failed write or fsync until the
- * next successful one, and while the disk is stalled. A stall causes no error: an operation just
- * does not return, and publishers wait for their OK. So all file operations go through {@link
- * #storage}, which records when they began. Writes to mapped memory are exempt, because an fsync
- * follows soon.
+ * next successful one, and while the disk is stalled. A stall causes no error: an operation simply
+ * does not return, and publishers wait for their OK. All file operations therefore go through
+ * {@link #storage}, which records their start time. Writes to mapped memory are exempt, because an
+ * fsync follows soon.
  */
 final class StoreMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
 
-  /** Longer than a disk needs that is only busy. */
+  /** Longer than any operation takes on a disk that is merely busy. */
   private static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
   private static final Duration STALL_LOG_INTERVAL = Duration.ofMinutes(1);
 
-  /** On a full disk, thousands of writes fail per second, and some between them succeed. */
+  /** On a full disk, thousands of writes fail per second, interspersed with some that succeed. */
   private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
   private record Operation(String name, Path path, long begun) {}
 
   private final Storage storage;
-  private final Path directory; // for messages
+  private final Path directory; // for log messages
   private final Map<Thread, Operation> running = new ConcurrentHashMap<>();
   private final ScheduledExecutorService timer =
       Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-watch"));
-  private volatile Operation stalled; // the oldest; null if the disk answers
+  private volatile Operation
+      stalled; // the oldest stalled operation; null if the disk is responding
   private long stallLoggedNanos;
   private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
-  private boolean isFailing; // as far as the log says
+  private boolean isFailing; // the state that was last logged
   private long failedNanos;
   private long failureLoggedNanos;
 
@@ -52,7 +53,7 @@ final class StoreMonitor implements AutoCloseable {
     this.directory = directory;
   }
 
-  /** Starts to check every second. */
+  /** Starts checking once a second. */
   StoreMonitor start() {
     var unused =
         timer.scheduleWithFixedDelay(() -> check(System.nanoTime()), 1, 1, TimeUnit.SECONDS);
@@ -82,16 +83,16 @@ final class StoreMonitor implements AutoCloseable {
       isFailing = true;
       failureLoggedNanos = failedNanos;
       log.error(
-          "The store cannot write: {} failed: {}; refusing publishes until a write succeeds",
+          "The store cannot write: {} failed: {}; rejecting publishes until a write" + " succeeds",
           operation,
-          FileTrouble.words(cause));
-      log.debug("The failed write", cause);
+          FileErrors.describe(cause));
+      log.debug("Stack trace of the failed write", cause);
     }
     Instant since = before.isHealthy() ? Instant.now() : before.since();
-    lastWrite = new StoreHealth(false, operation + ": " + FileTrouble.words(cause), since);
+    lastWrite = new StoreHealth(false, operation + ": " + FileErrors.describe(cause), since);
   }
 
-  /** The operation to which the disk does not respond; empty if it responds. */
+  /** Describes the stalled operation; empty if the disk is responding. */
   Optional<String> stall() {
     return Optional.ofNullable(stalled).map(operation -> describe(operation, System.nanoTime()));
   }
@@ -117,16 +118,16 @@ final class StoreMonitor implements AutoCloseable {
         && (before == null || now - stallLoggedNanos >= STALL_LOG_INTERVAL.toNanos())) {
       stallLoggedNanos = now;
       log.warn(
-          "{}; publishers wait for their OK until it does. Check the disk of {}",
+          "{}; publishes are not acknowledged until it recovers. Check the disk that" + " holds {}",
           describe(oldest, now),
           directory);
     } else if (oldest == null && before != null) {
-      log.info("The disk responds again, after {} s", seconds(before, now));
+      log.info("The disk is responding again after {} s", seconds(before, now));
     }
   }
 
   private static String describe(Operation operation, long now) {
-    return "The disk has not answered for %d s (%s %s)"
+    return "The disk has not responded for %d s (%s %s)"
         .formatted(seconds(operation, now), operation.name(), operation.path());
   }
 

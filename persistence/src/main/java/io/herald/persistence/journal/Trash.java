@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes the directories of a persistence id atomically, even if the process crashes: it writes an
- * intent, moves the directories to the trash, removes the intent and empties the trash. An id
+ * Removes the directories of a persistence ID atomically, even if the process crashes: it writes an
+ * intent, moves the directories to the trash, removes the intent and empties the trash. An ID
  * without snapshots has only one directory, so moving it is enough. That needs no space, so it also
  * works on a full disk.
  */
@@ -28,7 +28,7 @@ record Trash(Storage storage, DataDirectory data) {
         Path intent = entry.resolve(INTENT);
         if (Files.exists(intent)) {
           String name = Files.readString(intent, StandardCharsets.US_ASCII);
-          // An empty intent was never completed, so nothing had been moved.
+          // An empty intent file was never completed, so nothing was moved.
           if (name.endsWith("\n")) {
             log.info("Finishing an interrupted deletion: {}", name.strip());
             move(entry, name.strip());
@@ -39,7 +39,7 @@ record Trash(Storage storage, DataDirectory data) {
     }
   }
 
-  /** Removes the directories of a name durably; their space is free on return. */
+  /** Durably removes the directories with this name. Their space is free on return. */
   void remove(String name) throws IOException {
     Path journal = data.journal().resolve(name);
     Path snapshots = data.snapshots().resolve(name);
@@ -49,8 +49,8 @@ record Trash(Storage storage, DataDirectory data) {
     boolean hasAllEvents =
         Files.exists(journal) && !Files.exists(journal.resolve(DeletionMark.FILE));
     if (hasAllEvents && Files.exists(snapshots)) {
-      // Its snapshots are not essential, so they are deleted first. Then no intent is needed, for
-      // which a full disk would have no space.
+      // The snapshots are not essential, so delete them first. That avoids the intent file, which
+      // could not be written on a full disk.
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
@@ -82,7 +82,10 @@ record Trash(Storage storage, DataDirectory data) {
     storage.syncDirectory(data.trash());
   }
 
-  /** Removes the intent, because the name stays in use: a later start would delete new data. */
+  /**
+   * Removes the intent file, because the name remains in use and a later startup would delete new
+   * data.
+   */
   private void undo(Path entry, String name, IOException cause) {
     try {
       Files.deleteIfExists(entry.resolve(INTENT));
@@ -102,7 +105,7 @@ record Trash(Storage storage, DataDirectory data) {
     moveIfPresent(data.snapshots().resolve(name), entry.resolve("snapshots"));
     storage.syncDirectory(data.journal());
     storage.syncDirectory(data.snapshots());
-    // From here on, the name may be reused, so a later start must not purge it.
+    // From here on, the name may be reused, so a later startup must not purge it.
     Files.delete(entry.resolve(INTENT));
     storage.syncDirectory(entry);
   }

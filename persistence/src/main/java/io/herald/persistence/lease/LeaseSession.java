@@ -6,15 +6,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The session of one run of a node. Everything that the node owns is valid only while its session
- * is.
+ * The session of one node process. The node's ownerships are valid only while its session is valid.
  *
- * <p>A session is valid for one lease, counted from just before the last successful renewal was
- * sent. Other nodes end it only after they have seen no renewal for longer than that, and an ended
- * session cannot be renewed. So it has always expired on this node before another one ends it. The
- * exception is {@link TableLeases#endOthers}.
+ * <p>A session is valid for one lease period, measured from just before the last successful renewal
+ * was sent. Other nodes revoke it only after seeing no renewal for longer than that, and a revoked
+ * session cannot be renewed. A session therefore always expires locally before another node revokes
+ * it, except with {@link TableLeases#endOthers}.
  *
- * <p>Changed on the lease thread only; {@link #isValidAt} is thread-safe.
+ * <p>Modified only on the lease thread; {@link #isValidAt} is thread-safe.
  */
 final class LeaseSession {
   private final String id;
@@ -24,7 +23,9 @@ final class LeaseSession {
   private volatile long validUntil;
   private volatile boolean isEnded;
 
-  /** {@code sentAt} is the time just before the request was sent that has added its row. */
+  /**
+   * {@code sentAt} is the time just before the request that inserted the session's row was sent.
+   */
   LeaseSession(String id, Duration lease, long sentAt) {
     this.id = id;
     this.leaseNanos = lease.toNanos();
@@ -35,14 +36,15 @@ final class LeaseSession {
     return id;
   }
 
-  /** The number of renewals, as far as this node knows. */
+  /** The last known number of renewals. */
   long renewals() {
     return renewals;
   }
 
   /**
-   * Handles the answer to a renewal. If it was not applied, an earlier one was whose answer got
-   * lost. Other nodes may have seen that one long ago, so it does not extend the session.
+   * Handles the response to a renewal. If it was not applied, an earlier renewal succeeded but its
+   * response was lost. Other nodes may have seen that renewal long ago, so it does not extend the
+   * session.
    *
    * @param sentAt time just before the request was sent
    */
@@ -53,7 +55,7 @@ final class LeaseSession {
     }
   }
 
-  /** Ends the session for good; the node begins a new one. */
+  /** Ends the session permanently; the node starts a new one. */
   void ended() {
     isEnded = true;
   }
@@ -71,7 +73,7 @@ final class LeaseSession {
     return !isEnded && now - validUntil < 0;
   }
 
-  /** Ownership that lasts as long as the node's session, unless it is released before. */
+  /** Ownership that lasts as long as the node's session, unless it is released earlier. */
   static final class HeldLease implements Ownership {
     private final LeaseTime time;
     private final LeaseSession session;
@@ -103,7 +105,7 @@ final class LeaseSession {
       isReleased = true;
     }
 
-    /** Runs the tasks of {@link #whenLost}, because another node has ended the session. */
+    /** Runs the {@link #whenLost} callbacks after another node has revoked the session. */
     void lost() {
       loss.complete(Done.getInstance());
     }

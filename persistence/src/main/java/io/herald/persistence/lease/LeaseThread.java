@@ -8,13 +8,13 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** The real clock, and a thread of its own: a renewal waits behind nothing else of the node. */
+/** The system clock and a dedicated thread, so that renewals never queue behind other work. */
 public final class LeaseThread implements LeaseTime, AutoCloseable {
   private final ScheduledThreadPoolExecutor thread =
       new ScheduledThreadPoolExecutor(
           1,
           new DaemonThread("herald-leases"),
-          new ThreadPoolExecutor.DiscardPolicy()); // when the node has ended
+          new ThreadPoolExecutor.DiscardPolicy()); // after the node has stopped
 
   @Override
   public long nanoTime() {

@@ -5,23 +5,23 @@ import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Calls between nodes over the connections of their store, for the broker. A call passes through
- * fewer threads than an Akka message and its answer, but it occupies one thread on each node.
+ * RPC between brokers over the store's connections. A call passes through fewer threads than an
+ * Akka message and its reply, but occupies one thread on each node.
  */
 public interface NodeCalls {
   /**
-   * Sends a request, never twice; does not block.
+   * Sends a request at most once, without blocking.
    *
-   * @param node its cluster address
-   * @param limit how long to wait for the answer, once there is a connection
-   * @return fails with {@link NotSentException} if the request has certainly not arrived
+   * @param node the target's cluster address
+   * @param limit how long to wait for the response once connected
+   * @return fails with {@link NotSentException} if the request definitely did not arrive
    */
   CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit);
 
-  /** Sets what answers the calls of other nodes; until then, they fail. */
-  void answerWith(Handler handler);
+  /** Sets the handler for calls from other nodes. Calls fail until it is set. */
+  void setHandler(Handler handler);
 
-  /** Answers a request; may block. */
+  /** Handles a request; may block. */
   interface Handler {
     byte[] answer(byte[] request) throws IOException;
   }

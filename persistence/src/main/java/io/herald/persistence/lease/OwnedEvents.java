@@ -9,30 +9,32 @@ import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Events of a persistence id whose owner can change, in a store that accepts writes from every
- * node. Events of a former owner, or of a write that was considered failed, can arrive late, with
- * sequence numbers that the new owner uses as well. Therefore each event carries a {@link
- * WriterStamp}, and a replay consists of the newest writer's events and those that it had read when
- * it began:
+ * Fences the events of a persistence ID whose owner can change, in a store that accepts writes
+ * from any node. Events from a former owner, or from a write that was considered failed, can
+ * arrive late, with sequence numbers that the new owner also uses. Each event therefore carries
+ * a {@link WriterStamp}, and a replay consists of the newest writer's events plus the events it
+ * had read when it started:
  *
  * <pre>
  * sequence number   5    6    7    8   ...  13   14
- * former writer     x    y    z                        y and z arrived after the new one had read
+ * former writer     x    y    z                        y and z arrived after the new writer's recovery
  * new writer             p    mark mark ... mark q
  * replayed          x    p                       q
  * </pre>
  *
- * <p>The first write of each writer is padded with {@link NoOpEvent}s, the marks above. If several
- * events have the highest sequence number, a journal may end the replay after the first of them, as
- * Cassandra's does. With the marks in between, this never hides an event of the newest writer.
+ * <p>The first write of each writer is padded with {@link NoOpEvent}s, the marks above. If
+ * several events have the highest sequence number, a journal may end the replay after the first
+ * of them, as Cassandra's does. With the marks in between, this never hides an event of the
+ * newest writer.
  *
- * <p>Akka's replay filter is not enough. It considers the writer that appears last to be the
+ * <p>The Akka replay filter is not enough. It considers the writer that appears last to be the
  * newest. If that is a former writer with a late event, the filter drops all later events of the
- * real one.
+ * current writer.
  *
- * <p>A former writer stops at its first write that turns out to be late, so only the events of one
- * write can be late. If these are {@link #FIRST_WRITE} or more, the marks may not be enough. Only a
- * topic or partition that starts with that many channels writes so many events at once.
+ * <p>A former writer stops as soon as one of its writes turns out to be late, so all late events
+ * come from a single write. If that write has {@link #FIRST_WRITE} or more events, the marks may
+ * not be enough. Only a topic or partition that starts with that many channels writes that many
+ * events in one write.
  *
  * @param <E> type of the events
  * @param <S> type of the state; immutable
@@ -42,7 +44,8 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   static final int FIRST_WRITE = 8;
 
   private static final long UNSHARED = 0;
-  private static final AtomicLong LIVES = new AtomicLong(); // of all persistence ids of this node
+  private static final AtomicLong GENERATIONS =
+      new AtomicLong(); // shared by all persistence IDs on this node
 
   private final BiFunction<S, E, S> apply;
   private long epoch = UNSHARED;
@@ -55,7 +58,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   /** An event that is replayed, with its writer. */
   private record Replayed(WriterStamp writer, Object event) {}
 
-  /** Creates the events of one actor; {@code apply} calculates the state after an event. */
+  /** Creates an instance for one actor; {@code apply} computes the state after an event. */
   public OwnedEvents(BiFunction<S, E, S> apply) {
     this.apply = apply;
   }
@@ -86,9 +89,9 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   /**
-   * The state after an event that has just been written, or is replayed.
+   * The state after an event that has just been written or replayed.
    *
-   * @param sequenceNr the event's; asked for only if it is replayed
+   * @param sequenceNr supplies the event's sequence number; called only during replay
    */
   @SuppressWarnings("unchecked") // all other events are of type E
   public S apply(S state, Object event, LongSupplier sequenceNr) {
@@ -99,7 +102,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   private S replay(S state, Replayed replayed, long sequenceNr) {
-    boolean hadOneOwner = replayed.writer().equals(WriterStamp.NONE); // nobody else could write
+    boolean hadOneOwner = replayed.writer().equals(WriterStamp.NONE); // no other node could write
     if (!hadOneOwner && replayed.writer().compareTo(newest) < 0) {
       return state; // a late event of a former writer
     }
@@ -110,9 +113,9 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
     return apply(before, replayed.event(), () -> sequenceNr);
   }
 
-  /** Recovery has ended. Everything written from now on counts as a new writer's. */
+  /** Called when recovery completes. Later writes count as coming from a new writer. */
   public void recovered() {
-    life = LIVES.incrementAndGet();
+    life = GENERATIONS.incrementAndGet();
     hasWritten = false;
     newest = WriterStamp.NONE;
     lastSequenceNr = -1;
@@ -145,15 +148,16 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
 
   /**
    * Identifies the writer of an event; later writers compare as greater. Stored with each event of
-   * a persistence id whose owner can change, as {@code epoch.life}. Events without a stamp are from
-   * a time at which the store had one owner, before or after others; they are never late.
+   * a persistence ID whose owner can change, as {@code epoch.life}. Unstamped events were written
+   * while the store had a single owner, which may be before or after stamped events; they are never
+   * late.
    *
-   * @param epoch of the owner; 0 = not stamped
-   * @param life rises with each recovery, also if the persistence id was deleted and used again: a
-   *     channel may be created again where it began before
+   * @param epoch the owner's epoch; 0 if unstamped
+   * @param life increases with each recovery, even if the persistence ID was deleted and reused: a
+   *     channel may be re-created at the same start offset
    */
   public record WriterStamp(long epoch, long life) implements Comparable<WriterStamp> {
-    /** The stamp of events that have none. */
+    /** Represents unstamped events. */
     public static final WriterStamp NONE = new WriterStamp(0, 0);
 
     /**

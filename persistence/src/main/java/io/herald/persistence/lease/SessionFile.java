@@ -12,12 +12,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records the session of a node's process in its data directory. The next process that locks the
- * directory knows that the previous one has ended. So it may end that session at once, instead of
- * waiting for it to expire.
+ * Records the session of a node's process in its data directory. The next process to lock the
+ * directory knows that the previous one has exited, so it can end that session immediately instead
+ * of waiting for it to expire.
  *
- * <p>This would be wrong in a copy of the directory, because the original may still be in use.
- * Therefore the file also contains its own identity and that of the machine's current boot.
+ * <p>This would be unsafe in a copy of the directory, because the original may still be in use. The
+ * file therefore also contains its own file system identity and the machine's boot ID.
  */
 public final class SessionFile {
   private static final Logger LOG = LoggerFactory.getLogger(SessionFile.class);
@@ -53,7 +53,7 @@ public final class SessionFile {
     }
   }
 
-  /** The session of the previous process, if it is certain that this has ended. */
+  /** The session of the previous process, if that process has definitely exited. */
   public Optional<String> former() {
     if (Files.notExists(file)) {
       return Optional.empty();
@@ -89,11 +89,11 @@ public final class SessionFile {
                         : table.end(former.get(), renewals.getAsLong()));
   }
 
-  /** Fails if the system does not identify files, because a copy could not be recognized then. */
+  /** Fails if the file system has no file IDs, because a copy could not be detected. */
   private String identity() throws IOException {
     Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     if (key == null) {
-      throw new IOException("this file system gives files no identity");
+      throw new IOException("this file system does not provide file IDs");
     }
     return key + " " + Files.readString(bootId).strip();
   }

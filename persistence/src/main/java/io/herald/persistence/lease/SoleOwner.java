@@ -4,7 +4,7 @@ import akka.Done;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Leases of a store that admits one node anyway, such as a locked data directory. */
+/** Trivial leases for a store that only one node can use, such as a locked data directory. */
 public enum SoleOwner implements Leases, Ownership {
   INSTANCE;
 

@@ -20,11 +20,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Leases in two tables that all nodes share. Each node renews one session, and all the topics and
- * partitions that it owns refer to that session, so they need no renewals of their own. Cassandra
- * and the clocks are behind {@link LeaseTable} and {@link LeaseTime}.
+ * partitions that it owns refer to that session, so they need no separate renewals. Cassandra and
+ * the clocks are abstracted by {@link LeaseTable} and {@link LeaseTime}.
  *
  * <pre>
- * acquire: read owner ─┬─ nobody, released, ended session ──────────────► change owner ─► owned
+ * acquire: read owner ─┬─ absent, released, ended session ──────────────► change owner ─► owned
  *      ▲               └─ a session ─► watch it ─ silent ─► end it ─┘          │
  *      └────────────────────────────────── a moment later ◄────────── it had changed
  * </pre>
@@ -34,8 +34,8 @@ public final class TableLeases implements Leases {
   private static final int RENEWALS_PER_LEASE = 4;
   private static final int RETRIES_PER_LEASE = 8;
 
-  /** A live node has certainly renewed its session within half a lease. */
-  private static final int SIGNS_PER_LEASE = 2;
+  /** A live node renews its session at least once every half lease period. */
+  private static final int LIVENESS_CHECKS_PER_LEASE = 2;
 
   private static final double NANOS_PER_SECOND = 1e9;
 
@@ -45,24 +45,26 @@ public final class TableLeases implements Leases {
   private final String node;
   private final Supplier<String> sessionIds;
   private final Map<String, SessionWatch> watches = new HashMap<>();
-  private final Map<String, HeldLease> held = new ConcurrentHashMap<>(); // figures() reads it
+  private final Map<String, HeldLease> held = new ConcurrentHashMap<>(); // also read for metrics
   private final LongAdder failedRenewals = new LongAdder();
   private final LongAdder lostLeases = new LongAdder();
 
-  private volatile LeaseSession session; // null until the first has begun
+  private volatile LeaseSession session; // null until the first session has started
   private Optional<Claim> claim = Optional.empty();
   private boolean isClosed;
   private boolean isFailing;
 
-  /** A row that this node owns before it has a session; see {@link #claim}. */
+  /**
+   * A row that this node owns before it has a session; see {@link #claim}.
+   */
   private record Claim(String key, LeaseTable.Owner owner) {}
 
   /**
-   * Leases of one node.
+   * Creates the leases of one node.
    *
    * @param lease how long a session is valid after a renewal; the same on all nodes
-   * @param node its name, stored for operators
-   * @param sessionIds supplies ids that no session of any node has ever had
+   * @param node the node's name, stored for operators
+   * @param sessionIds supplies globally unique session IDs
    */
   public TableLeases(
       LeaseTable table, LeaseTime time, Duration lease, String node, Supplier<String> sessionIds) {
@@ -73,17 +75,17 @@ public final class TableLeases implements Leases {
     this.sessionIds = sessionIds;
   }
 
-  /** Begins a session and keeps renewing it. */
+  /** Starts a session and keeps renewing it. */
   public void start() {
     time.execute(this::begin);
     time.execute(this::watchSessions);
   }
 
   /**
-   * Ends the session, so that other nodes need not wait for it to expire. The caller must have
+   * Ends the session so that other nodes need not wait for it to expire. The caller must have
    * stopped writing.
    *
-   * @return completes when the table has been updated, or could not be
+   * @return completes when the table update has succeeded or failed
    */
   public CompletionStage<Done> close() {
     CompletableFuture<Done> closed = new CompletableFuture<>();
@@ -104,10 +106,10 @@ public final class TableLeases implements Leases {
 
   /**
    * Finds the other nodes that are alive. May be called before {@link #start}. If there are other
-   * sessions, this waits for half a lease to see which are renewed, because nodes that were killed
-   * leave theirs behind.
+   * sessions, this waits for half a lease period to see which are renewed, because killed nodes
+   * leave their sessions behind.
    *
-   * @return the sessions of live nodes; retries until the table answers
+   * @return the sessions of live nodes; retries until the table responds
    */
   public CompletionStage<Set<String>> others() {
     CompletableFuture<Set<String>> found = new CompletableFuture<>();
@@ -116,9 +118,10 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * Ends sessions of other nodes at once, if the table answers; otherwise they expire. A node that
-   * still runs takes its session for valid until it has expired. So this is only for a store that
-   * refuses what former owners write; with Cassandra, acknowledged messages would be lost.
+   * Revokes other nodes' sessions immediately if the table responds; otherwise they expire
+   * normally. A node that is still running considers its session valid until it expires. Use this
+   * only with a store that fences former owners: with Cassandra, acknowledged messages would be
+   * lost.
    */
   public void endOthers(Predicate<String> isDead) {
     time.execute(
@@ -138,14 +141,14 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * Claims a step that only one node may take at a time, before this node has a session. The claim
-   * ends when the session has begun, or with {@link #unclaim}.
+   * Claims the exclusive right to perform a step before this node has a session. The claim ends
+   * when the session starts or {@link #unclaim} is called.
    *
-   * @param claimant identifies the node, also after a restart: it may then repeat its own claim
-   * @param patience time after which this node takes over another node's claim
-   * @return whether this node may take the step
+   * @param claimant identifies the node across restarts, so that it can reacquire its own claim
+   * @param timeout time after which this node overrides another node's claim
+   * @return whether this node may perform the step
    */
-  public CompletionStage<Boolean> claim(String key, String claimant, Duration patience) {
+  public CompletionStage<Boolean> claim(String key, String claimant, Duration timeout) {
     CompletableFuture<Boolean> claimed = new CompletableFuture<>();
     time.execute(
         () ->
@@ -157,7 +160,7 @@ public final class TableLeases implements Leases {
                   } else if (before.isEmpty() || before.get().session().equals(claimant)) {
                     claim(key, claimant, before, claimed);
                   } else { // fails if that claim has ended or changed by then
-                    time.after(patience, () -> claim(key, claimant, before, claimed));
+                    time.after(timeout, () -> claim(key, claimant, before, claimed));
                   }
                 }));
     return claimed;
@@ -179,8 +182,8 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * The epoch of the next owner. If the row has been deleted, its last epoch is unknown; the time
-   * in milliseconds is higher, unless the owner changed every millisecond.
+   * The epoch of the next owner. If the row has been deleted, its last epoch is unknown; the
+   * current time in milliseconds is higher unless the owner changed every millisecond.
    */
   private long epochAfter(Optional<LeaseTable.Owner> from) {
     return from.map(owner -> owner.epoch() + 1).orElseGet(time::wallMillis);
@@ -200,17 +203,18 @@ public final class TableLeases implements Leases {
   /**
    * Reads the sessions twice; those that were renewed in between are alive.
    *
-   * @param before the result of the first read; null before it
+   * @param before the result of the first read; null on the first call
    */
   private void findLiveSessions(Map<String, Long> before, CompletableFuture<Set<String>> found) {
     if (isClosed) {
-      return; // the node is stopping, and nobody waits for the result
+      return; // the node is stopping, so the result is not needed
     }
     send(
         table::sessions,
         (now, failure) -> {
           if (failure != null || (before == null && !now.isEmpty())) {
-            time.after(lease.dividedBy(SIGNS_PER_LEASE), () -> findLiveSessions(now, found));
+            time.after(
+                lease.dividedBy(LIVENESS_CHECKS_PER_LEASE), () -> findLiveSessions(now, found));
             return;
           }
           Map<String, Long> others = new HashMap<>(now);
@@ -236,11 +240,10 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * Like {@link #acquire}, but gives up if the owner is another live node.
+   * Like {@link #acquire}, but aborts if the owner is another live node.
    *
-   * @param mayPreempt selects sessions from which ownership is taken over at once, even if their
-   *     nodes are alive
-   * @return cancelled if another live node is the owner
+   * @param mayPreempt selects sessions to preempt immediately, even if their nodes are alive
+   * @return canceled if another live node is the owner
    */
   public CompletionStage<Ownership> acquireUnlessHeld(String key, Predicate<String> mayPreempt) {
     Acquisition acquired = new Acquisition();
@@ -278,11 +281,11 @@ public final class TableLeases implements Leases {
   }
 
   @Override
-  public Optional<LeaseFigures> figures() {
+  public Optional<LeaseMetrics> metrics() {
     LeaseSession now = session;
     long left = now == null ? 0 : now.nanosLeft(time.nanoTime());
     return Optional.of(
-        new LeaseFigures(
+        new LeaseMetrics(
             held.size(), failedRenewals.sum(), lostLeases.sum(), left / NANOS_PER_SECOND));
   }
 
@@ -330,7 +333,7 @@ public final class TableLeases implements Leases {
         });
   }
 
-  /** Logs only the first of several failures in a row. */
+  /** Logs only the first in a series of consecutive failures. */
   private void onFailure(String what, Throwable failure) {
     failedRenewals.increment();
     if (!isFailing) {
@@ -355,8 +358,8 @@ public final class TableLeases implements Leases {
     if (renewal.isEnded()) {
       session.ended();
       LOG.warn(
-          "This node's lease has expired and another node has ended it; restarting {} topics and"
-              + " partitions",
+          "This node's lease expired and was revoked by another node; restarting {}"
+              + " topics and partitions",
           held.size());
       List<HeldLease> lost = List.copyOf(held.values());
       held.clear();
@@ -369,13 +372,13 @@ public final class TableLeases implements Leases {
     if (renewal.isApplied()) {
       renewLater(sentAt);
     } else {
-      renew(); // at once, now that the number of renewals is known again
+      renew(); // immediately, now that the renewal count is known again
     }
   }
 
   /**
-   * Watches all sessions all the time, so that a dead node has already been silent for long enough
-   * when another node wants what it owned.
+   * Monitors all sessions continuously, so that a dead node's timeout has already elapsed when
+   * another node tries to acquire its keys.
    */
   private void watchSessions() {
     if (isClosed) {
@@ -402,7 +405,7 @@ public final class TableLeases implements Leases {
           () -> table.end(id, renewals),
           (ended, failure) -> {
             if (failure == null && ended && watches.remove(id) != null) {
-              LOG.info("Ended lease {}, which its node has not renewed for a long time", id);
+              LOG.info("Revoked lease {}, which its node has not renewed for a long time", id);
             }
           });
     }
@@ -413,8 +416,8 @@ public final class TableLeases implements Leases {
   }
 
   private void tryAcquire(String key, Acquisition acquired) {
-    if (acquired.isDone()) { // cancelled by the caller
-      giveUp(key, acquired);
+    if (acquired.isDone()) { // canceled by the caller
+      abandon(key, acquired);
       return;
     }
     if (isClosed || session == null || !session.isValidAt(time.nanoTime())) {
@@ -427,7 +430,7 @@ public final class TableLeases implements Leases {
           if (failure != null) {
             retryLater(key, acquired);
           } else if (owner.isEmpty()
-              || owner.get().isNobody()
+              || owner.get().isReleased()
               || owner.get().session().equals(session.id())) {
             take(key, owner, acquired);
           } else {
@@ -438,7 +441,7 @@ public final class TableLeases implements Leases {
 
   private void retryLater(String key, Acquisition acquired) {
     if (isClosed) {
-      return; // the node is stopping, and nobody waits for the result
+      return; // the node is stopping, so the result is not needed
     }
     time.after(lease.dividedBy(acquired.retriesPerLease), () -> tryAcquire(key, acquired));
     acquired.retriesPerLease = Math.max(RETRIES_PER_LEASE, acquired.retriesPerLease / 2);
@@ -458,7 +461,7 @@ public final class TableLeases implements Leases {
               before.markReleased(); // this node has acquired the key again
             }
             if (!acquired.complete(taken)) {
-              giveUp(key, acquired);
+              abandon(key, acquired);
             }
           } else {
             retryLater(key, acquired);
@@ -466,8 +469,8 @@ public final class TableLeases implements Leases {
         });
   }
 
-  /** Releases what was acquired, or may have been, for a caller that has cancelled. */
-  private void giveUp(String key, Acquisition acquired) {
+  /** Releases a key that was, or may have been, acquired for a caller that has since canceled. */
+  private void abandon(String key, Acquisition acquired) {
     if (acquired.maybeTaken != null) {
       acquired.maybeTaken.markReleased();
       releaseRow(key, acquired.maybeTaken, new CompletableFuture<>());
@@ -489,7 +492,7 @@ public final class TableLeases implements Leases {
           } else if (acquired.yieldsToLiveOwner
               && acquired.hasRenewed(owner.session(), renewals.getAsLong())) {
             acquired.cancel(false);
-            giveUp(key, acquired);
+            abandon(key, acquired);
           } else if (watchOf(owner.session()).isSilent(renewals.getAsLong(), time.nanoTime())) {
             endOther(key, owner, renewals.getAsLong(), acquired);
           } else {
@@ -505,11 +508,11 @@ public final class TableLeases implements Leases {
         (ended, failure) -> {
           if (failure == null && ended) {
             watches.remove(owner.session());
-            if (!silent.isLogged) { // once, however many keys wait
+            if (!silent.isLogged) { // once, regardless of how many keys are waiting
               silent.isLogged = true;
               LOG.warn(
-                  "Lease {} has expired: its node has not renewed it in time. Ended it, so that"
-                      + " other nodes take over its topics and partitions",
+                  "Lease {} has expired: its node did not renew it in time. Revoked it so"
+                      + " that its topics and partitions can fail over",
                   owner.session());
             }
             take(key, Optional.of(owner), acquired);
@@ -543,8 +546,8 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * Sends a request, and handles its answer or failure on the lease thread. An exception when
-   * sending it counts as a failed request.
+   * Sends a request and handles its response or failure on the lease thread. An exception while
+   * sending counts as a failed request.
    */
   private <T> void send(Supplier<CompletionStage<T>> request, BiConsumer<T, Throwable> next) {
     CompletionStage<T> stage;
@@ -559,21 +562,23 @@ public final class TableLeases implements Leases {
   /** An attempt to acquire ownership, which the caller may cancel. */
   private static final class Acquisition extends CompletableFuture<Ownership> {
     /**
-     * The last attempt to become the owner. It may have succeeded even if the answer was lost. Null
-     * before the first.
+     * The last attempt to become the owner. It may have succeeded even if the response was lost.
+     * Null before the first attempt.
      */
     HeldLease maybeTaken;
 
-    /** The first retries are quick: an owner that hands over is just releasing the lease. */
+    /**
+     * The first retries are fast, because during a handoff the owner is about to release the lease.
+     */
     int retriesPerLease = 16 * RETRIES_PER_LEASE;
 
     /** The new epoch must be higher than this. */
     long above;
 
-    /** Whether to give up as soon as the owner turns out to be alive. */
+    /** Whether to abort as soon as the owner turns out to be alive. */
     boolean yieldsToLiveOwner;
 
-    /** Selects sessions from which ownership is taken over at once. */
+    /** Selects the sessions to preempt immediately. */
     Predicate<String> mayPreempt = session -> false;
 
     private String ownerBefore = "";
@@ -589,44 +594,44 @@ public final class TableLeases implements Leases {
   }
 
   /**
-   * Decides when another node's session may be ended: when its number of renewals has not changed
-   * for 1.1 leases by this node's clock. The extra tenth allows for clocks that run at different
-   * speeds. If this node could not read the table for a while, the other one may not have been able
-   * to renew its session either, so the time starts again.
+   * Decides when another node's session may be revoked: when its renewal count has not changed for
+   * 1.1 lease periods on this node's clock. The extra tenth allows for clock drift. If this node
+   * could not read the table for a while, the other node may have been unable to renew as well, so
+   * the timer restarts.
    */
   static final class SessionWatch {
     private static final int LEASES_UNTIL_ABANDONED = 10;
 
-    private final long patienceNanos;
+    private final long timeoutNanos;
     private final long abandonedNanos;
     private long renewals = -1;
     private long since;
     private long checkedAt;
-    private boolean isLogged; // that the session has expired
+    private boolean isLogged; // whether the expiry has been logged
 
     SessionWatch(Duration lease) {
-      this.patienceNanos = lease.toNanos() + lease.toNanos() / 10;
+      this.timeoutNanos = lease.toNanos() + lease.toNanos() / 10;
       this.abandonedNanos = LEASES_UNTIL_ABANDONED * lease.toNanos();
     }
 
     /**
-     * Notes the number of renewals that has just been read.
+     * Records the renewal count that was just read.
      *
-     * @param now time of the answer, by {@link LeaseTime#nanoTime}
-     * @return whether the session may be ended, provided that the number is still the same then
+     * @param now time of the response, from {@link LeaseTime#nanoTime}
+     * @return whether the session may be revoked, provided that the count is still unchanged
      */
     boolean isSilent(long nowRenewals, long now) {
-      if (nowRenewals != renewals || now - checkedAt > patienceNanos / 2) {
+      if (nowRenewals != renewals || now - checkedAt > timeoutNanos / 2) {
         renewals = nowRenewals;
         since = now;
       }
       checkedAt = now;
-      return now - since >= patienceNanos;
+      return now - since >= timeoutNanos;
     }
 
     /**
-     * Whether the session has been silent for so long that its node will not return to it. Such a
-     * session is removed even if no other node wants what it owns.
+     * Whether the session has been inactive for so long that its node will not resume it. Such a
+     * session is removed even if no other node needs its keys.
      */
     boolean isAbandoned() {
       return checkedAt - since >= abandonedNanos;

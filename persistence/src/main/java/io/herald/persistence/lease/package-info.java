@@ -1,6 +1,6 @@
 /**
- * Who may write a partition. A store that several nodes share does not fence writers, so ownership
- * is a lease: it is taken once per partition, kept alive once per node, and checked between each
+ * Decides which node may write to a partition. A shared store does not fence writers, so ownership
+ * is a lease: it is acquired once per partition, renewed once per node, and checked between each
  * write and its OK.
  */
 package io.herald.persistence.lease;

@@ -3,24 +3,24 @@ package io.herald.persistence.partition;
 import io.herald.persistence.serialization.Codec;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
-import io.herald.protocol.message.PublishKey;
 import java.util.Arrays;
 
 /**
- * Publish keys, each with the offset of the first message that was published under it and when that
- * was; by rising offset. Immutable, and cheap to add to all the same: newer logs share their array
- * with older ones, which end before what was added.
+ * Deduplication keys in ascending offset order, each with the offset and time of the first message
+ * published with it. Immutable but cheap to append to: a newer log shares its array with older
+ * logs, which see only their own prefix.
  */
 public final class KeyLog {
   public static final KeyLog EMPTY = new KeyLog(new Shared(0), 0, 0);
 
   /**
-   * The bytes, about 20 for each key.
+   * The encoding, about 20 bytes per key.
    *
    * <pre>
-   *   count { offset - offset before   millis - millis before (signed)   key (16 bytes) }
+   *   count { offset - previous offset   millis - previous millis (signed)   key (16 bytes) }
    * </pre>
    */
   public static final Codec<KeyLog> CODEC = new Codec<>(KeyLog::write, KeyLog::read, EMPTY);
@@ -32,7 +32,7 @@ public final class KeyLog {
   private final int from;
   private final int to;
 
-  /** The array of logs that have grown out of each other; only the longest of them adds to it. */
+  /** The array shared by logs derived from one another. Only the longest log appends to it. */
   private static final class Shared {
     final long[] longs;
     int used;
@@ -52,39 +52,37 @@ public final class KeyLog {
     return to - from;
   }
 
-  /** The offset of the first message under key {@code n}. */
+  /** The offset of the first message with key {@code n}. */
   public long offset(int n) {
     return shared.longs[(from + n) * LONGS];
   }
 
-  /** When it was published, in milliseconds since 1970. */
+  /** The publish time for key {@code n}, in epoch milliseconds. */
   public long millis(int n) {
     return shared.longs[(from + n) * LONGS + 1];
   }
 
-  public PublishKey key(int n) {
+  public DedupKey key(int n) {
     int at = (from + n) * LONGS;
-    return new PublishKey(shared.longs[at + 2], shared.longs[at + 3]);
+    return new DedupKey(shared.longs[at + 2], shared.longs[at + 3]);
   }
 
-  /**
-   * This log and the keys of a batch behind it, without those that the batch says are forgotten.
-   */
+  /** Appends the keys of a later batch and drops the keys that the batch marks as expired. */
   public KeyLog with(MessageBatch batch) {
-    BatchMetadata.PublishKeys keys = batch.metadata().keys();
+    BatchMetadata.DedupKeys keys = batch.metadata().keys();
     if (keys.isEmpty()) {
       return this;
     }
     KeyLog changed = from(keys.keptFrom());
     long millis = batch.publishedMillis();
-    for (BatchMetadata.PublishKeys.Entry entry : keys.entries()) {
+    for (BatchMetadata.DedupKeys.Entry entry : keys.entries()) {
       changed = changed.with(entry.offset(), millis, entry.key());
     }
     return changed;
   }
 
-  /** This log and one key more, whose offset is larger than all others. */
-  public KeyLog with(long offset, long millis, PublishKey key) {
+  /** Appends one key, whose offset must be larger than all others. */
+  public KeyLog with(long offset, long millis, DedupKey key) {
     Shared target = shared;
     int begin = from;
     int end = to;
@@ -103,7 +101,7 @@ public final class KeyLog {
     return new KeyLog(target, begin, end + 1);
   }
 
-  /** This log and one that follows it. */
+  /** Concatenates this log and a later one. */
   public KeyLog and(KeyLog later) {
     if (size() == 0) {
       return later;
@@ -115,7 +113,7 @@ public final class KeyLog {
     return both;
   }
 
-  /** The keys of messages from {@code offset} on. */
+  /** The keys of messages at or after {@code offset}. */
   public KeyLog from(long offset) {
     int first = from;
     while (first < to && shared.longs[first * LONGS] < offset) {
@@ -124,7 +122,7 @@ public final class KeyLog {
     return since(first);
   }
 
-  /** The keys of the newest messages, at most {@code max}, none published before that time. */
+  /** The newest keys, at most {@code max}, excluding any published before {@code fromMillis}. */
   public KeyLog newest(int max, long fromMillis) {
     int first = Math.max(from, to - max);
     while (first < to && shared.longs[first * LONGS + 1] < fromMillis) {
@@ -157,7 +155,7 @@ public final class KeyLog {
     long offset = 0;
     long millis = 0;
     for (int n = 0; n < keys.size(); n++) {
-      PublishKey key = keys.key(n);
+      DedupKey key = keys.key(n);
       out.unsigned(keys.offset(n) - offset);
       out.signed(keys.millis(n) - millis);
       out.fixed(key.high());
@@ -174,7 +172,7 @@ public final class KeyLog {
     for (int left = in.count(KEY_BYTES); left > 0; left--) {
       offset += in.unsigned();
       millis += in.signed();
-      keys = keys.with(offset, millis, new PublishKey(in.fixed(), in.fixed()));
+      keys = keys.with(offset, millis, new DedupKey(in.fixed(), in.fixed()));
     }
     return keys;
   }

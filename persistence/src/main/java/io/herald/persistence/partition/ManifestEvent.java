@@ -3,7 +3,7 @@ package io.herald.persistence.partition;
 import io.herald.protocol.name.ChannelName;
 
 /**
- * A change to a partition's segments, channels or publish keys; applied by {@link
+ * A change to a partition's segments, channels or deduplication keys; applied by {@link
  * ManifestState#apply}.
  */
 public sealed interface ManifestEvent {
@@ -12,13 +12,13 @@ public sealed interface ManifestEvent {
   record PartitionCreated(long firstOffset) implements ManifestEvent {}
 
   /**
-   * The partition was restored from a backup, and skips the offsets in {@code [from, to)}.
+   * The partition was restored from a backup and skips the offsets in {@code [from, to)}.
    *
-   * @param atMillis when it first ran again, since 1970
+   * @param atMillis when it first started after the restore, in epoch milliseconds
    */
   record PartitionRestored(long atMillis, long from, long to) implements ManifestEvent {}
 
-  /** Messages from {@code baseOffset} on go to a new segment; no other segment is open. */
+  /** Messages starting at {@code baseOffset} go to a new segment; no other segment is open. */
   record SegmentOpened(long segment, long baseOffset) implements ManifestEvent {}
 
   /** The open segment ends at {@code endOffset} and never changes again. */
@@ -26,20 +26,21 @@ public sealed interface ManifestEvent {
       implements ManifestEvent {}
 
   /**
-   * The publish keys of messages in sealed segments that are still remembered. Replaces the keys of
-   * the previous such event.
+   * The unexpired deduplication keys of messages in sealed segments. Replaces the keys from the
+   * previous event of this type.
    */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 
   /**
-   * A carry-over is about to write segment {@code segment}; 0 = none is. Any earlier one that has
-   * not completed is abandoned, and its data can be deleted.
+   * A compaction is about to write segment {@code segment}; 0 means that none is in progress. Any
+   * earlier incomplete compaction is abandoned, and its data can be deleted.
    */
   record CarryOverStarted(long segment) implements ManifestEvent {}
 
   /**
-   * What channels still needed of the segments from {@code baseOffset} to {@code endOffset} is
-   * stored again in segment {@code segment}, which takes their place; 0 = they needed nothing.
+   * The segments from {@code baseOffset} to {@code endOffset} were compacted into segment {@code
+   * segment}, which replaces them and contains only the messages that channels still need; 0 if
+   * none are needed.
    *
    * @param count number of messages in that segment
    */
@@ -57,22 +58,23 @@ public sealed interface ManifestEvent {
   record SegmentDeleted(long segment) implements ManifestEvent {}
 
   /**
-   * The topic was full: messages below {@code upTo} are not delivered any more, finished or not,
-   * and their segments go.
+   * The topic was full: messages below {@code upTo} are no longer delivered, whether finished or
+   * not, and their segments are deleted.
    */
   record MessagesDropped(long upTo) implements ManifestEvent {}
 
-  /** A channel reads from {@code startOffset} on. */
+  /** A channel starts reading at {@code startOffset}. */
   record ChannelOpened(ChannelName channel, long startOffset) implements ManifestEvent {}
 
   record ChannelClosed(ChannelName channel) implements ManifestEvent {}
 
   /**
-   * Messages from {@code offset} on are not given to the channels: the topic is paused or has none.
+   * Messages starting at {@code offset} are withheld from channels, because the topic is paused or
+   * has no channels.
    */
   record MessagesHeld(long offset) implements ManifestEvent {}
 
-  /** Messages are given to the channels as they come. */
+  /** Messages are passed to the channels as they arrive. */
   enum MessagesReleased implements ManifestEvent {
     INSTANCE
   }

@@ -20,18 +20,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The durable state of a partition: its segments, channels and publish keys. Immutable.
+ * The durable state of a partition: its segments, channels and deduplication keys. Immutable.
  *
- * @param firstOffset of the partition's first message ever; −1 before it was created
- * @param segments by offset, only the last may be open
- * @param channels with the offset each began at
- * @param heldFrom messages from here on are not given to the channels; −1 = all are
- * @param keys publish keys of messages in sealed segments, as they were when the last one was
- *     sealed
- * @param droppedTo messages below are not delivered any more, finished or not; 0 = none was dropped
- * @param replaced segments of which nothing is needed any more, until their data has been deleted.
- *     An open one is the target of a carry-over that may still complete, and must be kept
- * @param everSealedBytes of all segments that were ever sealed, deleted ones included
+ * @param firstOffset the offset of the partition's very first message; −1 before the partition is
+ *     created
+ * @param segments sorted by offset; only the last may be open
+ * @param channels each channel's start offset
+ * @param heldFrom messages at or after this offset are withheld from channels; −1 if none are
+ * @param keys deduplication keys of messages in sealed segments, as of the last seal
+ * @param droppedTo messages below this offset are no longer delivered, whether finished or not; 0
+ *     if none were dropped
+ * @param replaced obsolete segments whose data has not been deleted yet. An open segment here is
+ *     the target of a compaction that may still complete, and must be retained
+ * @param everSealedBytes total size of all segments ever sealed, including deleted ones
  */
 public record ManifestState(
     long firstOffset,
@@ -52,7 +53,7 @@ public record ManifestState(
     return firstOffset >= 0;
   }
 
-  /** The segment that is written to, or null. */
+  /** The active segment, or null. */
   public Segment openSegment() {
     Segment last = segments.isEmpty() ? null : segments.get(segments.size() - 1);
     return last != null && last.isOpen() ? last : null;
@@ -62,17 +63,17 @@ public record ManifestState(
     return segments.isEmpty() ? 1 : segments.get(segments.size() - 1).number() + 1;
   }
 
-  /** Whether a carry-over has started, and has neither completed nor been abandoned. */
-  public boolean isCarryingOver() {
+  /** Whether a compaction has started and has neither completed nor been abandoned. */
+  public boolean isCompacting() {
     return replaced.stream().anyMatch(Segment::isOpen);
   }
 
-  /** Bytes of frames in the sealed segments. */
+  /** The total size of the frames in sealed segments. */
   public long sealedBytes() {
     return segments.stream().mapToLong(Segment::bytes).sum();
   }
 
-  /** The first segment that has {@code offset} or anything behind it, or null. */
+  /** The first segment that contains {@code offset} or a later offset, or null. */
   public Segment segmentFor(long offset) {
     int low = 0;
     int high = segments.size();

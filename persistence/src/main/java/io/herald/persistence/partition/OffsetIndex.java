@@ -6,13 +6,13 @@ import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
 
 /**
- * A sparse index of a segment: maps some offsets to the sequence number of the event that begins
+ * A sparse index of a segment: maps some offsets to the sequence number of the event that starts
  * with them. Immutable.
  */
 public final class OffsetIndex {
   public static final OffsetIndex EMPTY = new OffsetIndex(new long[0], new long[0]);
 
-  /** {@code count { offset - offset before sequenceNr - sequenceNr before }}. */
+  /** {@code count { offset - previous offset sequenceNr - previous sequenceNr }}. */
   public static final Codec<OffsetIndex> CODEC =
       new Codec<>(OffsetIndex::write, OffsetIndex::read, EMPTY);
 
@@ -20,9 +20,9 @@ public final class OffsetIndex {
   private final long[] sequenceNrs;
 
   /**
-   * Takes the arrays as they are.
+   * Uses the arrays without copying them.
    *
-   * @param offsets rising
+   * @param offsets in ascending order
    * @param sequenceNrs for each offset
    */
   public OffsetIndex(long[] offsets, long[] sequenceNrs) {
@@ -42,7 +42,7 @@ public final class OffsetIndex {
     return sequenceNrs[n];
   }
 
-  /** This index and one more entry. */
+  /** Returns this index with one entry appended. */
   public OffsetIndex with(long offset, long sequenceNr) {
     long[] moreOffsets = Arrays.copyOf(offsets, offsets.length + 1);
     long[] moreSequenceNrs = Arrays.copyOf(sequenceNrs, offsets.length + 1);

@@ -4,18 +4,18 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 
 /**
- * One partition of one life of a topic. A topic that is deleted and created again has a new
- * incarnation, so that nothing old is ever read as new.
+ * Identifies one partition in one incarnation of a topic. A topic that is deleted and re-created
+ * gets a new incarnation, so old data is never mistaken for new.
  *
  * @param topic the topic
- * @param incarnation which life of the topic
- * @param index from 0
+ * @param incarnation the topic's incarnation
+ * @param index the zero-based partition number
  */
 public record PartitionId(TopicName topic, long incarnation, int index) {
   private static final String MANIFEST = "manifest|";
   private static final String CURSOR = "cursor|";
 
-  /** The persistence id of the list of segments. */
+  /** The persistence ID of the list of segments. */
   public String manifestPersistenceId() {
     return MANIFEST + suffix();
   }
@@ -25,14 +25,14 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   }
 
   /**
-   * The persistence id of a channel's cursor. Its start offset distinguishes a channel from one of
-   * the same name that was deleted before.
+   * The persistence ID of a channel's cursor. The start offset distinguishes the channel from an
+   * earlier, deleted channel with the same name.
    */
   public String cursorPersistenceId(ChannelName channel, long startOffset) {
     return CURSOR + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
-  /** The persistence id of what happened to a channel's traced messages. */
+  /** The persistence ID of a channel's message trace events. */
   public String timelinePersistenceId(ChannelName channel, long startOffset) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }

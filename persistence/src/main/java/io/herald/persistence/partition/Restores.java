@@ -3,11 +3,11 @@ package io.herald.persistence.partition;
 import io.herald.persistence.cursor.OffsetRanges;
 
 /**
- * What restores from backups have left in a partition. Each one skips the offsets that may have
- * been issued after its backup, so the number of messages between two offsets is {@link #count},
- * not their difference.
+ * The offset gaps that restores from backup have left in a partition. Each restore skips the
+ * offsets that may have been assigned after the backup, so the number of messages between two
+ * offsets is {@link #count}, not their difference.
  *
- * @param lastMillis time of the last restore, since 1970; 0 if there was none
+ * @param lastMillis time of the last restore in epoch milliseconds; 0 if there was none
  * @param gaps the skipped offsets
  */
 public record Restores(long lastMillis, OffsetRanges gaps) {
@@ -22,7 +22,7 @@ public record Restores(long lastMillis, OffsetRanges gaps) {
     return count;
   }
 
-  /** The offset of the message that comes {@code messages} after the first from {@code from} on. */
+  /** The offset reached by skipping {@code messages} messages, starting at {@code from}. */
   public long advance(long from, long messages) {
     long offset = from + messages;
     for (int n = 0; n < gaps.rangeCount() && gaps.start(n) <= offset; n++) {

@@ -1,16 +1,16 @@
 package io.herald.persistence.partition;
 
 /**
- * A piece of a partition's log.
+ * A segment of a partition's log.
  *
- * @param number names its persistence id; rises by one. Below 0 and random: it has only what was
- *     unfinished in others when they were deleted
- * @param baseOffset of its first message
- * @param endOffset behind its last message; {@link Long#MAX_VALUE} while it is open
- * @param bytes of frames; 0 while it is open
- * @param sealedAtMillis when it was sealed, in milliseconds since 1970; 0 while it is open
- * @param index where offsets are; empty while it is open
- * @param carriedCount number of its messages if they were carried over; otherwise 0
+ * @param number part of its persistence ID; consecutive. A compacted segment, which contains only
+ *     the unfinished messages of deleted segments, has a random negative number
+ * @param baseOffset the offset of its first message
+ * @param endOffset the offset after its last message; {@link Long#MAX_VALUE} while it is open
+ * @param bytes total size of its frames; 0 while it is open
+ * @param sealedAtMillis when it was sealed, in epoch milliseconds; 0 while it is open
+ * @param index the sparse offset index; empty while it is open
+ * @param carriedCount the number of messages if the segment is compacted; otherwise 0
  */
 public record Segment(
     long number,
@@ -21,7 +21,7 @@ public record Segment(
     OffsetIndex index,
     long carriedCount) {
 
-  /** A segment that has all messages of its range. */
+  /** An uncompacted segment, which contains every message in its range. */
   public Segment(
       long number,
       long baseOffset,
@@ -32,27 +32,29 @@ public record Segment(
     this(number, baseOffset, endOffset, bytes, sealedAtMillis, index, 0);
   }
 
-  /** A segment that is written to. */
+  /** Creates an open segment. */
   public static Segment open(long number, long baseOffset) {
     return new Segment(number, baseOffset, Long.MAX_VALUE, 0, 0, OffsetIndex.EMPTY);
   }
 
-  /** Whether finished messages are missing. */
-  public boolean isCarriedOver() {
+  /** Whether the segment is compacted, meaning that finished messages have been removed. */
+  public boolean isCompacted() {
     return number < 0;
   }
 
-  /** The number of messages in a closed segment. */
+  /** The number of messages in a sealed segment. */
   public long messageCount() {
-    return isCarriedOver() ? carriedCount : endOffset - baseOffset;
+    return isCompacted() ? carriedCount : endOffset - baseOffset;
   }
 
-  /** Whether it is written to. */
+  /** Whether the segment still accepts appends. */
   public boolean isOpen() {
     return endOffset == Long.MAX_VALUE;
   }
 
-  /** An upper bound of the messages in one event, because no event spans an entry of the index. */
+  /**
+   * An upper bound on the number of messages in one event, because no event spans an index entry.
+   */
   public long eventMessagesMax() {
     long most = 0;
     long from = baseOffset;

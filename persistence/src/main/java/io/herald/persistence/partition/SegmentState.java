@@ -4,13 +4,13 @@ import io.herald.persistence.journal.GatheringSerializer;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.persistence.serialization.PackedMessages;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
@@ -27,13 +27,13 @@ import java.util.TreeMap;
 /**
  * The state of an open segment: a few numbers and an index, never its messages.
  *
- * @param nextOffset the offset behind its last message; −1 while it is empty and knows no base
- * @param bytes of frames
- * @param lastSequenceNr of its last event
- * @param index where offsets are
- * @param unindexedBytes since the last entry of the index
- * @param lostMessages messages whose events could not be read any more when the state was recovered
- * @param keys that its messages were published under, without those that are forgotten
+ * @param nextOffset the offset after its last message; −1 while it is empty and has no base offset
+ * @param bytes total size of its frames
+ * @param lastSequenceNr the sequence number of its last event
+ * @param index the sparse offset index
+ * @param unindexedBytes bytes written since the last index entry
+ * @param lostMessages messages whose events were unreadable during recovery
+ * @param keys the unexpired deduplication keys of its messages
  */
 public record SegmentState(
     long nextOffset,
@@ -48,13 +48,13 @@ public record SegmentState(
   public static final SegmentState EMPTY =
       new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY);
 
-  /** One index entry for so many bytes of frames. */
+  /** The number of frame bytes between index entries. */
   private static final long INDEX_BYTES = 256 * 1024;
 
-  /** Approximate limit of the data that is recovered from events instead of a snapshot. */
+  /** Approximate limit on the data that is recovered from events instead of a snapshot. */
   private static final long SNAPSHOT_BYTES = 8L * 1024 * 1024;
 
-  /** The state behind {@code event}, which has this sequence number. */
+  /** The state after {@code event}, which has this sequence number. */
   public SegmentState apply(MessagesAppended event, long sequenceNr) {
     MessageBatch batch = event.batch();
     boolean isFirst = nextOffset < 0;
@@ -89,14 +89,14 @@ public record SegmentState(
    */
   public record MessagesAppended(MessageBatch batch) {
     /**
-     * The most that frame headers and due times add to the bodies of an event, in bytes. An event
-     * in which they would take more is packed.
+     * The maximum number of bytes that frame headers and due times may add to the message bodies in
+     * an event. Above this limit, the event is packed.
      */
     public static final int FRAMING_BYTES_MAX = 2 << 20;
 
     private static final int DEFERRAL_BYTES = 16;
 
-    /** Upper bound for the head of an event, without headers, and for what a store adds to it. */
+    /** Upper bound on an event's prefix, excluding message headers, plus the store's overhead. */
     private static final int HEAD_BYTES_MAX = 4 << 10;
 
     private static long framingBytes(int count, Deferrals deferrals) {
@@ -118,8 +118,8 @@ public record SegmentState(
     }
 
     /**
-     * The bytes of {@link MessagesAppended}: a small head, then the frames as they are, copied
-     * neither on their way to the disk nor back.
+     * Serializes {@link MessagesAppended} as a small prefix followed by the unmodified frames,
+     * which are not copied when written or read.
      *
      * <pre>
      * 0            8       12           16                             16 + 16 n
@@ -129,15 +129,15 @@ public record SegmentState(
      *  metadata: see BatchMetadataCodec; m = 0: there is none
      * </pre>
      *
-     * <p>A packed event has a different manifest. The ids and timestamps of its messages rise by
-     * one, so only the first are stored; see {@link PackedMessages} for the rest.
+     * <p>A packed event has a different manifest. Its message IDs and timestamps are consecutive,
+     * so only the first of each is stored; see {@link PackedMessages} for the rest.
      *
      * <pre>
      * baseOffset 8 │ count 4 │ partition 4 │ timestamp 8 │ d 4 │ d bytes: deferrals │ m 4 │ m bytes │ bodies …
      * </pre>
      */
     public static final class Serializer extends GatheringSerializer {
-      /** Stands beside every record in the journal: never change it. */
+      /** Stored with every record in the journal: never change it. */
       public static final int IDENTIFIER = 1_414_105;
 
       private static final String MANIFEST = "MessagesAppended";
@@ -273,7 +273,7 @@ public record SegmentState(
           return BatchMetadata.UNKNOWN;
         }
         if (length > in.remaining()) {
-          throw new IllegalArgumentException("the metadata is cut off");
+          throw new IllegalArgumentException("the metadata is truncated");
         }
         byte[] bytes = new byte[length];
         in.get(bytes);
@@ -281,14 +281,14 @@ public record SegmentState(
       }
 
       /**
-       * The bytes of a {@link BatchMetadata}, each address once.
+       * Encodes a {@link BatchMetadata}, storing each address once.
        *
        * <pre>
        *   count { address }
        *   count { address (from 0)  messages }
-       *   count { offset - offset before   key (16 bytes) }  [ baseOffset - keptFrom (signed), if any ]
+       *   count { offset - previous offset   key (16 bytes) }  [ baseOffset - keptFrom (signed), if any ]
        *   audience, empty = for all
-       *   count { offset - offset before   headers (JSON) }, unless there are none
+       *   count { offset - previous offset   headers (JSON) }, unless there are none
        * </pre>
        */
       static final class BatchMetadataCodec {
@@ -341,7 +341,7 @@ public record SegmentState(
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {
-          if (publishers.runCount() == 1) { // as of a batch of one append
+          if (publishers.runCount() == 1) { // as in a batch with a single append
             out.unsigned(1);
             out.text(publishers.address(0));
             out.unsigned(1);
@@ -363,10 +363,10 @@ public record SegmentState(
         }
 
         private static void encode(
-            BatchMetadata.PublishKeys keys, long baseOffset, VarintWriter out) {
+            BatchMetadata.DedupKeys keys, long baseOffset, VarintWriter out) {
           out.unsigned(keys.entries().size());
           long before = baseOffset;
-          for (BatchMetadata.PublishKeys.Entry entry : keys.entries()) {
+          for (BatchMetadata.DedupKeys.Entry entry : keys.entries()) {
             out.unsigned(entry.offset() - before);
             out.fixed(entry.key().high());
             out.fixed(entry.key().low());
@@ -380,7 +380,7 @@ public record SegmentState(
         static BatchMetadata decode(byte[] bytes, long baseOffset, int messages) {
           VarintReader in = new VarintReader(bytes);
           BatchMetadata.Publishers publishers = decodePublishers(in, messages);
-          BatchMetadata.PublishKeys keys = decodeKeys(in, baseOffset, messages);
+          BatchMetadata.DedupKeys keys = decodeKeys(in, baseOffset, messages);
           String audience = in.text();
           Headers headers = decodeHeaders(in, baseOffset, messages);
           in.expectEnd();
@@ -411,25 +411,26 @@ public record SegmentState(
           return runs.build();
         }
 
-        private static BatchMetadata.PublishKeys decodeKeys(
+        private static BatchMetadata.DedupKeys decodeKeys(
             VarintReader in, long baseOffset, int messages) {
           int count = in.count(KEY_BYTES);
           if (count == 0) {
-            return BatchMetadata.PublishKeys.NONE;
+            return BatchMetadata.DedupKeys.NONE;
           }
-          List<BatchMetadata.PublishKeys.Entry> entries = new ArrayList<>(count);
+          List<BatchMetadata.DedupKeys.Entry> entries = new ArrayList<>(count);
           long offset = baseOffset;
           for (int n = 0; n < count; n++) {
             offset += in.unsigned();
             if (offset - baseOffset >= messages) {
               throw new IllegalArgumentException(
-                  "a publish key names message " + offset + ", which is not in the batch");
+                  "a deduplication key refers to message "
+                      + offset
+                      + ", which is not in the batch");
             }
             entries.add(
-                new BatchMetadata.PublishKeys.Entry(
-                    offset, new PublishKey(in.fixed(), in.fixed())));
+                new BatchMetadata.DedupKeys.Entry(offset, new DedupKey(in.fixed(), in.fixed())));
           }
-          return new BatchMetadata.PublishKeys(List.copyOf(entries), baseOffset - in.signed());
+          return new BatchMetadata.DedupKeys(List.copyOf(entries), baseOffset - in.signed());
         }
       }
     }

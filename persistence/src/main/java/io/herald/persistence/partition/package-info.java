@@ -1,5 +1,6 @@
 /**
- * What is stored for a partition: segments with its messages, each with a persistence id of its
- * own, and a manifest that lists them. States are immutable; only {@code apply} makes new ones.
+ * The stored state of a partition: segments that contain its messages, each under a separate
+ * persistence ID, and a manifest that lists them. States are immutable; only {@code apply} creates
+ * new ones.
  */
 package io.herald.persistence.partition;

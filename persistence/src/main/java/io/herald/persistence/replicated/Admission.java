@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.util.ArrayList;
@@ -16,18 +16,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules by which a disk joins and leaves the Raft groups. They use no clock, only the status
- * that each node reports.
+ * The rules for adding replicas to and removing them from the Raft groups. They depend only on
+ * the status that each node reports, never on a clock.
  *
  * <ul>
- *   <li>In a new cluster, no node has data. The first seed founds it once all seeds have answered,
- *       so a second cluster is never founded while the disks of the first are merely offline.
- *   <li>A node that already has a store founds a cluster alone. The others copy its store.
- *   <li>A new disk copies the members' data and then becomes a member by a change of the group's
- *       configuration, replacing any disk that its node has lost. Until then it has no vote and
- *       does not count towards a quorum.
- *   <li>A member that has lost its replica of a group is removed from that group first, and then
- *       joins it as a new one. So no node counts on the entries and votes that it has lost.
+ * <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
+ * have responded, so a second cluster is never created while the disks of the first are merely
+ * offline.
+ * <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
+ * <li>A node with a new disk copies the data from the existing members and then joins through a
+ * configuration change, which removes the member for its old disk, if any. Until then it has no
+ * vote and does not count toward a quorum.
+ * <li>A member that has lost its replica of a group is first removed from that group and then
+ * rejoins as a new member, so no node relies on the entries and votes that were lost.
  * </ul>
  */
 final class Admission {
@@ -36,9 +37,9 @@ final class Admission {
   /**
    * The decision for a node that has no cluster yet.
    *
-   * @param cluster the cluster to join; empty if the node has to wait or is refused
-   * @param isRefused whether waiting does not help
-   * @param reason a sentence for the operator, if there is no cluster
+   * @param cluster the cluster to join; empty if the node must wait or is rejected
+   * @param isRefused whether the rejection is permanent
+   * @param reason a message for the operator, if there is no cluster
    */
   record Entry(Optional<Cluster> cluster, boolean isRefused, String reason) {
     private static Entry into(Cluster cluster) {
@@ -56,32 +57,34 @@ final class Admission {
 
   /** A node's next step for its replica of a group. */
   enum Step {
-    /** It is a member. */
+    /** The node is already a member. */
     STAY,
-    /** The group has no leader, as far as this node knows. */
+    /**
+     * The node has not found a leader for the group.
+     */
     WAIT,
-    /** It makes a copy, and asks the leader to become a member. */
+    /** The node copies the data and asks the leader to add it as a member. */
     COPY,
-    /** It has lost its replica, and asks the leader to remove it from the group. */
+    /** The node has lost its replica and asks the leader to remove it from the group. */
     RESIGN,
     /** The group has enough replicas on other nodes. */
     PASS,
-    /** A committed configuration no longer includes it. */
+    /** A committed configuration no longer includes the node. */
     LEAVE
   }
 
   /**
-   * Finds the cluster of a node that belongs to none yet.
+   * Chooses the cluster for a node that has not joined one yet.
    *
    * @param hasStore whether it has data from running as a single node
-   * @param seeds all nodes that keep copies, by the settings of this one
-   * @param others the status of each other node that has answered
+   * @param seeds all replica nodes, according to this node's settings
+   * @param others the status of each other node that has responded
    */
   static Entry enter(
       NodeStatus own, boolean hasStore, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
-    Optional<Entry> stranger = otherCluster(own.name(), Optional.empty(), others);
-    if (stranger.isPresent()) {
-      return stranger.get();
+    Optional<Entry> foreignCluster = otherCluster(own.name(), Optional.empty(), others);
+    if (foreignCluster.isPresent()) {
+      return foreignCluster.get();
     }
     Optional<NodeStatus> clustered =
         others.values().stream().filter(other -> other.cluster().isPresent()).findFirst();
@@ -96,7 +99,7 @@ final class Admission {
                   .anyMatch(part -> part.leads() && part.number() == 0)
           ? Entry.into(cluster)
           : Entry.waiting(
-              "This node joins when the cluster that %s belongs to has a leader. %s"
+              "This node will join once the cluster that %s belongs to has a leader. %s"
                   .formatted(node, whyNoLeader(own, 0, List.of(), seeds, others)));
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
@@ -109,40 +112,40 @@ final class Admission {
       return Entry.waiting(
           "Waiting for "
               + names(missing, " and ")
-              + ": a new cluster needs an answer from every seed");
+              + ": a new cluster needs a response from every seed");
     }
-    List<Member> founders =
+    List<RaftMember> founders =
         seeds.stream()
             .map(seed -> seed.equals(own.self().node()) ? own.self() : others.get(seed).self())
             .toList();
-    if (Set.copyOf(founders).size() < founders.size()) { // DNS may still know former addresses
+    if (Set.copyOf(founders).size() < founders.size()) { // DNS may still return old addresses
       return Entry.waiting(
           "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
     }
-    Member first = // by its own address, which others may spell in another way
+    RaftMember first = // sort by self-reported address, because other nodes may use a different form of it
         founders.stream()
             .min(Comparator.comparing(founder -> founder.node().toString()))
             .orElseThrow();
-    Map<Member, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
+    Map<RaftMember, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
     others.values().forEach(other -> zones.put(other.self(), other.zone()));
-    List<Member> ring = Placement.ring(founders, zones);
+    List<RaftMember> ring = Placement.ring(founders, zones);
     return first.equals(own.self())
         ? Entry.into(Cluster.begin(own.name(), own.self(), ring, seeds.size()))
-        : Entry.waiting("Waiting until " + first.node() + " begins the cluster");
+        : Entry.waiting("Waiting for " + first.node() + " to bootstrap the cluster");
   }
 
   private static String bothHaveData(Endpoint other) {
-    return ("this node and %s both have data, and only one node can bring data into a cluster. No"
-            + " data has been changed. To keep this node's, stop the other nodes, move their data"
-            + " directories away, and start them again after this one. To keep theirs, move this"
-            + " one's away")
+    return ("this node and %s both have data, and only one node can bring data into a"
+            + " cluster. No data has been changed. To keep this node's data, stop the"
+            + " other nodes, move their data directories aside, and restart them after"
+            + " this node. To keep their data, move this node's data directory aside")
         .formatted(other);
   }
 
   /**
    * Finds a node that belongs to another cluster.
    *
-   * @param cluster this node's own; empty if it has none
+   * @param cluster this node's cluster; empty if it has none
    */
   static Optional<Entry> otherCluster(
       String name, Optional<Cluster> cluster, Map<Endpoint, NodeStatus> others) {
@@ -162,9 +165,9 @@ final class Admission {
         .map(
             other ->
                 Entry.refused(
-                    ("%s belongs to another cluster (%s, and not %s). Check --cluster-name and"
-                            + " --cluster-seed. If its data, or this node's, is not needed, move"
-                            + " that data directory away")
+                    ("%s belongs to another cluster (%s instead of %s). Check --cluster-name and"
+                            + " --cluster-seed. If the data on either node is not needed, move that data"
+                            + " directory aside")
                         .formatted(
                             other.getKey(),
                             other
@@ -176,8 +179,8 @@ final class Admission {
   }
 
   /**
-   * The statuses of the nodes in the same cluster. Those of other clusters must not count: this
-   * node would delete its replica because their groups do not list it as a member.
+   * The statuses of the nodes in the same cluster. Other clusters must be ignored: otherwise
+   * this node would delete its replica because their groups do not list it as a member.
    */
   static Map<Endpoint, NodeStatus> peers(
       String name, Cluster cluster, Map<Endpoint, NodeStatus> others) {
@@ -192,10 +195,13 @@ final class Admission {
    *
    * @param own the status of its replica; empty if it has none
    * @param others the statuses of the replicas on other nodes
-   * @param isWanted whether it should have a copy, by {@link Placement}
+   * @param isWanted whether it should have a replica according to {@link Placement}
    */
   static Step next(
-      Member self, Optional<GroupStatus> own, Collection<GroupStatus> others, boolean isWanted) {
+      RaftMember self,
+      Optional<GroupStatus> own,
+      Collection<GroupStatus> others,
+      boolean isWanted) {
     if (own.isPresent() && own.get().hasMember(self)) {
       return others.stream().anyMatch(other -> other.excludes(self, own.get()))
           ? Step.LEAVE
@@ -213,12 +219,13 @@ final class Admission {
   }
 
   /**
-   * Whether a disk lacks entries that it has acknowledged: it was restored from a backup, or has
-   * lost writes. The other members may rely on these entries.
+   * Whether a member is missing entries that it acknowledged, because its disk was restored from
+   * a backup or writes were lost. The other members may rely on these entries.
    *
-   * @param last the last entry that it has; −1 if it has none
+   * @param last the index of its last entry; −1 if it has none
    */
-  static boolean hasLostEntries(Member self, int number, long last, Collection<NodeStatus> others) {
+  static boolean hasLostEntries(
+      RaftMember self, int number, long last, Collection<NodeStatus> others) {
     return others.stream()
         .flatMap(other -> other.parts().stream())
         .anyMatch(part -> part.number() == number && part.hasConfirmed(self, last + 1));
@@ -231,8 +238,8 @@ final class Admission {
   }
 
   /**
-   * Whether a node without data is waiting for a cluster of which no seed has data any more. It may
-   * then join another one.
+   * Whether a node without data is waiting for a cluster whose data no longer exists on any seed.
+   * The node may then join another cluster.
    */
   static boolean isGone(NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
     return own.cluster().isEmpty()
@@ -241,22 +248,30 @@ final class Admission {
         && others.values().stream().allMatch(other -> other.cluster().isEmpty());
   }
 
-  /** The leader of a group, if any. Of two, the one with less committed is a deposed leader. */
+  /**
+   * The leader of a group, if any. If two nodes claim leadership, the one with the lower commit
+   * index has been deposed.
+   */
   static Optional<GroupStatus> leader(Collection<GroupStatus> parts) {
     return parts.stream()
         .filter(GroupStatus::leads)
         .max(Comparator.comparingLong(GroupStatus::committed));
   }
 
-  /** Whether the group lists this node with a disk that it no longer has. */
-  static boolean replacesLostDisk(Member self, List<Member> members) {
+  /**
+   * Whether the group's configuration still lists this node under its old disk ID.
+   */
+  static boolean replacesLostDisk(RaftMember self, List<RaftMember> members) {
     return !members.contains(self)
         && members.stream().anyMatch(member -> member.node().equals(self.node()));
   }
 
-  /** The members of a group after a disk has joined, replacing its node's former disk. */
-  static List<Member> with(Member self, List<Member> members) {
-    List<Member> all =
+  /**
+   * The members of a group after adding this member, which replaces any member with the same
+   * node address and an older disk.
+   */
+  static List<RaftMember> with(RaftMember self, List<RaftMember> members) {
+    List<RaftMember> all =
         members.stream()
             .filter(member -> !member.node().equals(self.node()))
             .collect(Collectors.toList());
@@ -268,24 +283,24 @@ final class Admission {
    * Explains why a group has no leader, so that the operator does not delete the best replica.
    *
    * @param known the members of the group; empty if this node does not know them
-   * @param answers of the nodes that can be reached
+   * @param answers the statuses of the reachable nodes
    */
   static String whyNoLeader(
       NodeStatus own,
       int number,
-      List<Member> known,
+      List<RaftMember> known,
       List<Endpoint> seeds,
       Map<Endpoint, NodeStatus> answers) {
-    List<Member> members =
+    List<RaftMember> members =
         Stream.concat(
                 Stream.of(known),
                 StatusExchange.parts(answers, number).stream().map(GroupStatus::members))
             .filter(each -> !each.isEmpty())
             .findFirst()
-            .orElseGet(() -> seeds.stream().map(seed -> new Member("", seed)).toList());
+            .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());
     List<Endpoint> silent = new ArrayList<>();
     List<Endpoint> renewed = new ArrayList<>();
-    for (Member member : members) {
+    for (RaftMember member : members) {
       NodeStatus answer =
           member.node().equals(own.self().node()) ? own : answers.get(member.node());
       if (answer == null) {
@@ -302,7 +317,7 @@ final class Admission {
     int quorum = members / 2 + 1;
     int missing = quorum - (members - silent.size() - renewed.size());
     if (missing <= 0) {
-      return "Waiting until the nodes that keep copies agree on a leader";
+      return "Waiting for the replicas to elect a leader";
     }
     String lost =
         "%s came back with a new or damaged disk and cannot vote. Do not delete any data directory"
@@ -315,7 +330,7 @@ final class Admission {
             ? names(silent, " or ")
             : (missing < silent.size() ? missing + " of " : "") + names(silent, " and ");
     return renewed.isEmpty()
-        ? "Waiting for %s: a leader needs the votes of %d of the %d nodes that keep copies"
+        ? "Waiting for %s: a leader needs the votes of %d of the %d replicas"
             .formatted(awaited, quorum, members)
         : "Waiting for %s, which may have data that the running nodes lack: %s"
             .formatted(awaited, lost);

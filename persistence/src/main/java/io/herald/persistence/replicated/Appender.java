@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The thread of a leader that sends Raft's log to one follower. It has one request under way; the
+ * The thread of a leader that sends the Raft log to one follower. It has one request under way; the
  * next one takes all entries that have come meanwhile. The follower learns what is committed with
  * the next entries or the next heartbeat, and asks if it has to know earlier.
  *
@@ -48,7 +48,7 @@ final class Appender extends LogAppenderBase {
   /** How long a follower rests; so much later an OK may come when the quicker one fails. */
   static final long REST_MILLIS = 10;
 
-  /** A follower that has got more than this does not rest, or it could fall behind for good. */
+  /** A follower that has got more than this does not rest, or it could fall behind permanently. */
   private static final int SMALL_REQUEST_BYTES = 64 << 10;
 
   private final RaftTransport transport;
@@ -56,7 +56,7 @@ final class Appender extends LogAppenderBase {
   private boolean hasWarned;
   private volatile boolean isResting;
 
-  /** Ratis's own class loses a signal that arrives just before a thread waits for it. */
+  /** The Ratis class loses a signal that arrives just before a thread waits for it. */
   private final Semaphore signals = new Semaphore(0);
 
   Appender(
@@ -96,9 +96,9 @@ final class Appender extends LogAppenderBase {
         if (!hasWarned && isRunning()) { // an interrupt ends reads, too
           hasWarned = true;
           LOGGER.warn(
-              "Cannot send Raft's log to {}, because this node cannot read it ({}); retrying."
+              "Cannot send the Raft log to {}, because this node cannot read it ({}); retrying."
                   + " Check its disk, and restart it so that another node leads",
-              Member.of(getFollower().getPeer()).node(),
+              RaftMember.of(getFollower().getPeer()).node(),
               unreadable.toString());
         }
       } catch (IOException | RuntimeException e) {
@@ -113,7 +113,7 @@ final class Appender extends LogAppenderBase {
     }
   }
 
-  /** Only a heartbeat that is due ends this early: somebody waits for it to read. */
+  /** Only a heartbeat that is due ends this early: a read is waiting for it. */
   private void rest() throws InterruptedException {
     signals.drainPermits();
     if (getHeartbeatWaitTimeMs() > 0) {
@@ -241,7 +241,7 @@ final class Appender extends LogAppenderBase {
         || (next > 0 && next != follower.getSnapshotIndex() + 1 && entryBefore(next) == null);
   }
 
-  /** Tells the follower to copy the store ({@link ReplicaMachine}); returns whether it has. */
+  /** Tells the follower to copy the store ({@link ReplicaStateMachine}); returns whether it has. */
   private boolean askToCopy() throws IOException {
     RaftLog log = getRaftLog();
     TermIndex first = log.getTermIndex(log.getStartIndex());

@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated;
 
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.persistence.replicated.Comparison.Lengths;
 import io.herald.persistence.replicated.RaftFiles.DamagedException;
+import io.herald.persistence.replicated.ReplicaComparison.Lengths;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -16,8 +16,8 @@ import java.util.zip.CRC32C;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
 
 /**
- * How much of a group's Raft log is durable in the store. After a crash, the log is applied again
- * from there.
+ * How much of a group's Raft log is durable in the store. After a crash, the log is replayed from
+ * this point.
  *
  * <pre>
  *  0  checksum  8  CRC32C of the rest
@@ -26,17 +26,17 @@ import org.apache.ratis.server.storage.RaftStorageDirectory;
  * 24  {@link LeaseRows}, {@link Lengths}, and the catch-up index (8; absent in older files)
  * </pre>
  *
- * @param term of the last entry that is durable in the store
- * @param index of that entry; −1 if there is none
+ * @param term the term of the last entry that is durable in the store
+ * @param index the index of that entry; −1 if there is none
  * @param leases the lease rows after that entry
- * @param lengths the lowest sequence number at which each log may end, by persistence id
- * @param catchUpIndex the index that the latest {@link CatchUp} was to reach; −1 if there was none
+ * @param lengths the minimum expected highest sequence number of each log, by persistence ID
+ * @param catchUpIndex the target index of the latest {@link CatchUp}; −1 if there was none
  */
 record AppliedState(
     long term, long index, LeaseRows leases, Map<String, Long> lengths, long catchUpIndex) {
   private static final String FILE = "applied";
 
-  /** Earlier versions deleted their data before a catch-up, and left this file until its end. */
+  /** Earlier versions deleted their data before a catch-up and kept this file until it finished. */
   private static final String LEGACY_CATCH_UP = "copying";
 
   static AppliedState initial() {
@@ -44,14 +44,14 @@ record AppliedState(
   }
 
   /**
-   * Reads the state in a group's directory; the initial one if none has been written.
+   * Reads the state in a group's directory, or returns the initial state if none has been written.
    *
    * @throws DamagedException if the file is corrupt
    */
   static AppliedState read(Path group) throws IOException {
     Path file = file(group);
     if (Files.exists(file.resolveSibling(LEGACY_CATCH_UP))) {
-      throw new DamagedException("an earlier version was stopped while it replaced " + group);
+      throw new DamagedException("an earlier version was stopped while replacing " + group);
     } else if (Files.notExists(file)) {
       return initial();
     }
@@ -97,7 +97,7 @@ record AppliedState(
   /**
    * The state at the start of a catch-up.
    *
-   * @param obsolete logs that are about to be deleted, and must not count as lost after a crash
+   * @param obsolete logs that are about to be deleted and must not count as lost after a crash
    */
   AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
     Map<String, Long> kept = new HashMap<>(lengths);
@@ -105,12 +105,17 @@ record AppliedState(
     return new AppliedState(term, index, leases, kept, toIndex);
   }
 
-  /** Whether some logs may be ahead of others, so that the store cannot be used without Raft. */
+  /**
+   * Whether a catch-up is incomplete. Some logs may then be ahead of others, so the store cannot
+   * be used without Raft.
+   */
   boolean isCatchingUp() {
     return index < catchUpIndex;
   }
 
-  /** Whether a catch-up has reached this index, so that the Raft log need not reach it. */
+  /**
+   * Whether this index was reached by a catch-up, in which case the Raft log may not contain it.
+   */
   boolean isFromCatchUp() {
     return index >= 0 && index == catchUpIndex;
   }

@@ -18,14 +18,16 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Fetches from another replica what this node's logs lack. Logs only grow, so each one is continued
- * from its own end. Only a log that is damaged, or was purged and written again, is replaced.
+ * Fetches the data that this node's logs are missing from another replica. Logs are append-only, so
+ * each resumes from its own end. A log is replaced only if it is damaged or was purged and
+ * rewritten.
  *
- * <p>Everything that is fetched has been committed. So a catch-up may be interrupted at any moment:
- * the replica converges by another catch-up, or by applying the Raft log from where it was before.
+ * <p>Only committed data is fetched, so a catch-up can safely be interrupted at any time: the
+ * replica converges through another catch-up or by replaying the Raft log from its previous
+ * position.
  */
 final class CatchUp {
-  /** The positions of so many logs are sent with one request. */
+  /** The number of log positions per request. */
   private static final int LOGS_PER_REQUEST = 256;
 
   private final EmbeddedStore store;
@@ -37,7 +39,7 @@ final class CatchUp {
     /** See {@link StoreCopy#read(EmbeddedStore, List)}. */
     Page read(List<Position> positions) throws IOException;
 
-    /** Fails unless the other replica can read all of a log. */
+    /** Fails unless the other replica can read the entire log. */
     void verify(String id) throws IOException;
   }
 
@@ -46,7 +48,7 @@ final class CatchUp {
     this.source = source;
   }
 
-  /** The number of bytes fetched so far; for any thread. */
+  /** The number of bytes fetched so far. Thread-safe. */
   long bytes() {
     return bytes;
   }
@@ -54,7 +56,8 @@ final class CatchUp {
   /**
    * Brings logs up to date. No other changes may be applied to them meanwhile.
    *
-   * @throws IOException if the other replica fails; failures of this node's disk are unchecked
+   * @throws IOException if the other replica fails; local disk errors are thrown as unchecked
+   *     exceptions
    */
   void fetch(List<String> ids) throws IOException {
     for (int first = 0; first < ids.size(); first += LOGS_PER_REQUEST) {
@@ -112,17 +115,20 @@ final class CatchUp {
   }
 
   /**
-   * Replaces a log with that of the other replica. It counts as damaged until that is complete.
+   * Replaces a log with the other replica's version. The log counts as damaged until the copy is
+   * complete.
    *
    * @param highest the sequence number that the log is known to reach; 0 if unknown
    */
   void replace(String id, long highest) throws IOException {
-    source.verify(id); // before anything is deleted: what is left here may be the best replica
+    source.verify(id); // check before deleting: the damaged local log may be the best one left
     store.lacks(id, highest);
-    store.renew(id, new WholeLog(id)::next).join();
+    store.replaceLog(id, new WholeLog(id)::next).join();
   }
 
-  /** The changes that create a log. */
+  /**
+   * Streams an entire log as a sequence of changes.
+   */
   private final class WholeLog {
     private final Queue<ByteBuffer> ready = new ArrayDeque<>();
     private Optional<Position> position; // empty at the end
@@ -131,13 +137,16 @@ final class CatchUp {
       position = Optional.of(Position.empty(id));
     }
 
-    /** Null at the end. Fails unchecked, because an IOException would blame this node's disk. */
+    /**
+     * Returns null at the end. Throws unchecked exceptions, because an IOException would be
+     * attributed to the local disk.
+     */
     ByteBuffer next() {
       try {
         while (ready.isEmpty() && position.isPresent()) {
           Page page = read(List.of(position.get()));
           if (page.progress().hasDiverged()) {
-            throw new IOException(position.get().persistenceId() + " was deleted meanwhile");
+            throw new IOException(position.get().persistenceId() + " was deleted in the meantime");
           }
           ready.addAll(page.changes());
           position = page.progress().next();

@@ -22,13 +22,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns the replica of a stopped node into a standalone store. Entries of Raft's log that may not
- * be in the store yet are applied to it; then the log is deleted.
+ * Converts a stopped node's replica into a standalone store. Applies any Raft log entries that may
+ * not be in the store yet, then deletes the Raft log.
  */
 public final class Detachment {
   private static final Logger LOG = LoggerFactory.getLogger(Detachment.class);
 
-  /** Created before the first change: from then on, this replica may differ from all others. */
+  /**
+   * A marker file that is created before the first modification. Once it exists, this replica
+   * may differ from the others.
+   */
   private static final String BEGUN = "detaching";
 
   /** Makes the store report missing events instead of skipping them, as it does in a cluster. */
@@ -36,7 +39,7 @@ public final class Detachment {
       new Replication() {
         @Override
         public CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change) {
-          return CompletableFuture.failedFuture(new IOException("there are no other copies"));
+          return CompletableFuture.failedFuture(new IOException("there are no other replicas"));
         }
 
         @Override
@@ -57,25 +60,25 @@ public final class Detachment {
   }
 
   /**
-   * Detaches the replica; can be repeated after a failure or an interruption.
+   * Detaches the replica. Can be retried after a failure or interruption.
    *
    * @param store opened with {@link #NO_OTHERS}
-   * @param directory of Raft's logs
-   * @param acceptsDamage whether damaged logs are used as far as they can be read
+   * @param directory contains the Raft logs
+   * @param acceptsDamage whether to use the readable parts of damaged logs
    * @return number of changes that were applied
-   * @throws IllegalStateException with a reason for the operator, if this copy lacks something
+   * @throws IllegalStateException with a message for the operator, if this replica is incomplete
    */
   public static long run(EmbeddedStore store, Path directory, boolean acceptsDamage)
       throws IOException {
     var detachment = new Detachment(store, directory, acceptsDamage);
     detachment.run();
     Path old = directory.resolveSibling(directory.getFileName() + ".old");
-    RaftFiles.deleteAll(old); // from an earlier time
+    RaftFiles.deleteAll(old); // left over from an earlier run
     RaftFiles.deleteAll(Files.move(directory, old));
     return detachment.changes;
   }
 
-  /** Whether a detachment has changed the replica and has not completed. */
+  /** Whether a detach has modified the replica but not completed. */
   public static boolean hasBegun(Path directory) {
     return Files.exists(directory.resolve(BEGUN));
   }
@@ -91,7 +94,7 @@ public final class Detachment {
     store.damaged().keySet().forEach(store::reportDamage);
     if (acceptsDamage && !store.damaged().isEmpty()) {
       store.damaged().keySet().forEach(store::accept);
-      applyAll(groups); // what these logs have refused
+      applyAll(groups); // reapplies the changes that these logs rejected
     }
     store.syncAll();
     if (!store.health().isHealthy()) {
@@ -99,14 +102,15 @@ public final class Detachment {
     }
     if (!store.damaged().isEmpty()) {
       throw new IllegalStateException(
-          "this copy is damaged: %s. If no other node has a better one, add --accept-damage"
+          ("this replica is damaged: %s. If no other node has a better one, add"
+                  + " --accept-damage")
               .formatted(String.join(", ", store.damaged().keySet())));
     }
   }
 
-  /** The directories of all groups that the cluster has; none if it has never begun. */
+  /** The directories of all groups in the cluster; empty if it was never bootstrapped. */
   private List<Path> groups() throws IOException {
-    Identity own = Identity.read(directory);
+    DiskIdentity own = DiskIdentity.read(directory);
     List<Path> groups = new ArrayList<>();
     for (Path live : own.cluster().map(all -> all.directories(directory)).orElse(List.of())) {
       Path group = Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
@@ -129,8 +133,8 @@ public final class Detachment {
     return groups;
   }
 
-  /** Whether this disk is a member in the group's last configuration. */
-  private boolean isMember(Member self, Path group) throws IOException {
+  /** Whether this replica is a member in the group's last configuration. */
+  private boolean isMember(RaftMember self, Path group) throws IOException {
     Path first = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
     List<LogEntryProto> last = new ArrayList<>();
     if (Files.exists(first)) {
@@ -201,7 +205,7 @@ public final class Detachment {
           .exceptionally(refused -> null) // duplicates; the store records all other failures
           .join();
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
-      LOG.debug("skipped as on all nodes", malformed);
+      LOG.debug("Skipped an unreadable change, as all nodes do", malformed);
     }
   }
 }

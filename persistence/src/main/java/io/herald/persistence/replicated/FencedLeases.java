@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
-import io.herald.persistence.lease.LeaseFigures;
+import io.herald.persistence.lease.LeaseMetrics;
 import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.Ownership;
 import java.util.Optional;
@@ -53,7 +53,7 @@ public final class FencedLeases implements Leases {
               ownership.whenLost(() -> ready.complete(ownership)); // for the caller to begin again
               catchUp(key, ownership, ready, 1);
             });
-    var unusedEnd = ready.whenComplete((ownership, givenUp) -> acquired.cancel(false));
+    var unusedEnd = ready.whenComplete((ownership, cancellation) -> acquired.cancel(false));
   }
 
   /**
@@ -83,7 +83,7 @@ public final class FencedLeases implements Leases {
                 afterPause.execute(() -> catchUp(key, ownership, ready, attempt + 1));
               } else if (!ready.complete(ownership)) {
                 CompletionStage<Done> released = leases.release(key, ownership);
-                LOG.debug("nobody waits for {} any more: {}", key, released);
+                LOG.debug("No caller is waiting for {} anymore: {}", key, released);
               }
               return null;
             });
@@ -100,7 +100,7 @@ public final class FencedLeases implements Leases {
   }
 
   @Override
-  public Optional<LeaseFigures> figures() {
-    return leases.figures();
+  public Optional<LeaseMetrics> metrics() {
+    return leases.metrics();
   }
 }

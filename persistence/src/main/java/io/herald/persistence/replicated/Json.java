@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 
-/** The layout of small records that nodes send each other or keep beside Raft's logs. */
+/** The encoding of small records that nodes exchange or store alongside the Raft logs. */
 final class Json {
   private static final ObjectMapper MAPPER =
       JsonMapper.builder()
@@ -26,7 +26,7 @@ final class Json {
     }
   }
 
-  /** Reads all that is left of the bytes. */
+  /** Reads all remaining bytes. */
   static <T> T read(ByteBuffer bytes, Class<T> type) throws IOException {
     var rest = new byte[bytes.remaining()];
     bytes.get(rest);

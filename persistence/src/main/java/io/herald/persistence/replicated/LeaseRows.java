@@ -24,10 +24,10 @@ import java.util.stream.Collectors;
 
 /**
  * Each node's replica of the tables of {@link LeaseTable}. A node catches up with the leader before
- * it answers a query, so reads are linearizable.
+ * it serves a query, so reads are linearizable.
  */
 final class LeaseRows {
-  /** The first byte of an operation here; changes of the store begin with other ones. */
+  /** The first byte of a lease operation. Store changes start with a different byte. */
   static final byte MARK = -1;
 
   private enum Kind {
@@ -46,11 +46,12 @@ final class LeaseRows {
   private final Map<String, Writer> writers = new HashMap<>();
 
   /**
-   * The only process that may write a topic or partition.
+   * The only process that may write to a topic or partition.
    *
-   * @param epoch of its lease
-   * @param run of the node
-   * @param since the number of the proposal that made it the writer: its earlier ones are late
+   * @param epoch the epoch of its lease
+   * @param run identifies the node's process
+   * @param since the number of the proposal that made this process the writer; its earlier
+   * proposals are stale
    */
   private record Writer(long epoch, long run, long since) {}
 
@@ -61,8 +62,8 @@ final class LeaseRows {
   /**
    * Runs an operation of {@link Table}, whose first byte has been read.
    *
-   * @param sender the run of the node that has sent it
-   * @param number of its proposal
+   * @param sender the run ID of the sending process
+   * @param number the sequence number of its proposal
    */
   synchronized Object run(ByteBuffer operation, long sender, long number) {
     var bytes = new byte[operation.remaining()];
@@ -92,12 +93,12 @@ final class LeaseRows {
         }
         case FORGET -> owners.remove(key, owner(in));
         case WRITER -> {
-          long epoch = in.available() > 0 ? in.readLong() : 0; // 0: an old entry
+          long epoch = in.available() > 0 ? in.readLong() : 0; // 0 in old entries
           yield writers
               .merge(
                   key,
                   new Writer(epoch, sender, number),
-                  (last, next) -> last.epoch() > epoch ? last : next) // it may come late
+                  (last, next) -> last.epoch() > epoch ? last : next) // ignore a late operation from an older epoch
               .epoch();
         }
       };
@@ -107,14 +108,14 @@ final class LeaseRows {
   }
 
   /**
-   * Whether a change comes from the owner of its topic or partition. A former owner may not know
-   * yet that it has lost the lease, because its clock may have stood still. The owner's own changes
-   * may arrive late as well, after what they deleted has been created again. A deleted topic or
-   * partition has no owner.
+   * Whether a change comes from the owner of its topic or partition. A former owner may be unaware
+   * that it lost the lease, because its clock may have been paused. The current owner's changes can
+   * also arrive late, after the data they delete has been re-created. A deleted topic or partition
+   * has no owner.
    *
    * @param key the name of the lease
-   * @param number of the proposal
-   * @param isPurge whether the change deletes everything, which may be repeated
+   * @param number the sequence number of the proposal
+   * @param isPurge whether the change is a purge, which may be retried
    */
   synchronized boolean mayWrite(String key, long sender, long number, boolean isPurge) {
     Writer writer = writers.get(key);
@@ -129,7 +130,7 @@ final class LeaseRows {
     return operation(Kind.WRITER, key, out -> out.writeLong(epoch));
   }
 
-  /** Forgets the writer of a deleted topic or partition. */
+  /** Removes the writer of a deleted topic or partition. */
   synchronized void deleted(String key) {
     writers.remove(key);
   }
@@ -146,9 +147,9 @@ final class LeaseRows {
   }
 
   /**
-   * The keys that certain sessions own.
+   * The keys owned by the matching sessions.
    *
-   * @param mustLive whether those of sessions that have ended do not count
+   * @param mustLive whether to exclude sessions that have ended
    */
   synchronized Set<String> keysOf(Predicate<String> session, boolean mustLive) {
     return owners.entrySet().stream()
@@ -214,7 +215,8 @@ final class LeaseRows {
     for (int left = in.readInt(); left > 0; left--) {
       owners.put(in.readUTF(), owner(in));
     }
-    int form = in.readInt(); // the oldest rows have no epoch and a count, the next ones its inverse
+    int form = in.readInt(); // the oldest format has a plain count and no epochs; the next has the
+    // inverted count
     boolean isNew = form < Integer.MIN_VALUE / 2;
     for (int left = isNew ? form - Integer.MIN_VALUE : Math.max(form, ~form); left > 0; left--) {
       String key = in.readUTF();
@@ -236,15 +238,15 @@ final class LeaseRows {
   /** Sends the operations of a {@link LeaseTable} through Raft. */
   record Table(
       Function<ByteBuffer, CompletableFuture<?>> change,
-      Function<ByteBuffer, CompletableFuture<?>> question,
+      Function<ByteBuffer, CompletableFuture<?>> query,
       Function<ByteBuffer, CompletableFuture<?>> memory)
       implements LeaseTable {
     private <T> CompletionStage<T> ask(Kind kind, String key, Fields fields) {
-      boolean isQuestion = kind == Kind.OWNER || kind == Kind.SESSIONS;
-      return ask(isQuestion ? question : change, kind, key, fields);
+      boolean isQuery = kind == Kind.OWNER || kind == Kind.SESSIONS;
+      return ask(isQuery ? query : change, kind, key, fields);
     }
 
-    @SuppressWarnings("unchecked") // what run answers to this kind
+    @SuppressWarnings("unchecked") // run returns this type for this kind of operation
     private static <T> CompletionStage<T> ask(
         Function<ByteBuffer, CompletableFuture<?>> route, Kind kind, String key, Fields fields) {
       return route.apply(operation(kind, key, fields)).thenApply(answer -> (T) answer);

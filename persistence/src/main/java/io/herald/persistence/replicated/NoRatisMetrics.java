@@ -13,8 +13,8 @@ import org.apache.ratis.metrics.Timekeeper;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * Discards Ratis's metrics, which nobody reads: it would keep a dozen histograms up to date for
- * each entry. Ratis finds this class as a service, and has no switch for it.
+ * Discards the unused Ratis metrics, which would otherwise update a dozen histograms for each
+ * entry. Ratis has no setting to disable them, so this class is registered as a service.
  */
 public final class NoRatisMetrics extends MetricRegistries {
   private record Nothing(MetricRegistryInfo getMetricRegistryInfo)

@@ -15,12 +15,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Calculates which nodes should have a replica of which group. The first group, which has the
- * leases, is on all nodes; each other one is on three. Every node comes to the same result, and
- * acts on what concerns it. A group's replicas are in as many zones as possible; within that, all
- * nodes have about equally many.
+ * Computes which nodes should hold a replica of each group. The first group, which stores the
+ * leases, is on all nodes; every other group is on three. All nodes compute the same result, and
+ * each node changes only its own replicas. A group's replicas are spread across as many zones as
+ * possible; subject to that, replicas are balanced across nodes.
  *
- * @param members the nodes that have a replica now, by group; empty if that is not known
+ * @param members the nodes that currently have a replica, by group; empty if unknown
  * @param leaving nodes that are marked for removal
  * @param expected nodes that are about to join
  * @param zones the zone of each reachable node; the empty string if it has none
@@ -30,49 +30,55 @@ record Placement(
     Set<Endpoint> leaving,
     Set<Endpoint> expected,
     Map<Endpoint, String> zones) {
-  static final int COPIES = 3;
+  static final int REPLICATION_FACTOR = 3;
 
   private static final Comparator<Endpoint> BY_NAME = Comparator.comparing(Endpoint::toString);
 
   /**
-   * How many groups a new cluster has. Each of them has a log and fsyncs of its own, so three nodes
-   * have no more than three, and the first one has messages, too.
+   * The number of groups in a new cluster. Each group has a separate log and fsyncs, so a
+   * three-node cluster gets only three groups, and its first group also stores messages.
    */
   static int groups(int nodes) {
-    return nodes <= COPIES ? COPIES : nodes + 1;
+    return nodes <= REPLICATION_FACTOR ? REPLICATION_FACTOR : nodes + 1;
   }
 
-  /** The group of a partition, or of what belongs to a whole topic. */
+  /**
+   * The group that stores a partition or a topic's metadata.
+   */
   static int groupOf(int hash, int groups) {
-    return groups == COPIES ? Math.floorMod(hash, groups) : 1 + Math.floorMod(hash, groups - 1);
+    return groups == REPLICATION_FACTOR
+        ? Math.floorMod(hash, groups)
+        : 1 + Math.floorMod(hash, groups - 1);
   }
 
   static boolean hasMessages(int group, int groups) {
-    return group > 0 || groups == COPIES;
+    return group > 0 || groups == REPLICATION_FACTOR;
   }
 
-  /** Orders the founders of a cluster so that neighbours are in different zones. */
-  static List<Member> ring(List<Member> founders, Map<Member, String> zones) {
+  /** Orders a cluster's initial members so that neighbors are in different zones. */
+  static List<RaftMember> ring(List<RaftMember> founders, Map<RaftMember, String> zones) {
     Map<String, Integer> sizes = new HashMap<>();
-    Map<Member, Integer> ranks = new HashMap<>(); // within the zone
+    Map<RaftMember, Integer> ranks = new HashMap<>(); // within the zone
     founders.stream()
-        .sorted(Comparator.comparing(Member::node, BY_NAME))
+        .sorted(Comparator.comparing(RaftMember::node, BY_NAME))
         .forEach(founder -> ranks.put(founder, sizes.merge(zones.get(founder), 1, Integer::sum)));
     return founders.stream()
-        .sorted(Comparator.<Member, Integer>comparing(ranks::get).thenComparing(zones::get))
+        .sorted(Comparator.<RaftMember, Integer>comparing(ranks::get).thenComparing(zones::get))
         .toList();
   }
 
-  /** The first members of a group in a new cluster, given the nodes of its {@link #ring}. */
+  /** The initial members of a group in a new cluster, given the nodes of its {@link #ring}. */
   static List<Endpoint> founders(int group, List<Endpoint> ring) {
-    return group == 0 || ring.size() <= COPIES
+    return group == 0 || ring.size() <= REPLICATION_FACTOR
         ? ring
-        : IntStream.range(group, group + COPIES)
+        : IntStream.range(group, group + REPLICATION_FACTOR)
             .mapToObj(next -> ring.get(next % ring.size()))
             .toList();
   }
 
-  /** Whether the first group keeps its quorum if all leaving nodes are switched off at once. */
+  /**
+   * Whether the first group keeps its quorum if all leaving nodes are shut down at the same time.
+   */
   static boolean keepsQuorum(long staying, int nodes) {
     return 2 * staying > nodes;
   }
@@ -81,7 +87,7 @@ record Placement(
     return members.stream().noneMatch(Set::isEmpty);
   }
 
-  /** The nodes that should have copies. */
+  /** The nodes that should hold replicas. */
   private Set<Endpoint> nodes() {
     Set<Endpoint> nodes = new TreeSet<>(BY_NAME);
     Stream.of(members.get(0), expected).forEach(nodes::addAll);
@@ -89,7 +95,7 @@ record Placement(
     return nodes;
   }
 
-  /** The number of replicas on each node, without the first group. */
+  /** The number of replicas on each node, excluding the first group. */
   private Map<Endpoint, Integer> loads() {
     Map<Endpoint, Integer> loads = new HashMap<>();
     members.stream()
@@ -128,7 +134,7 @@ record Placement(
     for (int group = 1; group < members.size() && isKnown(); group++) {
       Set<Endpoint> assigned = new HashSet<>(members.get(group));
       assigned.removeAll(leaving);
-      while (assigned.size() < Math.min(COPIES, nodes.size())) {
+      while (assigned.size() < Math.min(REPLICATION_FACTOR, nodes.size())) {
         Endpoint next =
             nodes.stream()
                 .filter(Predicate.not(assigned::contains))
@@ -150,8 +156,8 @@ record Placement(
   /**
    * A node joins a group, and its {@link #surplus} member leaves.
    *
-   * @param zoneGain how many fewer pairs of members share a zone afterwards
-   * @param loadGap how many more replicas the leaving member has than the joining one
+   * @param zoneGain the reduction in the number of member pairs that share a zone
+   * @param loadGap the replica count of the departing node minus that of the joining node
    */
   private record Move(int group, Endpoint to, long zoneGain, int loadGap) {
     boolean isImprovement() {
@@ -160,19 +166,18 @@ record Placement(
   }
 
   /**
-   * The group that a node should join, to spread it over more zones or to even out the replicas.
-   * One replica moves at a time: empty while any group has too few or too many members, or a node
-   * is unreachable.
+   * The group that a node should join to improve zone spread or replica balance. One replica moves
+   * at a time: empty while any group has too few or too many members, or a node is unreachable.
    */
   Optional<Integer> groupToRebalance(Endpoint node) {
     Set<Endpoint> nodes = nodes();
     if (!isKnown()
-        || nodes.size() <= COPIES
+        || nodes.size() <= REPLICATION_FACTOR
         || !members.get(0).contains(node)
         || !zones.keySet().containsAll(nodes)
         || members.stream()
             .skip(1)
-            .anyMatch(all -> all.size() != COPIES || !nodes.containsAll(all))) {
+            .anyMatch(all -> all.size() != REPLICATION_FACTOR || !nodes.containsAll(all))) {
       return Optional.empty();
     }
     List<Move> moves = new ArrayList<>();
@@ -221,12 +226,12 @@ record Placement(
           .min(BY_NAME);
     }
     long staying = all.stream().filter(member -> !leaving.contains(member)).count();
-    return all.size() > COPIES && staying >= COPIES
+    return all.size() > REPLICATION_FACTOR && staying >= REPLICATION_FACTOR
         ? Optional.of(leastNeeded(all, loads))
         : Optional.empty();
   }
 
-  /** The preferred leader of a group, chosen so that all nodes lead about equally many. */
+  /** The preferred leader of a group, chosen so that leadership is balanced across nodes. */
   Endpoint preferredLeader(int group) {
     Map<Endpoint, Integer> led = new HashMap<>();
     Endpoint leader = null;

@@ -14,12 +14,13 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
 /**
- * Changes that go through Raft as one entry of its log, with a future for the result of each.
+ * A batch of changes that is replicated as one Raft log entry, with a future for the result of
+ * each.
  *
  * <pre>
- *  0  run      8  drawn at random when the node that proposes it has started
+ *  0  run      8  random ID generated when the proposing node starts
  *  8  number   8  of the proposal in this run
- * 16  changes: length 4, and then either one of the store, or of {@link LeaseRows}
+ * 16  changes: length 4, then a store change or a {@link LeaseRows} operation
  * </pre>
  */
 final class Proposal implements Message {
@@ -53,8 +54,9 @@ final class Proposal implements Message {
   }
 
   /**
-   * Applies the changes in an entry of Raft's log, with the same result on every node: one that
-   * cannot be read, or comes from a former owner, fails on all of them, for its sender alone.
+   * Applies the changes in a Raft log entry, with the same result on every node. A change that is
+   * unreadable or comes from a former owner fails on all nodes, and only its sender sees the
+   * failure.
    *
    * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
    *     IndexOutOfBoundsException}
@@ -77,9 +79,9 @@ final class Proposal implements Message {
       String lease = TopicOrPartition.of(id).lease();
       boolean isPurge = StoreChange.isPurge(change);
       if (!leases.mayWrite(lease, sender, number, isPurge)) {
-        throw new IllegalStateException("another node owns " + id + " now, or has deleted it");
+        throw new IllegalStateException("another node owns " + id + " or has deleted it");
       } else if (isPurge && (id.equals(lease) || PartitionId.isManifest(id))) {
-        leases.deleted(lease); // these go last
+        leases.deleted(lease); // these IDs are purged last
       }
     } catch (IllegalStateException | UncheckedIOException refused) {
       return CompletableFuture.failedFuture(refused);
@@ -89,7 +91,7 @@ final class Proposal implements Message {
     return store.apply(change);
   }
 
-  /** The persistence ids that an entry of the Raft log purges; none if it cannot be read. */
+  /** The persistence IDs that a Raft log entry purges; empty if the entry is unreadable. */
   static List<String> purgedIds(ByteBuffer entry) {
     try {
       return split(entry.position(HEADER_BYTES)).stream()
@@ -103,7 +105,7 @@ final class Proposal implements Message {
     }
   }
 
-  /** Splits the rest of a buffer into parts that each follow their length of 4 bytes. */
+  /** Splits the rest of a buffer into parts, each prefixed with a 4-byte length. */
   static List<ByteBuffer> split(ByteBuffer rest) {
     List<ByteBuffer> changes = new ArrayList<>();
     while (rest.hasRemaining()) {
@@ -127,7 +129,9 @@ final class Proposal implements Message {
     return content;
   }
 
-  /** Passes on the result of a committed change that this node is applying. */
+  /**
+   * Completes a committed change's future with the result of applying it locally.
+   */
   void complete(int index, CompletableFuture<?> applying) {
     CompletableFuture<Object> waiting = changes.get(index).outcome();
     var unused =
@@ -141,7 +145,9 @@ final class Proposal implements Message {
             });
   }
 
-  /** Fails all changes; it is unknown whether they are committed. */
+  /**
+   * Fails all changes. They may or may not have been committed.
+   */
   void failed(Throwable cause) {
     changes.forEach(change -> change.outcome().completeExceptionally(cause));
   }

@@ -42,54 +42,61 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls between the nodes that keep copies. A call has a connection to itself: the calling thread
- * writes the request and reads the answer, and on the other node one thread reads, handles and
- * answers it. So no other thread has to wake up (decision 37). Connections are used again.
+ * RPC between replica nodes over pooled connections. Each call has exclusive use of a connection:
+ * the calling thread writes the request and reads the response, and a single thread on the other
+ * node reads, handles and responds to it. No other thread has to wake up (decision 37).
  *
  * <pre>
- *  0  kind     1  of a request: {@link Kind}; of an answer: 0, 1 = an error, 2 = the wrong node
+ *  0  kind     1  of a request: {@link Kind}; of a response: 0, 1 = an error, 2 = the wrong node
  *  1  length   4
  *  5  message     Protocol Buffers
  * </pre>
  *
- * <p>A connection begins with the addresses of the caller and of the node that it wants. DNS may be
- * out of date, for example when pods have swapped their IP addresses. A node that was not meant
- * answers the first request with its own address instead of handling it, and both sides close the
- * connection, so that the next call resolves the name again.
+ * <p>A connection starts with the addresses of the caller and the intended target. DNS may be out
+ * of date, for example when pods have swapped their IP addresses. A node that is not the intended
+ * target responds to the first request with its own address instead of handling it, and both sides
+ * close the connection, so that the next call resolves the name again.
  *
- * <p>Sockets have no timeouts, which would not limit writes. One thread closes those that are late.
+ * <p>Socket timeouts do not apply to writes, so a watchdog thread closes overdue connections
+ * instead.
  */
 final class RaftConnections implements NodeCalls, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
 
-  /** For calls that wait neither for much data nor for a slow disk. */
-  static final Duration ANSWER_LIMIT = Duration.ofSeconds(3);
+  /** The timeout for calls that neither transfer much data nor wait for a slow disk. */
+  static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** For all other calls. */
-  static final Duration LONG_LIMIT = Duration.ofSeconds(30);
+  /** The timeout for all other calls. */
+  static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
 
-  /** Enough to repeat a lost SYN once; a new attempt is quicker than TCP's next one. */
+  /**
+   * Allows one SYN retransmission; after that, reconnecting is faster than waiting for the next
+   * one.
+   */
   private static final Duration CONNECT_LIMIT = Duration.ofMillis(1500);
 
   private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
   private static final Duration IDLE_LIMIT = Duration.ofMinutes(2);
 
-  /** Anybody can connect. With more handshakes than this, the oldest one is ended. */
+  /**
+   * The port is open to unauthenticated peers. Above this many pending handshakes, the oldest is
+   * aborted.
+   */
   static final int HANDSHAKES_MAX = 64;
 
   private static final int CONNECTIONS_MAX = 2000;
   private static final int MESSAGE_BYTES = 64 << 20;
   private static final int HEAD_BYTES = 5;
-  private static final int RECORD_BYTES = 16 << 10; // of TLS
+  private static final int RECORD_BYTES = 16 << 10; // the TLS record size
   private static final int ANSWERED = 0;
   private static final int FAILED = 1;
   private static final int WRONG_NODE = 2;
   private static final long PAUSE_NANOS = Duration.ofMillis(20).toNanos();
   private static final int PROBES = 3;
 
-  /** What a request is. They travel as their positions, so new ones go to the end. */
+  /** The request type. Sent as its ordinal, so append new types at the end. */
   enum Kind {
-    /** Begins a connection, with the caller's address and the callee's; has no answer. */
+    /** Opens a connection with the caller's and callee's addresses. Has no response. */
     HELLO,
     STATUS,
     ENTRIES,
@@ -101,16 +108,16 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     REQUEST,
     MEMBERS,
     SUCCESSION,
-    /** One of {@link NodeCalls}. */
+    /** A call made through {@link NodeCalls}. */
     BROKER;
 
-    @SuppressWarnings("EnumOrdinal") // as said above
+    @SuppressWarnings("EnumOrdinal") // see above
     int code() {
       return ordinal();
     }
   }
 
-  /** Answers the calls of other nodes; may block. */
+  /** Handles calls from other nodes; may block. */
   interface Service {
     MessageLite answer(Kind kind, byte[] request) throws IOException;
   }
@@ -128,7 +135,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
   private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
 
-  /** Nodes whose address last led to another node, each with a sentence that says so. */
+  /** Nodes whose address last resolved to a different node, each with an explanatory message. */
   private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
 
   private final Map<Endpoint, Integer> probesLeft = new ConcurrentHashMap<>();
@@ -136,15 +143,15 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private volatile long messageBytesMax = MESSAGE_BYTES;
   private volatile Handler broker =
       request -> {
-        throw new IOException("this node runs no topics");
+        throw new IOException("this node is not running any topics");
       };
-  private volatile ServerSocketChannel listener; // null before this node listens
+  private volatile ServerSocketChannel listener; // null until this node starts listening
 
   /**
-   * Can call others at once.
+   * Creates an instance that can make outgoing calls immediately.
    *
    * @param self this node's cluster address, like all addresses here
-   * @param tick how often limits are checked
+   * @param tick how often timeouts are checked
    */
   RaftConnections(Endpoint self, Optional<RaftTls> tls, Duration tick) {
     this.self = self;
@@ -153,15 +160,15 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     threads.execute(this::watch);
   }
 
-  /** Calls a node. Fails if there is no answer in time, or if the thread is interrupted. */
+  /** Calls a node. Fails on timeout or if the thread is interrupted. */
   byte[] call(Endpoint node, Kind kind, MessageLite request, Duration limit) throws IOException {
     return call(node, kind, request, limit, () -> true);
   }
 
   /**
-   * The same with a check that ends the call early. The request may be handled twice.
+   * Calls a node, with a check that can abort the call early. The request may be handled twice.
    *
-   * @param isWorthWaiting is asked about once a tick while the answer is missing; may block
+   * @param isWorthWaiting polled about once per tick while waiting for the response; may block
    */
   byte[] call(
       Endpoint node, Kind kind, MessageLite request, Duration limit, BooleanSupplier isWorthWaiting)
@@ -172,7 +179,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       Connection connection;
       try {
         connection = old == null ? connect(node, call) : old;
-      } catch (IOException failure) { // Raft's callers look at its type
+      } catch (IOException failure) { // callers in Ratis depend on the exception type
         misdirected.remove(node);
         throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
       }
@@ -184,15 +191,15 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         answer = connection.read(messageBytesMax);
       } catch (IOException | RuntimeException failure) {
         connection.close();
-        // A node that has restarted has closed all connections that were waiting here.
-        boolean isStale = old != null && !connection.isGivenUp;
+        // A restart of the peer closes all idle connections in the pool.
+        boolean isStale = old != null && !connection.isAborted;
         if (isStale && kind != Kind.BROKER && !Thread.currentThread().isInterrupted()) {
           continue;
         }
         if (System.nanoTime() - connection.deadline > 0) {
-          unused.forEach(Connection::close); // they may all lead nowhere
+          unused.forEach(Connection::close); // they may all be dead
         }
-        throw new IOException(node + " does not answer", failure);
+        throw new IOException(node + " is not responding", failure);
       }
       if (answer.kind() == WRONG_NODE) {
         IOException failure = onWrongNode(node, connection, answer);
@@ -215,35 +222,41 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     String ip = connection.channel.socket().getInetAddress().getHostAddress();
     connection.close();
     String reason =
-        "%s resolves to %s, where the node %s answers"
+        "%s resolves to %s, but the node at that address is %s"
             .formatted(node, ip, StringValue.parseFrom(answer.message()).getValue());
     if (!reason.equals(misdirected.put(node, reason))) {
       LOG.warn(
-          "{}; resolving the name again and reconnecting. If this persists, check DNS, and that"
-              + " each --cluster-seed is written exactly as that node's --cluster-address",
+          "{}; resolving the name again and reconnecting. If this persists, check DNS"
+              + " and make sure that each --cluster-seed exactly matches that node's"
+              + " --cluster-address",
           reason);
     }
     return new IOException(reason);
   }
 
-  /** Describes the addresses that currently lead to the wrong node; empty if there are none. */
+  /** Describes the addresses that currently resolve to the wrong node; empty if there are none. */
   Optional<String> misdirected() {
     return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
   }
 
-  /** Raft's regular calls have found the connections that a restart of that node has closed. */
+  /**
+   * Relies on regular Raft calls to discard any pooled connections that were closed by a peer
+   * restart.
+   */
   @Override
   public CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit) {
     return async(() -> unwrap(call(Endpoint.parse(node), Kind.BROKER, wrap(request), limit)));
   }
 
   @Override
-  public void answerWith(Handler handler) {
+  public void setHandler(Handler handler) {
     broker = handler;
   }
 
-  /** For the {@link Service}. */
-  MessageLite answerBroker(byte[] request) throws IOException {
+  /**
+   * Handles a {@link NodeCalls} request on behalf of the {@link Service}.
+   */
+  MessageLite handleBrokerCall(byte[] request) throws IOException {
     return wrap(broker.answer(unwrap(request)));
   }
 
@@ -255,7 +268,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     return BytesValue.parseFrom(message).getValue().toByteArray();
   }
 
-  /** Makes calls on another thread. */
+  /** Runs calls on another thread. */
   <T> CompletableFuture<T> async(Blocking<T> calls) {
     try {
       return CompletableFuture.supplyAsync(
@@ -272,12 +285,12 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     }
   }
 
-  /** Whether a node has refused the last connection: nothing listens at its port. */
+  /** Whether a node refused the last connection, meaning that nothing is listening on its port. */
   boolean isRefusing(Endpoint node) {
     return refusing.contains(node);
   }
 
-  /** Tries it now. */
+  /** Tries to connect now and returns whether the connection was refused. */
   boolean refuses(Endpoint node) {
     try {
       reach(node, null).close();
@@ -292,7 +305,8 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     try {
       connection.endAfter(HANDSHAKE_LIMIT);
       Socket plain = connection.channel.socket();
-      connection.use(tls.isEmpty() ? plain : tls.get().connect(plain, Member.raftAddress(node)));
+      connection.use(
+          tls.isEmpty() ? plain : tls.get().connect(plain, RaftMember.raftAddress(node)));
       connection.write(Kind.HELLO.code(), StringValue.of(self + " " + node));
       return connection;
     } catch (IOException | RuntimeException failure) {
@@ -302,7 +316,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   }
 
   private Connection reach(Endpoint node, Call call) throws IOException {
-    InetSocketAddress address = Member.raftAddress(node).socketAddress();
+    InetSocketAddress address = RaftMember.raftAddress(node).socketAddress();
     if (address.isUnresolved()) {
       throw new UnknownHostException(node.host());
     }
@@ -320,16 +334,16 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   }
 
   /**
-   * Begins to answer calls.
+   * Starts serving calls.
    *
-   * @param entriesBytes how much of Raft's log a request may have
-   * @param ended learns of nodes that have closed a connection and refuse new ones, which they do
-   *     as soon as their process has ended; may block
+   * @param entriesBytes the maximum size of the Raft log entries in a request
+   * @param ended notified of nodes that have closed a connection and refuse new ones, which happens
+   *     as soon as their process exits; may block
    */
   void listen(Endpoint address, long entriesBytes, Service service, Consumer<Endpoint> ended)
       throws IOException {
     messageBytesMax = MESSAGE_BYTES + entriesBytes;
-    Endpoint raft = Member.raftAddress(address);
+    Endpoint raft = RaftMember.raftAddress(address);
     listener = ServerSocketChannel.open();
     try {
       listener.bind(raft.socketAddress(), CONNECTIONS_MAX);
@@ -354,14 +368,16 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         } else {
           threads.execute(() -> serve(connection, service).filter(this::hasEnded).ifPresent(ended));
         }
-      } catch (IOException | RuntimeException | OutOfMemoryError e) { // no file or thread is left
+      } catch (IOException
+          | RuntimeException
+          | OutOfMemoryError e) { // out of file descriptors or threads
         LOG.debug("cannot accept a connection", e);
         LockSupport.parkNanos(PAUSE_NANOS);
       }
     }
   }
 
-  /** Answers until the connection ends; returns the caller, if it has said who it is. */
+  /** Serves requests until the connection closes. Returns the caller if it identified itself. */
   private Optional<Endpoint> serve(Connection connection, Service service) {
     Optional<Endpoint> caller = Optional.empty();
     try {
@@ -377,7 +393,8 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       caller = Optional.of(Endpoint.parse(hello[0]));
       handshakes.remove(connection);
       while (true) {
-        connection.endAfter(IDLE_LIMIT.plus(LONG_LIMIT.multipliedBy(2))); // the caller ends it
+        connection.endAfter(
+            IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
         Frame request = connection.read(messageBytesMax);
         int outcome = ANSWERED;
         MessageLite answer;
@@ -390,7 +407,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         connection.write(outcome, answer);
       }
     } catch (IOException | RuntimeException e) {
-      LOG.trace("a connection from {} has ended", caller, e);
+      LOG.trace("A connection from {} was closed", caller, e);
       return caller;
     } finally {
       connection.close();
@@ -398,8 +415,9 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   }
 
   /**
-   * A process that ends may close its port a moment after its connections. One thread probes, for
-   * as long as the last connection that has ended demands.
+   * Probes whether a node's process has exited. An exiting process may close its port shortly
+   * after its connections, so a single thread keeps probing, and each closed connection extends
+   * the probe period.
    */
   private boolean hasEnded(Endpoint node) {
     if (!listener.isOpen() || probesLeft.put(node, PROBES) != null) {
@@ -414,7 +432,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       }
       return isProbing;
     } finally {
-      if (isProbing) { // else the entry may be the next thread's
+      if (isProbing) { // otherwise the entry may belong to the next thread
         probesLeft.remove(node);
       }
     }
@@ -427,14 +445,14 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       for (Connection connection : open) {
         Call call = connection.call;
         if (now - connection.deadline > 0) {
-          connection.isGivenUp = call != null;
+          connection.isAborted = call != null;
           connection.close();
         } else if (call != null && now - call.since() > tickNanos / 2) {
           check(connection, call);
         }
       }
     }
-    open.forEach(Connection::close); // those that were opened just before the end
+    open.forEach(Connection::close); // connections opened just before the shutdown
   }
 
   private void check(Connection connection, Call call) {
@@ -444,7 +462,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
               .whenComplete(
                   (isWorthWaiting, failure) -> {
                     if (failure == null && !isWorthWaiting && call.equals(connection.call)) {
-                      connection.isGivenUp = true;
+                      connection.isAborted = true;
                       connection.close();
                     }
                     call.isChecking().set(false);
@@ -452,16 +470,16 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     }
   }
 
-  /** Answers no more calls; this node can still call others. */
+  /** Stops serving calls. Outgoing calls still work. */
   void stopListening() throws IOException {
     if (listener != null) {
       listener.close();
-      accepting.join(); // only then is the port free
+      accepting.join(); // the port is released only when this thread exits
     }
     incoming.forEach(Connection::close);
   }
 
-  /** Interrupts no thread, because that would close the files that it reads. */
+  /** Does not interrupt threads, because an interrupt would close the files they are reading. */
   @Override
   public void close() throws IOException {
     stopListening();
@@ -471,12 +489,12 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
 
   private record Call(long since, BooleanSupplier isWorthWaiting, AtomicBoolean isChecking) {}
 
-  /** One thread reads and writes it at a time; any thread may close it. */
+  /** Used by one thread at a time, but any thread may close it. */
   private final class Connection {
-    final SocketChannel channel; // unlike a plain socket, it ends a call that is interrupted
+    final SocketChannel channel; // unlike a plain socket, it is interruptible
     volatile long deadline;
-    volatile Call call; // null unless this node waits for an answer
-    volatile boolean isGivenUp;
+    volatile Call call; // null unless this node is waiting for a response
+    volatile boolean isAborted;
     private final ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
     private DataInputStream in;
     private OutputStream out;
@@ -514,7 +532,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       return frame;
     }
 
-    /** Without the farewell of TLS, which could block. */
+    /** Closes without sending close_notify, which could block. */
     void close() {
       open.remove(this);
       incoming.remove(this);

@@ -28,25 +28,24 @@ import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferExce
 import org.apache.ratis.util.ProtoUtils;
 
 /**
- * Makes the log and the votes of a group survive a power cut. Ratis forces to the disk what it
- * writes into a file, but never the file's name: a new segment of its log would be gone with all
- * entries in it, and a vote would be forgotten, so that two nodes could lead. After a crash, Ratis
- * also takes for durable whatever it can read.
+ * Makes a group's log and votes survive a power failure. Ratis fsyncs file contents but not
+ * directory entries, so a new log segment could vanish with all its entries, and a lost vote could
+ * result in two leaders. After a crash, Ratis also assumes that anything it can read is durable.
  */
 final class RaftFiles implements StateMachine.DataApi {
   private static final Pattern NAME = Pattern.compile("log_(?:inprogress_(\\d+)|(\\d+)-(\\d+))");
   private static final int CHUNK_BYTES = 1 << 20;
   private static final int SEGMENT_HEADER_BYTES = 8;
 
-  /** Ratis's file with the last vote of this node, and Herald's backup of it. */
+  /** The Ratis file that stores this node's last vote, and Herald's backup of it. */
   private static final String VOTE = "raft-meta";
 
   private static final String KEPT_VOTE = "vote";
 
-  /** Ratis's file with the last configuration of the group. */
+  /** The Ratis file that stores the group's latest configuration. */
   static final String CONFIGURATION = "raft-meta.conf";
 
-  /** Forces the names in a directory to the disk. */
+  /** Fsyncs a directory. */
   interface Names {
     void sync(Path directory) throws IOException;
   }
@@ -54,7 +53,7 @@ final class RaftFiles implements StateMachine.DataApi {
   private final Path directory;
   private final Names names;
   private Optional<Path> open =
-      Optional.empty(); // segment with a durable name; writing thread only
+      Optional.empty(); // segment whose directory entry is durable; writer thread only
 
   RaftFiles(Path group, Names names) {
     this.directory = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
@@ -62,9 +61,9 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Before Ratis reads its log: what the last process has written may be in the page cache only.
-   * Nobody knows whether an fsync has failed, after which the next one does nothing. So the segment
-   * that was not closed is written over itself.
+   * Called before Ratis reads its log, because the previous process's writes may be only in the
+   * page cache. An earlier fsync may also have failed, which makes the next one a no-op, so the
+   * open segment is rewritten in place.
    */
   void makeDurable() throws IOException {
     for (Path segment : openSegment().stream().toList()) {
@@ -87,13 +86,13 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Stores the first members of a group before it starts. Ratis does that only when the members
-   * have elected a leader; a disk that stops before would never take part again.
+   * Stores a group's initial members before it starts. Ratis does so only after the first
+   * election, so a replica that stopped before that election could never rejoin.
    */
-  void begin(List<Member> founders) throws IOException {
+  void begin(List<RaftMember> founders) throws IOException {
     Path file = directory.resolve(CONFIGURATION);
     if (!founders.isEmpty() && Files.notExists(file)) {
-      List<RaftPeer> members = founders.stream().map(Member::toPeer).toList();
+      List<RaftPeer> members = founders.stream().map(RaftMember::toPeer).toList();
       PrivateDirectory.replace(
           file,
           LogEntryProto.newBuilder()
@@ -106,15 +105,17 @@ final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  /** Whether a group has never run on this disk, although Ratis has made its directory. */
-  static boolean isUnbegun(Path group) throws IOException {
+  /**
+   * Whether Ratis has created a group's directory but has never started the group.
+   */
+  static boolean hasNeverStarted(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     return Files.exists(group)
         && Files.notExists(current.resolve(CONFIGURATION))
         && hasNoEntries(group);
   }
 
-  /** Where the files of a damaged replica are kept. Ratis does not start a group from there. */
+  /** The directory for the files of a damaged replica. Ratis does not start groups from it. */
   static Path quarantine(Path group) {
     return group.resolveSibling(group.getFileName() + ".damaged");
   }
@@ -124,12 +125,14 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * A file of Raft's log.
+   * A segment file of the Raft log.
    *
    * @param last its last entry; {@link Long#MAX_VALUE} while it is being written
    */
   private record Segment(Path file, long first, long last) {
-    /** From {@code log_1-17} or {@code log_inprogress_18}; nothing from any other name. */
+    /**
+     * Parses names like {@code log_1-17} or {@code log_inprogress_18}; empty for any other name.
+     */
     static Stream<Segment> of(Path file) {
       Matcher name = NAME.matcher(file.getFileName().toString());
       return name.matches()
@@ -146,7 +149,7 @@ final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  /** The files of a group's log, in their order. */
+  /** The files of a group's log, in order. */
   private static List<Segment> segments(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     if (Files.notExists(current)) {
@@ -157,8 +160,12 @@ final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  /** Ratis deletes old files from the newest on, and cannot read what is left after a crash. */
-  private static List<Segment> withoutRemains(List<Segment> all, long durable) throws IOException {
+  /**
+   * Omits leftover segments. Ratis deletes old segments newest first, and cannot read the
+   * remaining ones if a crash interrupts the deletion.
+   */
+  private static List<Segment> withoutLeftovers(List<Segment> all, long durable)
+      throws IOException {
     for (int i = all.size() - 1; i > 0; i--) {
       long first = all.get(i).first();
       if (first - 1 != all.get(i - 1).last() && first <= durable + 1) {
@@ -172,19 +179,19 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Reads the log of a group that does not run.
+   * Reads the log of a group that is not running.
    *
-   * @param applied names the last entry that had surely been forced to the disk
-   * @param entries gets the index and the bytes of each entry that can be read
-   * @return the last entry that there is; −1 if there has been none
-   * @throws DamagedException if an entry is missing on which the others may count. What a power cut
-   *     has left half written at the end does not matter: nobody has relied on it
+   * @param applied identifies the last entry known to have been fsynced
+   * @param entries receives the index and bytes of each readable entry
+   * @return the index of the last entry; −1 if there has never been one
+   * @throws DamagedException if an entry that other members may rely on is missing. A torn tail
+   *     after a power failure is ignored, because it was never acknowledged
    */
   static long read(Path group, AppliedState applied, BiConsumer<Long, ByteBuffer> entries)
       throws IOException {
     long durable = applied.index();
     long next = -1;
-    for (Segment segment : withoutRemains(segments(group), durable)) {
+    for (Segment segment : withoutLeftovers(segments(group), durable)) {
       if (next < 0 ? segment.first() > durable + 1 : segment.first() != next) {
         throw new DamagedException(group, Math.max(next, durable + 1));
       }
@@ -214,12 +221,12 @@ final class RaftFiles implements StateMachine.DataApi {
   static LogEntryProto parse(ByteBuffer entry) {
     try {
       return LogEntryProto.parseFrom(entry);
-    } catch (InvalidProtocolBufferException impossible) { // its checksum is right
+    } catch (InvalidProtocolBufferException impossible) { // its checksum is valid
       throw new UncheckedIOException(impossible);
     }
   }
 
-  /** The next entry: its length in as few bytes as it needs, the entry, and a checksum of both. */
+  /** Reads the next entry: a varint length, the entry, and a checksum of both. */
   private static ByteBuffer entry(ByteBuffer segment) {
     int begin = segment.position();
     int length = 0;
@@ -240,7 +247,7 @@ final class RaftFiles implements StateMachine.DataApi {
     return segment.getInt() == (int) checksum.getValue() ? entry : null;
   }
 
-  /** A group's files lack data that had been forced to the disk. */
+  /** Thrown when a group's files are missing data that had been fsynced. */
   static final class DamagedException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -261,7 +268,7 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Ratis calls this before it forces entries. A new segment begins when the last one is closed.
+   * Called by Ratis before it fsyncs entries. A new segment starts when the previous one is closed.
    */
   @Override
   public CompletableFuture<Void> flush(long index) {
@@ -277,10 +284,10 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Ratis drops entries that are not those of the leader. The next segment may have the name of one
-   * that has been deleted.
+   * Called when Ratis truncates entries that conflict with the leader's log. The next segment may
+   * reuse the name of a deleted one.
    *
-   * @return Ratis waits for this when it has deleted the files, on the thread that writes
+   * @return a future that Ratis waits for on the writer thread after deleting the files
    */
   @Override
   public CompletableFuture<Void> truncate(long index) {
@@ -302,8 +309,8 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Restores the last vote that was durable. On a full disk, Ratis replaces it by an empty file,
-   * and cannot start again. Must be called before Ratis reads the file.
+   * Restores the last durable vote. On a full disk, Ratis replaces the vote with an empty file and
+   * then fails to restart. Must be called before Ratis reads the file.
    */
   static void restoreVote(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
@@ -314,12 +321,12 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Deletes a directory with all that is in it, if it exists. After a crash, Ratis finds all of it
-   * or nothing: it cannot start with a part.
+   * Atomically deletes a directory tree, if it exists. Ratis cannot start from a partially deleted
+   * directory.
    */
   static void deleteAll(Path directory) throws IOException {
     Path gone = directory.resolveSibling(directory.getFileName() + ".gone");
-    PrivateDirectory.delete(gone); // from an earlier time
+    PrivateDirectory.delete(gone); // left over from an earlier run
     if (Files.exists(directory)) {
       PrivateDirectory.delete(Files.move(directory, gone, StandardCopyOption.ATOMIC_MOVE));
     }
@@ -332,8 +339,8 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Copies the vote and returns true, if it is intact. One at a time, because a node may vote for
-   * another one just when it becomes the leader.
+   * Backs up the vote and returns true if it is intact. Synchronized, because a node may vote for
+   * another node just as it becomes leader.
    */
   private static synchronized boolean keepVote(Path current) throws IOException {
     Optional<String> vote = intactVote(current);

@@ -13,26 +13,30 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 
 /**
- * Mutual TLS between the nodes that keep copies.
+ * Mutual TLS between replica nodes.
  *
- * @param shown is asked for the key in each handshake, so that it can change; likewise {@code
- *     accepted}
- * @param refused told why an incoming connection failed
+ * @param keyManager queried for the key on each handshake, so that the key can be rotated; likewise
+ *     {@code trustManager}
+ * @param refused receives the reason why an incoming connection failed
  */
-public record RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwable> refused) {
+public record RaftTls(
+    KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> refused) {
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
-  /** Only Java's second compiler uses the processor's instructions for AES-GCM. */
+  /** Only the C2 compiler uses the CPU's AES-GCM instructions. */
   private static final String CIPHER =
       System.getProperty("java.vm.info", "").contains("emulated-client")
           ? "TLS_CHACHA20_POLY1305_SHA256"
           : "TLS_AES_128_GCM_SHA256";
 
-  /** A context for each connection: a resumed session would skip the check of certificates. */
+  /**
+   * Uses a new context for each connection, because a resumed session would skip certificate
+   * validation.
+   */
   private SSLSocketFactory sockets() {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(new KeyManager[] {shown}, new TrustManager[] {accepted}, null);
+      context.init(new KeyManager[] {keyManager}, new TrustManager[] {trustManager}, null);
       return context.getSocketFactory();
     } catch (GeneralSecurityException impossible) {
       throw new IllegalStateException(impossible);
@@ -54,7 +58,7 @@ public record RaftTls(KeyManager shown, TrustManager accepted, Consumer<Throwabl
     try {
       socket.startHandshake();
     } catch (SSLException failure) {
-      // Whoever only checks the port and hangs up is not logged.
+      // Do not log port probes that disconnect immediately.
       if (failure.getCause() instanceof SSLException
           || !(failure.getCause() instanceof IOException)) {
         refused.accept(failure);

@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated;
 
-import static io.herald.persistence.replicated.RaftConnections.ANSWER_LIMIT;
-import static io.herald.persistence.replicated.RaftConnections.LONG_LIMIT;
+import static io.herald.persistence.replicated.RaftConnections.LONG_TIMEOUT;
+import static io.herald.persistence.replicated.RaftConnections.RESPONSE_TIMEOUT;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.herald.config.Endpoint;
@@ -70,17 +70,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries Ratis's requests over {@link RaftConnections}, and adds three rules on the side that
- * answers:
+ * Carries Ratis requests over {@link RaftConnections} and enforces three extra rules on the
+ * receiving side:
  *
  * <ul>
- *   <li>Requests to a former disk of this node are refused. The other members would count on the
- *       entries that it had stored.
- *   <li>A group handles one request at a time that depends on its log. Ratis appends on another
- *       thread than the one that has checked the request, so a vote or another leader's entries
- *       could come in between.
- *   <li>A vote is granted, and an entry confirmed, only once it is durable. If the leader repeats
- *       an entry whose write has failed, Ratis finds it in its cache and confirms it.
+ * <li>Requests addressed to an old disk ID of this node are rejected, because the other members
+ * would assume that the entries on the old disk still exist.
+ * <li>Requests that depend on a group's log are serialized. Ratis validates and appends on
+ * different threads, so a vote or another leader's entries could otherwise be interleaved.
+ * <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
+ * leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges it.
  * </ul>
  */
 final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsynchronousProtocol {
@@ -98,9 +97,9 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private volatile RaftServer server;
 
   /**
-   * Does nothing before Ratis starts it.
+   * The transport is inactive until Ratis starts it.
    *
-   * @param status answers {@link StatusExchange}
+   * @param status supplies the response for {@link StatusExchange}
    * @param ended see {@link RaftConnections#listen}
    */
   RaftTransport(
@@ -114,7 +113,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     this.ended = ended;
   }
 
-  /** Ratis finds this class by its name, and it finds the transport in {@link #parameters}. */
+  /** Loaded by Ratis by class name. Looks up the transport in {@link #parameters}. */
   static final class Type implements RpcType {
     @Override
     public String name() {
@@ -157,15 +156,15 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
 
   @Override
   public InetSocketAddress getInetSocketAddress() {
-    return Member.raftAddress(listen).socketAddress();
+    return RaftMember.raftAddress(listen).socketAddress();
   }
 
   @Override
   public void addRaftPeers(Collection<RaftPeer> peers) {
-    peers.forEach(peer -> nodes.put(peer.getId(), Member.of(peer).node()));
+    peers.forEach(peer -> nodes.put(peer.getId(), RaftMember.of(peer).node()));
   }
 
-  /** A connection that fails is never used again, so there is nothing to do. */
+  /** A failed connection is never reused, so there is nothing to do. */
   @Override
   public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {}
 
@@ -174,7 +173,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     connections.stopListening();
   }
 
-  /** Whether nothing listened at a member's port when this node last tried. */
+  /** Whether the last connection to a member's port was refused. */
   boolean isRefusing(RaftPeerId member) {
     Endpoint node = nodes.get(member);
     return node != null && connections.isRefusing(node);
@@ -194,15 +193,15 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return appendEntries(request, () -> true);
   }
 
-  /** Waits long for a slow disk or network, as long as the follower is alive. */
+  /** Uses a long timeout to tolerate a slow disk or network, as long as the follower is alive. */
   AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request, BooleanSupplier isAlive)
       throws IOException {
     Endpoint node = node(request.getServerRequest());
     return AppendEntriesReplyProto.parseFrom(
-        connections.call(node, Kind.ENTRIES, request, LONG_LIMIT, isAlive));
+        connections.call(node, Kind.ENTRIES, request, LONG_TIMEOUT, isAlive));
   }
 
-  /** Sends a request without entries that does not wait for its turn. */
+  /** Sends a request without entries that bypasses the group's request queue. */
   AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
     return AppendEntriesReplyProto.parseFrom(
         call(request.getServerRequest(), Kind.HEARTBEAT, request));
@@ -221,8 +220,8 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   /**
-   * Reports a failure as a refusal. After a quick exception, Ratis sets no time limit for the
-   * transfer of the leadership, and this leader would refuse writes for as long as it leads.
+   * Reports a failure as a rejection. After an immediate exception, Ratis sets no timeout on the
+   * leadership transfer, and this leader would reject writes for the rest of its term.
    */
   @Override
   public StartLeaderElectionReplyProto startLeaderElection(
@@ -231,13 +230,13 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       return StartLeaderElectionReplyProto.parseFrom(
           call(request.getServerRequest(), Kind.ELECTION, request));
     } catch (IOException | RuntimeException e) {
-      LOG.debug("cannot ask a follower to stand for election", e);
+      LOG.debug("Cannot ask a follower to start an election", e);
       return StartLeaderElectionReplyProto.getDefaultInstance();
     }
   }
 
   private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
-    return connections.call(node(to), kind, request, ANSWER_LIMIT);
+    return connections.call(node(to), kind, request, RESPONSE_TIMEOUT);
   }
 
   @Override
@@ -251,7 +250,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return connections.async(() -> appendEntries(request));
   }
 
-  /** All reads that come while the leader is being asked share the next call. */
+  /** Reads that arrive while a request to the leader is in flight share the next request. */
   @Override
   public CompletableFuture<ReadIndexReplyProto> readIndexAsync(ReadIndexRequestProto request) {
     RaftRpcRequestProto to = request.getServerRequest();
@@ -259,43 +258,51 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     Blocking<ReadIndexReplyProto> read =
         () -> {
           synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
-            nextReads.compute(leader, (same, begun) -> null); // waits until it has been put there
+            nextReads.compute(leader, (same, begun) -> null); // blocks until computeIfAbsent has returned
             return ReadIndexReplyProto.parseFrom(callLeader(to, Kind.READ_INDEX, request));
           }
         };
     return nextReads.computeIfAbsent(leader, first -> connections.async(read));
   }
 
-  /** Hands a proposal to the leader on another node. */
+  /** Forwards a proposal to a remote leader. */
   CompletableFuture<RaftClientReply> propose(RaftClientRequest request) {
     RaftClientRequestProto proto = ClientProtoUtils.toRaftClientRequestProto(request);
     return connections.async(() -> reply(callLeader(proto.getRpcRequest(), Kind.REQUEST, proto)));
   }
 
-  /** Gives up as soon as the group has another leader. */
+  /** Aborts as soon as the group's leader changes. */
   private byte[] callLeader(RaftRpcRequestProto to, Kind kind, MessageLite request)
       throws IOException {
     Division own = server.getDivision(group(to));
     RaftPeerId leader = RaftPeerId.valueOf(to.getReplyId());
     return connections.call(
-        node(to), kind, request, ANSWER_LIMIT, () -> leader.equals(own.getInfo().getLeaderId()));
+        node(to),
+        kind,
+        request,
+        RESPONSE_TIMEOUT,
+        () -> leader.equals(own.getInfo().getLeaderId()));
   }
 
-  /** Asks the state machine on another node, which may have to read much. */
-  RaftClientReply ask(Member other, RaftClientRequest request, BooleanSupplier isWorthWaiting)
+  /** Queries the state machine on another node, which may involve large reads. */
+  RaftClientReply ask(RaftMember other, RaftClientRequest request, BooleanSupplier isWorthWaiting)
       throws IOException {
     MessageLite proto = ClientProtoUtils.toRaftClientRequestProto(request);
-    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_LIMIT, isWorthWaiting));
+    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_TIMEOUT, isWorthWaiting));
   }
 
-  /** Asks a leader, also this node, to change the members. That goes on if this call is late. */
-  RaftClientReply changeMembers(Member leader, SetConfigurationRequest request) throws IOException {
-    // Behind address translation, a node may not reach itself by its own address.
+  /**
+   * Requests a configuration change from the leader, which may be this node. The change continues
+   * even if this call times out.
+   */
+  RaftClientReply changeMembers(RaftMember leader, SetConfigurationRequest request)
+      throws IOException {
+    // Behind NAT, a node may be unable to reach its own advertised address.
     if (leader.id().equals(server.getId())) {
-      return await(server.setConfigurationAsync(request), ANSWER_LIMIT);
+      return await(server.setConfigurationAsync(request), RESPONSE_TIMEOUT);
     }
     MessageLite proto = ClientProtoUtils.toSetConfigurationRequestProto(request);
-    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, ANSWER_LIMIT));
+    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, RESPONSE_TIMEOUT));
   }
 
   private static RaftClientReply reply(byte[] answer) throws IOException {
@@ -303,34 +310,34 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   /**
-   * Stands for election without waiting for a timeout, if most members find that a group's leader
-   * has ended. All members call this, and only the one with the longest log stands, so that no
-   * votes are split. A wrong guess costs time and nothing else, because the election itself is
-   * Raft's.
+   * Starts an election without waiting for the timeout, if a majority confirms that the group's
+   * leader has exited. All members call this, but only the one with the longest log becomes a
+   * candidate, which avoids a split vote. A false positive only costs time, because it is still a
+   * normal Raft election.
    */
-  void succeed(RaftGroupId group, Endpoint gone) throws IOException {
+  void triggerElection(RaftGroupId group, Endpoint gone) throws IOException {
     Division own = server.getDivision(group);
     RaftPeerId leader = own.getInfo().getLeaderId();
     if (leader != null && gone.equals(nodes.get(leader))) {
-      succeed(own, leader, () -> true);
+      triggerElection(own, leader, () -> true);
     }
   }
 
   /**
-   * The same if the leader has been silent for the longest of Raft's timeouts. Ratis may take twice
-   * as long to notice, and a follower that has rested ({@link Appender}) cannot win if it is first.
-   * Leases would expire meanwhile.
+   * Starts an election if the leader has been silent for the maximum election timeout. Ratis may
+   * take twice as long to notice, and a follower whose replication was paused ({@link Appender})
+   * cannot win if it times out first. Leases would expire in the meantime.
    */
-  void succeedIfSilent(RaftGroupId group) throws IOException {
+  void triggerElectionIfSilent(RaftGroupId group) throws IOException {
     Division own = server.getDivision(group);
     RaftPeerId leader = own.getInfo().getLeaderId();
     BooleanSupplier isSilent = () -> silentMillis(own) >= own.properties().maxRpcTimeoutMs();
     if (leader != null && isSilent.getAsBoolean()) {
-      succeed(own, leader, isSilent);
+      triggerElection(own, leader, isSilent);
     }
   }
 
-  /** For how long this follower has not heard its leader; 0 while it handles a request. */
+  /** The time since this follower last heard from its leader; 0 while it is handling a request. */
   private static long silentMillis(Division own) {
     if (!own.getInfo().isFollower()) {
       return 0;
@@ -339,8 +346,9 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return follower.getOutstandingOp() > 0 ? 0 : follower.getLeaderInfo().getLastRpcElapsedTimeMs();
   }
 
-  /** {@code isGone} is asked at the end, because the others may take seconds to answer. */
-  private void succeed(Division own, RaftPeerId leader, BooleanSupplier isGone) throws IOException {
+  /** {@code isGone} is evaluated last, because the other members may take seconds to respond. */
+  private void triggerElection(Division own, RaftPeerId leader, BooleanSupplier isGone)
+      throws IOException {
     TermIndex last = lastEntry(own);
     if (last == null) {
       return;
@@ -363,7 +371,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
         }
         votes++;
       } catch (IOException e) {
-        LOG.debug("{} does not confirm that the leader has ended", id, e);
+        LOG.debug("{} did not confirm that the leader has exited", id, e);
       }
     }
     if (2 * votes > members.size() && isGone.getAsBoolean()) {
@@ -372,11 +380,15 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     }
   }
 
-  /** Answers {@link #succeed} with the end of this node's log, if the leader is gone here too. */
-  private MessageLite confirmEnd(StartLeaderElectionRequestProto request) throws IOException {
+  /**
+   * Responds to {@link #triggerElection} with this node's last log entry, if it also considers the
+   * leader dead.
+   */
+  private MessageLite confirmLeaderGone(StartLeaderElectionRequestProto request)
+      throws IOException {
     Division own = division(request.getServerRequest());
     Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
-    TermIndex last = lastEntry(own); // first, because it may wait
+    TermIndex last = lastEntry(own); // call this first, because it may block
     boolean hearsNoLeader =
         own.getInfo().getLeaderId() == null
             || silentMillis(own) >= own.properties().minRpcTimeoutMs();
@@ -387,10 +399,13 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   private TermIndex lastEntry(Division own) throws IOException {
-    return inTurn(own, () -> completedFuture(lastEntryInTurn(own)));
+    return runSerialized(own, () -> completedFuture(lastEntryInTurn(own)));
   }
 
-  /** Null if this replica has nothing. The log is empty right after a catch-up. */
+  /**
+   * Returns null if this replica has no data. The Raft log is empty immediately after a
+   * catch-up.
+   */
   private static TermIndex lastEntryInTurn(Division own) {
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();
     SnapshotInfo copied = own.getStateMachine().getLatestSnapshot();
@@ -404,10 +419,10 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
-      case SUCCESSION -> confirmEnd(StartLeaderElectionRequestProto.parseFrom(request));
+      case SUCCESSION -> confirmLeaderGone(StartLeaderElectionRequestProto.parseFrom(request));
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
-      case BROKER -> connections.answerBroker(request);
+      case BROKER -> connections.handleBrokerCall(request);
       case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
     };
   }
@@ -417,7 +432,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     Blocking<CompletableFuture<AppendEntriesReplyProto>> append =
         () -> ((RaftServerAsynchronousProtocol) own).appendEntriesAsync(request);
     AppendEntriesReplyProto reply =
-        kind == Kind.ENTRIES ? inTurn(own, append) : await(append.run(), ANSWER_LIMIT);
+        kind == Kind.ENTRIES ? runSerialized(own, append) : await(append.run(), RESPONSE_TIMEOUT);
     if (reply.getMatchIndex() > own.getRaftLog().getFlushIndex()) {
       throw new IOException("the entries are not on this node's disk");
     }
@@ -427,7 +442,8 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private MessageLite vote(RequestVoteRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
     RequestVoteReplyProto vote =
-        inTurn(own, () -> completedFuture(Votes.answer(own, lastEntryInTurn(own), request)));
+        runSerialized(
+            own, () -> completedFuture(VoteHandler.answer(own, lastEntryInTurn(own), request)));
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
         new RaftFiles(
@@ -435,7 +451,8 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
             .syncVote();
       } catch (IOException e) {
         LOG.warn(
-            "Refused to vote in a Raft election, because the vote cannot be stored on disk: {}",
+            "Rejected a vote request in a Raft election because the vote cannot be"
+                + " stored on disk: {}",
             e.toString());
         throw e;
       }
@@ -445,18 +462,18 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
 
   private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
-    return inTurn(own, () -> completedFuture(server.installSnapshot(request)));
+    return runSerialized(own, () -> completedFuture(server.installSnapshot(request)));
   }
 
   private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)
       throws IOException {
     Division own = division(request.getServerRequest());
-    return inTurn(own, () -> completedFuture(server.startLeaderElection(request)));
+    return runSerialized(own, () -> completedFuture(server.startLeaderElection(request)));
   }
 
   private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
     var own = (RaftServerAsynchronousProtocol) division(request.getServerRequest());
-    return await(own.readIndexAsync(request), ANSWER_LIMIT);
+    return await(own.readIndexAsync(request), RESPONSE_TIMEOUT);
   }
 
   private MessageLite submit(RaftClientRequestProto request) throws IOException {
@@ -464,7 +481,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return ClientProtoUtils.toRaftClientReplyProto(
         await(
             own.submitClientRequestAsync(ClientProtoUtils.toRaftClientRequest(request)),
-            ANSWER_LIMIT));
+            RESPONSE_TIMEOUT));
   }
 
   private MessageLite change(SetConfigurationRequestProto request) throws IOException {
@@ -472,12 +489,12 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return ClientProtoUtils.toRaftClientReplyProto(
         await(
             server.setConfigurationAsync(ClientProtoUtils.toSetConfigurationRequest(request)),
-            ANSWER_LIMIT));
+            RESPONSE_TIMEOUT));
   }
 
   private Division division(RaftRpcRequestProto request) throws IOException {
     if (!request.getReplyId().equals(server.getId().toByteString())) {
-      throw new IOException("this node has another disk now");
+      throw new IOException("this node's disk has been replaced");
     }
     return server.getDivision(group(request));
   }
@@ -486,12 +503,16 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return ProtoUtils.toRaftGroupId(request.getRaftGroupId());
   }
 
-  /** Runs a step when the group's last one is complete, even if its caller has given up. */
-  private <T> T inTurn(Division own, Blocking<CompletableFuture<T>> step) throws IOException {
+  /**
+   * Runs a step after the group's previous step has completed, even if that step's caller has timed
+   * out.
+   */
+  private <T> T runSerialized(Division own, Blocking<CompletableFuture<T>> step)
+      throws IOException {
     Semaphore turn = turns.computeIfAbsent(own, first -> new Semaphore(1, true));
     try {
-      if (!turn.tryAcquire(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new IOException("an earlier request still waits for this node's disk");
+      if (!turn.tryAcquire(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+        throw new IOException("an earlier request is still waiting for this node's disk");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -503,7 +524,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     } finally {
       running = running.whenComplete((result, failure) -> turn.release());
     }
-    return await(running, LONG_LIMIT);
+    return await(running, LONG_TIMEOUT);
   }
 
   private static <T> T await(CompletableFuture<T> answer, Duration limit) throws IOException {

@@ -1,14 +1,14 @@
 package io.herald.persistence.replicated;
 
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
-import io.herald.persistence.journal.LogSum;
+import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.journal.StoreCopy.Progress;
-import io.herald.persistence.replicated.Comparison.BehindException;
-import io.herald.persistence.replicated.Comparison.Lengths;
-import io.herald.persistence.replicated.Comparison.Piece;
-import io.herald.persistence.replicated.ReplicaMachine.Snapshot;
+import io.herald.persistence.replicated.ReplicaComparison.BehindException;
+import io.herald.persistence.replicated.ReplicaComparison.Lengths;
+import io.herald.persistence.replicated.ReplicaComparison.Piece;
+import io.herald.persistence.replicated.ReplicaStateMachine.Snapshot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -22,30 +22,37 @@ import java.util.stream.LongStream;
 /**
  * A client for the replica of a group on another node.
  *
- * @param isWorthWaiting is checked while a response is late; if false, the request fails
+ * @param isWorthWaiting polled while waiting for a response; if false, the request fails
  */
-record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthWaiting) {
+record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWorthWaiting) {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-  RemoteReplica(ReplicaGroup group, Member member) {
+  RemoteReplica(ReplicaGroup group, RaftMember member) {
     this(group, member, () -> true);
   }
 
-  /** What a replica is good for. */
+  /** The health of a replica. */
   enum Fitness {
     FIT,
-    /** Its node is about to stop, and moves its topics itself. */
+    /**
+     * The replica's node is shutting down and will hand off its own topics.
+     */
     STOPPING,
-    /** Its disk is slow. */
+    /**
+     * The replica's disk is slow.
+     */
     SLOW,
-    /** It is damaged or incomplete, or its disk is full, fails or hangs; or slow and stopping. */
+    /**
+     * The replica is damaged or incomplete; or its disk is full, failing or stalled; or its disk
+     * is slow and its node is shutting down.
+     */
     UNFIT;
 
     boolean mayKeepTopics() {
       return this == FIT || this == STOPPING;
     }
 
-    boolean countsAsCopy() {
+    boolean countsAsReplica() {
       return this == FIT || this == SLOW;
     }
   }
@@ -63,11 +70,11 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     END_BACKUP
   }
 
-  /** What a node asks another one; the numbers are what the method of the same name takes. */
+  /** A query to another node. The numbers are the arguments of the method with the same name. */
   private record Query(Kind kind, String id, List<Long> numbers, List<Position> positions) {}
 
-  /** Answers another node; with nothing if it has to ask again later. */
-  static ByteBuffer answer(ByteBuffer query, ReplicaMachine machine) throws IOException {
+  /** Serves a query from another node. An empty response means that it should retry later. */
+  static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
     Query asked = Json.read(query, Query.class);
     String id = asked.id();
     List<Long> numbers = asked.numbers();
@@ -92,25 +99,25 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
   }
 
   /**
-   * Repeats a question until it is answered.
+   * Retries a query until it succeeds.
    *
-   * @param isRetryable whether another attempt can help after this failure
+   * @param isRetryable selects the failures to retry
    */
-  static <T> T withRetries(
-      Blocking<T> question, long patienceNanos, Predicate<Exception> isRetryable)
+  static <T> T withRetries(Blocking<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable)
       throws IOException {
     long begun = System.nanoTime();
     while (true) {
       try {
-        return question.run();
+        return attempt.run();
       } catch (IOException | RuntimeException failure) {
-        boolean isLate = System.nanoTime() - begun > patienceNanos;
+        boolean isLate = System.nanoTime() - begun > timeoutNanos;
         if (!isRetryable.test(failure)
             || Thread.currentThread().isInterrupted()
             || (isLate && failure instanceof BehindException)) {
           throw failure;
         } else if (isLate) {
-          throw new IOException("cannot use another node's copy: " + failure.getMessage(), failure);
+          throw new IOException(
+              "cannot use another node's replica: " + failure.getMessage(), failure);
         }
         LockSupport.parkNanos(PAUSE_NANOS);
       }
@@ -122,7 +129,7 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
   }
 
   private ByteBuffer ask(Query query) throws IOException {
-    return group.askMachine(member, ByteBuffer.wrap(Json.write(query)), isWorthWaiting);
+    return group.queryStateMachine(member, ByteBuffer.wrap(Json.write(query)), isWorthWaiting);
   }
 
   private <T> T ask(Class<T> type, Kind kind, String id, long... numbers) throws IOException {
@@ -137,17 +144,17 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     return ask(Fitness.class, Kind.FITNESS, "");
   }
 
-  /** The same as {@link ReplicaMachine#snapshot} there. */
+  /** Calls {@link ReplicaStateMachine#snapshot} remotely. */
   Snapshot snapshot() throws IOException {
     return ask(Snapshot.class, Kind.SNAPSHOT, "");
   }
 
-  /** The same as {@link ReplicaMachine#hasLog} there. */
+  /** Calls {@link ReplicaStateMachine#hasLog} remotely. */
   boolean hasLog(String id, long highest, long index) throws IOException {
     return ask(Boolean.class, Kind.HAS_LOG, id, highest, index);
   }
 
-  /** The same as {@link ReplicaMachine#page} there. */
+  /** Calls {@link ReplicaStateMachine#page} remotely. */
   Page page(List<Position> positions, long index) throws IOException {
     List<ByteBuffer> parts =
         Proposal.split(ask(new Query(Kind.PAGE, "", List.of(index), positions)));
@@ -157,7 +164,7 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
   }
 
-  /** The progress as JSON, and then the changes; each after its length of 4 bytes. */
+  /** Encodes the progress as JSON, followed by the changes, each prefixed with a 4-byte length. */
   private static ByteBuffer encode(Page page) {
     List<ByteBuffer> parts = new ArrayList<>(page.changes());
     parts.add(0, ByteBuffer.wrap(Json.write(page.progress())));
@@ -168,35 +175,35 @@ record RemoteReplica(ReplicaGroup group, Member member, BooleanSupplier isWorthW
     return all.flip();
   }
 
-  /** Fails unless the other replica can read all of a log. */
+  /** Fails unless the other replica can read the entire log. */
   void verify(String id) throws IOException {
-    LogSum read = piece(id, 1, Long.MAX_VALUE, 0).sum();
+    LogChecksum read = piece(id, 1, Long.MAX_VALUE, 0).sum();
     while (read.to() < read.highest()) {
       read = piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
     }
   }
 
-  /** The same as {@link ReplicaMachine#piece} there. */
+  /** Calls {@link ReplicaStateMachine#piece} remotely. */
   Piece piece(String id, long from, long to, long index) throws IOException {
     return ask(Piece.class, Kind.PIECE, id, from, to, index);
   }
 
-  /** The same as {@link ReplicaMachine#lengths} there. */
+  /** Calls {@link ReplicaStateMachine#lengths} remotely. */
   Lengths lengths() throws IOException {
     return ask(Lengths.class, Kind.LENGTHS, "");
   }
 
-  /** The same as {@link ReplicaMachine#ids} there. */
+  /** Calls {@link ReplicaStateMachine#ids} remotely. */
   List<String> ids() throws IOException {
     return List.of(ask(String[].class, Kind.IDS, ""));
   }
 
-  /** Tells the node that it lacks the end of a log. */
+  /** Notifies the node that it is missing the end of a log. */
   void lacks(String id, long highest) throws IOException {
     var unused = ask(Boolean.class, Kind.LACKS, id, highest);
   }
 
-  /** See {@link RemotePart}. */
+  /** See {@link RemoteBackupPart}. */
   ByteBuffer backup(long backup, long request, String topics) throws IOException {
     return ask(Kind.BACKUP, topics, backup, request);
   }

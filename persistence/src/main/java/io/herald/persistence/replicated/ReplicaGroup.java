@@ -46,26 +46,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One of the Raft groups over which topics and partitions are distributed: its leader, and this
- * node's proposals to it. While entries are in flight, further changes are batched for the next
- * one.
+ * One of the Raft groups across which topics and partitions are distributed. Tracks the leader and
+ * submits this node's proposals. While entries are in flight, further changes are batched for the
+ * next one.
  *
- * <p>A proposal whose answer is lost is sent again. That is harmless: no change is applied twice,
- * because events have numbers, and leases change by compare-and-set.
+ * <p>A proposal whose response is lost is resent. No change is applied twice, because events have
+ * sequence numbers and leases change by compare-and-set.
  */
 final class ReplicaGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
   private static final int IN_FLIGHT_MAX = 4;
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
   private static final int IN_SYNC_CHECKS = 10;
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /** Longer than a request to a slow follower may take. */
-  private static final long EXPIRY_NANOS = RaftConnections.LONG_LIMIT.toNanos() + PATIENCE_NANOS;
+  /** Longer than the timeout of a request to a slow follower. */
+  private static final long EXPIRY_NANOS = RaftConnections.LONG_TIMEOUT.toNanos() + TIMEOUT_NANOS;
 
-  /** A good disk stores an entry within this time. */
+  /** A healthy disk stores an entry within this time. */
   private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private static final Executor AFTER_PAUSE =
@@ -77,7 +77,7 @@ final class ReplicaGroup {
   private final int number;
   private final RaftGroupId id;
   private volatile int entryBytesMax;
-  private final long answeredMillis; // a follower that has answered within this time lives
+  private final long answeredMillis; // a follower that responded within this time is alive
   private final long electionNanos;
   private final Runnable leaderHasChanged;
   private final long run = ThreadLocalRandom.current().nextLong();
@@ -85,12 +85,12 @@ final class ReplicaGroup {
   private final Map<Long, Proposal> proposals = new ConcurrentHashMap<>();
   private final long holdUpMillisMax;
   private final AtomicBoolean isYielding = new AtomicBoolean();
-  private final DiskPace pace = new DiskPace();
+  private final SlowDiskDetector pace = new SlowDiskDetector();
   private final ExecutorService proposer; // one thread
 
   // Guarded by this.
   private final Queue<Proposal.Change> waiting = new ArrayDeque<>();
-  private final Set<String> changing = new HashSet<>(); // what entries under way change
+  private final Set<String> changing = new HashSet<>(); // the IDs changed by in-flight entries
   private int inFlight;
   private long calls;
   private boolean isClosed;
@@ -112,11 +112,11 @@ final class ReplicaGroup {
     this.number = number;
     this.id = id;
     this.entryBytesMax = entryBytesMax;
-    this.answeredMillis = failureAfter.toMillis() / 3; // Raft's leader asks twice as often
-    // The first group renews the leases of all nodes, which must not expire because of one disk.
+    this.answeredMillis = failureAfter.toMillis() / 3; // twice the heartbeat interval
+    // The first group renews all nodes' leases, which must not expire because of one slow disk.
     this.holdUpMillisMax =
         number == 0
-            ? Math.max(2 * DiskPace.CHECK_MILLIS, failureAfter.toMillis() / 4)
+            ? Math.max(2 * SlowDiskDetector.CHECK_MILLIS, failureAfter.toMillis() / 4)
             : Long.MAX_VALUE;
     this.electionNanos = 2 * failureAfter.toNanos();
     this.leaderSince = System.nanoTime() - electionNanos;
@@ -139,7 +139,7 @@ final class ReplicaGroup {
     return Proposal.HEADER_BYTES + change.size() > entryBytesMax;
   }
 
-  /** The largest change that fits into an entry now, in bytes. */
+  /** The largest change that currently fits into an entry, in bytes. */
   int changeBytesMax() {
     return entryBytesMax - Proposal.HEADER_BYTES - Integer.BYTES;
   }
@@ -148,7 +148,7 @@ final class ReplicaGroup {
     String reason =
         "a change of %d bytes is too large for a Raft entry, whose limit is %d"
             .formatted(change.size(), entryBytesMax);
-    LOG.warn("{} is not written: {}", change.persistenceId(), reason);
+    LOG.warn("Cannot write to {}: {}", change.persistenceId(), reason);
     change.outcome().completeExceptionally(new IOException(reason));
   }
 
@@ -166,21 +166,21 @@ final class ReplicaGroup {
     return id;
   }
 
-  /** The leader's {@link Member#disk}; empty if there is no leader. */
+  /** The leader's {@link RaftMember#disk}; empty if there is no leader. */
   String leader() {
     return leader;
   }
 
-  /** Whether there is a leader, or another one is being elected. */
+  /** Whether there is a leader or a new one is being elected. */
   boolean hasLeader() {
     return !leader.isEmpty() || System.nanoTime() - leaderSince < electionNanos;
   }
 
   /**
-   * Polls the leader, because Ratis reports a new leader, but not the loss of one.
+   * Polls for the leader, because Ratis reports a new leader but not the loss of one.
    *
-   * @return false if Raft has ended the group on this node, after an error or because the node is
-   *     no member any more
+   * @return false if Ratis has closed the group on this node, after an error or because the node is
+   *     no longer a member
    */
   boolean refreshLeader() throws IOException {
     DivisionInfo info = server.getDivision(id).getInfo();
@@ -203,17 +203,15 @@ final class ReplicaGroup {
    */
   void withdraw() {
     onLeaderChanged("");
-    var ended = new IOException("this node has stopped keeping copies");
-    // One that is added meanwhile fails when it is sent.
+    var ended = new IOException("this node has stopped replicating");
+    // A proposal that is added concurrently fails when it is sent.
     for (Proposal proposal : List.copyOf(proposals.values())) {
       proposals.remove(proposal.number());
       proposal.failed(ended);
     }
   }
 
-  /**
-   * Takes the proposal behind an entry of Raft's log; null unless this process still waits for it.
-   */
+  /** Claims the proposal for a Raft log entry; null unless this process is still waiting for it. */
   Proposal proposal(long ofRun, long number) {
     return ofRun == run ? proposals.remove(number) : null;
   }
@@ -221,8 +219,8 @@ final class ReplicaGroup {
   /**
    * Completes with the result when the change is committed and this node has applied it.
    *
-   * @param persistenceId changes of the same one are applied in the order of these calls; empty for
-   *     changes that need no order
+   * @param persistenceId changes with the same ID are applied in call order; empty for unordered
+   *     changes
    */
   CompletableFuture<Object> replicate(String persistenceId, ByteBuffer bytes) {
     var change = new Proposal.Change(persistenceId, bytes);
@@ -240,12 +238,12 @@ final class ReplicaGroup {
   }
 
   /** Queries the state machine of this group on another node. */
-  ByteBuffer askMachine(Member other, ByteBuffer query, BooleanSupplier isWorthWaiting)
+  ByteBuffer queryStateMachine(RaftMember other, ByteBuffer query, BooleanSupplier isWorthWaiting)
       throws IOException {
     RaftClientRequest request =
         request(
             other.id(),
-            // Also if it does not know yet what is committed.
+            // Works even if the replica does not know the commit index yet.
             RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX),
             Message.valueOf(UnsafeByteOperations.unsafeWrap(query)));
     RaftClientReply reply =
@@ -266,14 +264,14 @@ final class ReplicaGroup {
   }
 
   /**
-   * Transfers the leadership to a follower that is responsive, in sync and fit to lead; returns
-   * whether that has succeeded.
+   * Transfers leadership to a follower that is responsive, in sync and fit to lead. Returns whether
+   * the transfer succeeded.
    */
-  boolean transferLeadershipTo(Member other) {
+  boolean transferLeadershipTo(RaftMember other) {
     return transferLeadershipIf(Fitness.FIT, other);
   }
 
-  private boolean transferLeadershipIf(Fitness wanted, Member other) {
+  private boolean transferLeadershipIf(Fitness wanted, RaftMember other) {
     try {
       return isResponsive(other)
           && isInSync(other)
@@ -284,20 +282,21 @@ final class ReplicaGroup {
                       directClient, server.getId(), id, 0, other.id(), TRANSFER_MILLIS))
               .isSuccess();
     } catch (IOException e) {
-      LOG.debug("{} does not become the leader", other, e);
+      LOG.debug("Cannot transfer leadership to {}", other, e);
       return false;
     }
   }
 
   /**
-   * Whether a follower has all committed entries, or has them after its rest ({@link Appender}). A
-   * transfer blocks writes until it does.
+   * Whether a follower has all committed entries, or will have them once its replication resumes
+   * ({@link Appender}). A transfer blocks writes until it does.
    */
-  private boolean isInSync(Member follower) throws IOException {
+  private boolean isInSync(RaftMember follower) throws IOException {
     RaftServer.Division own = server.getDivision(id);
-    long committed = own.getRaftLog().getLastCommittedIndex(); // before others confirm more
+    long committed =
+        own.getRaftLog().getLastCommittedIndex(); // read this first, before followers acknowledge more entries
     for (int check = 0; check < IN_SYNC_CHECKS; check++) {
-      if (Membership.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
+      if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
         return true;
       }
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Appender.REST_MILLIS));
@@ -306,10 +305,10 @@ final class ReplicaGroup {
   }
 
   /**
-   * Checks whether this node's disk keeps pace with Raft's log ({@link DiskPace}).
+   * Checks whether this node's disk keeps up with the Raft log ({@link SlowDiskDetector}).
    *
-   * @param isFailing whether it refuses writes now or hangs, in whichever group
-   * @param isSlow whether the pace of any group says so
+   * @param isFailing whether the disk is rejecting writes or stalled in any group
+   * @param isSlow whether any group considers the disk slow
    */
   void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
     RaftServer.Division own = server.getDivision(id);
@@ -323,9 +322,10 @@ final class ReplicaGroup {
   }
 
   /**
-   * Whether an entry takes long to reach this disk. That counts on a leader whose followers are a
-   * quorum without it; if all disks are slow, nothing is gained by a move. A follower cannot
-   * compare, and only finds out whether its disk is still slow.
+   * Whether the local fsync of an entry is late. On the leader, an entry is late only if a
+   * quorum of followers has already stored it, because transferring leadership does not help if
+   * all disks are slow. A follower has nothing to compare with, so it only checks whether a disk
+   * already flagged as slow is still slow.
    */
   private boolean isLate(RaftServer.Division own, long entry) {
     boolean leads = own.getInfo().isLeader();
@@ -333,29 +333,38 @@ final class ReplicaGroup {
       return false;
     }
     LockSupport.parkNanos(FLUSH_NANOS);
-    long[] followers = own.getInfo().getFollowerMatchIndices(); // null if it does not lead
+    long[] followers =
+        own.getInfo().getFollowerMatchIndices(); // null unless this node is the leader
     return own.getRaftLog().getFlushIndex() < entry
         && (followers == null
             || 2 * Arrays.stream(followers).filter(index -> index >= entry).count()
                 > followers.length + 1);
   }
 
-  /** For the thread that calls {@link #watchDisk}. */
-  DiskPace pace() {
+  /**
+   * May be called only by the thread that calls {@link #watchDisk}.
+   */
+  SlowDiskDetector pace() {
     return pace;
   }
 
-  /** Whether this node's disk fails, or was slow recently: that holds up what the node leads. */
+  /**
+   * Whether this node's disk is failing or was recently slow, which delays the groups that it
+   * leads.
+   */
   boolean hasBadDisk() {
     return isDiskFailing || isDiskSlow;
   }
 
-  /** Whether another node should lead; for the thread that calls {@link #watchDisk}. */
+  /**
+   * Whether leadership should move to another node. May be called only by the thread that calls
+   * {@link #watchDisk}.
+   */
   boolean holdsUpOthers() {
     return hasBadDisk() || pace.holdUpMillis() >= holdUpMillisMax;
   }
 
-  /** What this node is good for, if its copy is intact. */
+  /** This node's fitness, assuming that its replica is intact. */
   Fitness fitness() {
     if (isDiskFailing || (isDiskSlow && isStopping)) {
       return Fitness.UNFIT;
@@ -364,19 +373,19 @@ final class ReplicaGroup {
   }
 
   /**
-   * Transfers the leadership to the first follower that can take it; returns whether one did. A
-   * slow one is better than none.
+   * Transfers leadership to the first eligible follower, falling back to a slow one. Returns
+   * whether the transfer succeeded.
    */
-  boolean transferLeadershipToAny(List<Member> others) {
+  boolean transferLeadershipToAny(List<RaftMember> others) {
     return others.stream().anyMatch(this::transferLeadershipTo)
         || others.stream().anyMatch(any -> transferLeadershipIf(Fitness.SLOW, any));
   }
 
   /**
-   * The same because of this disk, but not from one slow disk to another; and not again at once,
-   * because each attempt can block writes.
+   * Transfers leadership because of a disk problem, but never between two nodes that both have
+   * slow disks. Backs off between attempts, because each can block writes.
    */
-  boolean yieldLeadership(List<Member> others) {
+  boolean yieldLeadership(List<RaftMember> others) {
     if (!isYielding.compareAndSet(false, true)) {
       return false;
     }
@@ -386,32 +395,38 @@ final class ReplicaGroup {
               ? transferLeadershipToAny(others)
               : others.stream().anyMatch(this::transferLeadershipTo);
       if (hasYielded) {
-        LOG.info("Another node leads Raft group {} now, because of this node's disk", number);
+        LOG.info(
+            "Transferred leadership of Raft group {} to another node because of a"
+                + " problem with this node's disk",
+            number);
       }
       return hasYielded;
     } catch (RuntimeException e) {
-      LOG.debug("cannot transfer the leadership of group {}", number, e);
+      LOG.debug("Cannot transfer leadership of Raft group {}", number, e);
       return false;
     } finally {
       AFTER_YIELD.execute(() -> isYielding.set(false));
     }
   }
 
-  /** This node is about to stop: others no longer transfer leadership to it. */
+  /** Marks this node as shutting down, so that other nodes no longer transfer leadership to it. */
   void retire() {
     isStopping = true;
   }
 
-  /** Whether a follower has just answered. */
-  boolean isResponsive(Member follower) throws IOException {
+  /** Whether a follower has responded recently. */
+  boolean isResponsive(RaftMember follower) throws IOException {
     return followers()
         .anyMatch(
             each ->
                 each.getId().getId().equals(follower.id().toByteString()) && isResponsive(each));
   }
 
-  /** Whether this node leads, this follower does not respond, and the others are a quorum. */
-  boolean hasQuorumWithout(Member follower) throws IOException {
+  /**
+   * Whether this node is the leader, the follower is unresponsive, and the remaining members form a
+   * quorum.
+   */
+  boolean hasQuorumWithout(RaftMember follower) throws IOException {
     List<ServerRpcProto> followers = followers().toList();
     long answering = followers.stream().filter(this::isResponsive).count();
     return server.getDivision(id).getInfo().isLeaderReady()
@@ -428,7 +443,7 @@ final class ReplicaGroup {
         && !transport.isRefusing(RaftPeerId.valueOf(follower.getId().getId()));
   }
 
-  /** None if this node does not lead. */
+  /** Empty unless this node is the leader. */
   private Stream<ServerRpcProto> followers() throws IOException {
     return server
         .getDivision(id)
@@ -448,13 +463,13 @@ final class ReplicaGroup {
   private void propose() {
     for (Proposal next = next(); next != null; next = next()) {
       proposals.put(next.number(), next);
-      send(next, System.nanoTime() + PATIENCE_NANOS);
+      send(next, System.nanoTime() + TIMEOUT_NANOS);
     }
   }
 
   /**
-   * As many changes as fit into an entry; null if there are none, or too many entries are in
-   * flight. One entry could overtake another, so changes that need their order are never in both.
+   * Batches as many changes as fit into an entry; null if there are none or too many entries are in
+   * flight. Entries can be reordered, so ordered changes are never split across in-flight entries.
    */
   private synchronized Proposal next() {
     var taken = new ArrayList<Proposal.Change>();
@@ -484,19 +499,20 @@ final class ReplicaGroup {
                   if (cause == null || !proposals.containsKey(proposal.number())) {
                     onProposalEnded(proposal);
                   } else if (System.nanoTime() < deadline && !isClosed()) {
-                    LOG.debug("sending proposal {} again", proposal.number(), cause);
+                    LOG.debug("Resending proposal {}", proposal.number(), cause);
                     AFTER_PAUSE.execute(() -> send(proposal, deadline));
                   } else {
                     proposals.remove(proposal.number());
                     onProposalEnded(proposal);
-                    proposal.failed(unconfirmed(PATIENCE_NANOS, cause));
+                    proposal.failed(unconfirmed(TIMEOUT_NANOS, cause));
                   }
                 });
   }
 
   /**
-   * Fails changes that have waited too long. Raft never answers while a follower that it needs
-   * responds but takes no entries. Such an entry may still be committed, so it stays in flight.
+   * Fails changes that have timed out. Raft never completes a request while a follower needed for
+   * the quorum responds but accepts no entries. Such an entry may still be committed, so it stays
+   * in flight.
    */
   void expire(long nowNanos) {
     var late = new ArrayList<Proposal.Change>();
@@ -518,13 +534,13 @@ final class ReplicaGroup {
 
   private static IOException unconfirmed(long nanos, Throwable cause) {
     return new IOException(
-        "a majority of the nodes that keep copies has not confirmed it within "
+        "a majority of replicas did not acknowledge the write within "
             + TimeUnit.NANOSECONDS.toSeconds(nanos)
-            + " s: there is no leader, nodes are unreachable, or a disk hangs",
+            + " s: there is no leader, nodes are unreachable, or a disk is stalled",
         cause);
   }
 
-  /** Submits a proposal to the leader; without the network if that is this node. */
+  /** Submits a proposal to the leader, bypassing the network if this node is the leader. */
   private CompletableFuture<RaftClientReply> submit(Proposal proposal) {
     try {
       RaftServer.Division own = server.getDivision(id);
@@ -555,9 +571,9 @@ final class ReplicaGroup {
   }
 
   /**
-   * Catches up at once after an own proposal is committed; otherwise this node would learn of that
-   * with the next entry. If it copies another node's store meanwhile, it never applies the proposal
-   * itself and does not know the result.
+   * Catches up immediately after a local proposal is committed; otherwise this node would see
+   * the commit only with the next entry. If this node installs a snapshot in the meantime, it
+   * never applies the proposal, so the result is unknown.
    */
   private void awaitApplied(Proposal proposal) {
     var unused =
@@ -565,7 +581,9 @@ final class ReplicaGroup {
             .whenComplete(
                 (done, failure) -> {
                   if (failure == null && proposals.remove(proposal.number()) != null) {
-                    proposal.failed(new IOException("this node has copied the store meanwhile"));
+                    proposal.failed(
+                        new IOException(
+                            "this node copied the store from another node before applying the write"));
                   } else if (proposals.containsKey(proposal.number()) && !isClosed()) {
                     AFTER_PAUSE.execute(() -> awaitApplied(proposal));
                   }
@@ -585,7 +603,7 @@ final class ReplicaGroup {
                 }
                 return Done.getInstance();
               })
-          .orTimeout(PATIENCE_NANOS, TimeUnit.NANOSECONDS);
+          .orTimeout(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
     } catch (IOException | RuntimeException failure) {
       return CompletableFuture.failedFuture(failure);
     }

@@ -5,14 +5,15 @@ import java.util.Deque;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Decides whether a replica keeps up with its group. Like Kafka's {@code replica.lag.time.max.ms},
- * it measures time and not entries, so the result does not depend on the load: what counts is how
- * long a committed entry waits to be applied here. Times are those of {@link System#nanoTime}.
+ * Decides whether a replica keeps up with its group. Like Kafka's {@code
+ * replica.lag.time.max.ms}, it measures time rather than entries, so the result does not depend
+ * on the load: the lag is the time between an entry's commit and its local application. Times
+ * come from {@link System#nanoTime}.
  *
  * <pre>
  *            applied what the leader had committed 3 s ago
  *  lagging ─────────────────────────────────────────────────► caught up
- *  (at first) ◄──────────────────────────────────────────────
+ *  (initial) ◄───────────────────────────────────────────────
  *            has not applied what was committed 10 s ago
  * </pre>
  */
@@ -30,14 +31,14 @@ final class ReplicaLag {
   /**
    * Records the commit index of any replica of the group.
    *
-   * @param isFromLeader whether it is current; that of a follower is only a lower bound
+   * @param isFromLeader whether the index is current; a follower's index is only a lower bound
    */
   void onCommitted(long index, boolean isFromLeader, long now) {
     committed = Math.max(committed, index);
     unapplied.add(new Commit(committed, isFromLeader, now));
   }
 
-  /** Records this replica's applied index, and decides. */
+  /** Records this replica's applied index and updates the state. */
   void onApplied(long index, long now) {
     applied = index;
     for (Commit oldest = unapplied.peek(); oldest != null; oldest = unapplied.peek()) {
@@ -53,7 +54,7 @@ final class ReplicaLag {
     }
   }
 
-  /** Records that the replica is fetching a snapshot, which is lag however recently it began. */
+  /** Records that the replica is fetching a snapshot, which immediately counts as lagging. */
   void onCopying() {
     isCaughtUp = false;
   }
@@ -62,7 +63,7 @@ final class ReplicaLag {
     return isCaughtUp;
   }
 
-  /** The number of entries that are known to be committed and are not applied here. */
+  /** The number of entries known to be committed but not yet applied locally. */
   long entries() {
     return Math.max(0, committed - applied);
   }

@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures this node's replicas for metrics and readiness, and logs elections and lag. It asks the
- * leaders for their commit indexes instead of trusting what replication delivers, because a replica
- * that has stopped following would seem up to date. One thread calls {@link #measure}; any may read
+ * Measures this node's replicas for metrics and readiness, and logs elections and lag. It polls the
+ * leaders for their commit indexes instead of relying on replication, because a replica that has
+ * stopped following would seem up to date. One thread calls {@link #measure}; any thread may read
  * the results.
  */
 final class ReplicaMonitor {
@@ -32,13 +32,13 @@ final class ReplicaMonitor {
   /** The time between two calls of {@link #measure}. */
   static final long INTERVAL_MILLIS = 500;
 
-  /** While all replicas are in sync, other nodes are polled only in every fourth measurement. */
+  /** While all replicas are in sync, other nodes are polled only on every fourth measurement. */
   private static final int MEASUREMENTS_PER_POLL = 4;
 
   private static final int LOGGED_PERCENT_STEP = 10;
 
   private final Endpoint self;
-  private final List<Membership> groups;
+  private final List<LocalReplica> groups;
   private final Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask;
   private final Map<Integer, Replica> replicas = new HashMap<>(); // by group
   private CompletableFuture<Map<Endpoint, NodeStatus>> poll; // null unless one is in progress
@@ -47,13 +47,13 @@ final class ReplicaMonitor {
   private volatile Optional<String> lagging = Optional.of("replica lag has not been measured yet");
 
   /**
-   * Measures nothing before the first call of {@link #measure}.
+   * Creates a monitor that is idle until the first call to {@link #measure}.
    *
-   * @param ask polls nodes of this cluster; completes with those that answer in time
+   * @param ask polls nodes in this cluster; completes with the statuses that arrive in time
    */
   ReplicaMonitor(
       Endpoint self,
-      List<Membership> groups,
+      List<LocalReplica> groups,
       Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask) {
     this.self = self;
     this.groups = groups;
@@ -65,7 +65,10 @@ final class ReplicaMonitor {
     return statuses;
   }
 
-  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
+  /**
+   * The reason why this node is too far behind to maintain a quorum if another node fails; empty
+   * if it is in sync.
+   */
   Optional<String> lagging() {
     return lagging;
   }
@@ -78,7 +81,7 @@ final class ReplicaMonitor {
     List<ReplicaStatus> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
     Set<Endpoint> toAsk = new HashSet<>();
-    for (Membership group : groups) {
+    for (LocalReplica group : groups) {
       if (group.number() > 0 && isNotNeeded(group)) {
         replicas.remove(group.number());
         continue;
@@ -102,7 +105,7 @@ final class ReplicaMonitor {
     }
   }
 
-  /** Does not wait, so that a silent node delays no measurement. */
+  /** Does not block, so an unresponsive node never delays a measurement. */
   private Map<Endpoint, NodeStatus> takeAnswers() {
     if (poll == null || !poll.isDone()) {
       return Map.of();
@@ -112,17 +115,21 @@ final class ReplicaMonitor {
     return answers;
   }
 
-  /** Whether a group has enough replicas without this node, which may be making another one. */
-  private boolean isNotNeeded(Membership group) {
+  /**
+   * Whether a group has enough replicas without this node, which may be creating an additional
+   * replica.
+   */
+  private boolean isNotNeeded(LocalReplica group) {
     List<Endpoint> nodes = group.nodes();
-    return group.isElsewhere() || (nodes.size() >= Placement.COPIES && !nodes.contains(self));
+    return group.isElsewhere()
+        || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self));
   }
 
   /** The state of a replica as Ratis reports it. */
   private record RaftState(String role, long term, boolean isLed, long applied) {
     static final RaftState NONE = new RaftState("follower", 0, false, -1);
 
-    static RaftState of(Membership group) {
+    static RaftState of(LocalReplica group) {
       try {
         DivisionInfo info = group.division().getInfo();
         return new RaftState(
@@ -137,12 +144,13 @@ final class ReplicaMonitor {
     }
   }
 
-  /** What is remembered of one replica between measurements. */
+  /** The state of one replica that is tracked between measurements. */
   private final class Replica {
-    private final Membership group;
+    private final LocalReplica group;
     private final ReplicaLag lag = new ReplicaLag();
     private boolean isVoter;
-    private boolean isListedByLeader; // a replica that installs a snapshot may not know it
+    private boolean
+        isListedByLeader; // a replica that is installing a snapshot may not know that it is listed
     private long electedTerm = -1;
     private long elections;
     private long applied;
@@ -153,7 +161,7 @@ final class ReplicaMonitor {
     private boolean wasInSync;
     private Optional<String> problem = Optional.empty();
 
-    Replica(Membership group) {
+    Replica(LocalReplica group) {
       this.group = group;
     }
 
@@ -163,12 +171,12 @@ final class ReplicaMonitor {
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
       isVoter = own.map(part -> part.hasMember(part.self())).orElse(false);
       Admission.leader(others)
-          .map(part -> part.members().stream().map(Member::node).anyMatch(self::equals))
+          .map(part -> part.members().stream().map(RaftMember::node).anyMatch(self::equals))
           .ifPresent(isListed -> isListedByLeader = isListed);
       own.ifPresent(part -> lag.onCommitted(part.committed(), part.leads(), now));
       others.forEach(part -> lag.onCommitted(part.committed(), part.leads(), now));
       lag.onApplied(raft.applied(), now);
-      if (group.machine().filter(ReplicaMachine::isCopying).isPresent()) {
+      if (group.machine().filter(ReplicaStateMachine::isCopying).isPresent()) {
         lag.onCopying();
       }
 
@@ -178,7 +186,7 @@ final class ReplicaMonitor {
         elections++;
         LOG.info("Raft group {}: {} is the leader in term {}", group.number(), leader, raft.term());
       }
-      boolean isIntact = group.machine().filter(ReplicaMachine::isIntact).isPresent();
+      boolean isIntact = group.machine().filter(ReplicaStateMachine::isIntact).isPresent();
       boolean isInSync = isVoter && isIntact && lag.isCaughtUp() && group.hasLeader();
       if (trackProgress(raft.applied()) || isInSync) {
         progressedAt = now;
@@ -198,11 +206,11 @@ final class ReplicaMonitor {
 
     /** Returns whether the replica has applied or copied anything since the last call. */
     private boolean trackProgress(long nowApplied) {
-      int percent = group.machine().map(ReplicaMachine::copiedPercent).orElse(0);
-      long bytes = group.machine().map(ReplicaMachine::fetchedBytes).orElse(0L);
+      int percent = group.machine().map(ReplicaStateMachine::copiedPercent).orElse(0);
+      long bytes = group.machine().map(ReplicaStateMachine::fetchedBytes).orElse(0L);
       boolean hasProgressed = nowApplied != applied || bytes != fetchedBytes;
       if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP) {
-        LOG.info("Raft group {}: the catch-up is {} % complete", group.number(), percent);
+        LOG.info("Raft group {}: the catch-up is {}% complete", group.number(), percent);
       }
       applied = nowApplied;
       copiedPercent = percent;
@@ -210,7 +218,10 @@ final class ReplicaMonitor {
       return hasProgressed;
     }
 
-    /** A group without any leader is not this node's fault, and concerns only its own topics. */
+    /**
+     * A leaderless group is not reported as a problem of this node, because it affects only that
+     * group's topics.
+     */
     private void updateProblem(boolean isInSync) {
       boolean isLagging =
           (isVoter || isListedByLeader)

@@ -13,21 +13,20 @@ import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * The nodes that keep copies, and how they communicate.
+ * The replica nodes and how they communicate.
  *
- * @param cluster its name; nodes with another one are refused
+ * @param cluster the cluster name; nodes with a different name are rejected
  * @param self one of the members
  * @param zone this node's failure domain; empty if it has none
- * @param listen where this node listens; others may reach it by another address, its own
- * @param members the cluster addresses of all nodes that have a copy. Raft uses the port after
- *     each, and after {@code listen}
- * @param directory for Raft's log
- * @param failureAfter how long a leader may be silent before the others elect another one
- * @param changeBytesMax the largest change of the store
- * @param keptLogBytes how much of Raft's log is retained for nodes that are offline for a while;
- *     each group has a log of this size to twice as much, or as large as a store that is being
- *     copied
- * @param tls empty for connections in the clear
+ * @param listen the bind address, which may differ from the advertised address
+ * @param members the cluster addresses of all replica nodes. Raft uses each port plus one, and
+ *     likewise for {@code listen}
+ * @param directory for the Raft logs
+ * @param failureAfter how long a leader may be silent before the others elect a new one
+ * @param changeBytesMax the largest store change
+ * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
+ *     group's log is one to two times this size, or as large as a store that is being copied
+ * @param tls empty for plaintext connections
  */
 public record ReplicaSettings(
     String cluster,
@@ -44,11 +43,11 @@ public record ReplicaSettings(
 
   private static final int BUFFER_BYTES_MIN = 8 << 20;
 
-  /** What Raft adds to an entry. */
-  private static final int ENTRY_ROOM_BYTES = 64 << 10;
+  /** Headroom for the overhead that Raft adds to an entry. */
+  private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
 
-  /** The largest change that any node can take, whatever its settings. */
-  public static final int CHANGE_BYTES_SAFE = BUFFER_BYTES_MIN - ENTRY_ROOM_BYTES;
+  /** The largest change that every node accepts, regardless of its settings. */
+  public static final int CHANGE_BYTES_SAFE = BUFFER_BYTES_MIN - ENTRY_OVERHEAD_BYTES;
 
   private static final long USUAL_SILENCE_MILLIS = 3000;
 
@@ -57,7 +56,7 @@ public record ReplicaSettings(
   }
 
   /**
-   * Ratis's settings.
+   * The Ratis configuration.
    *
    * @param largestBytes the largest change that this node has ever accepted
    */
@@ -66,45 +65,48 @@ public record ReplicaSettings(
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
     long silence = failureAfter.toMillis();
-    // A new leader has to be there before the leases of the other nodes expire, because these are
-    // renewed through Raft, and last as long as silence. See RaftTransport.succeedIfSilent.
+    // A new leader must be elected before the other nodes' leases expire, because leases are
+    // renewed through Raft and last as long as `silence`. See
+    // RaftTransport.triggerElectionIfSilent.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence / 3));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence / 2));
-    long first = usualSilenceMillis(); // a node that starts knows no leader
+    long first = usualSilenceMillis(); // a node that is starting has no leader yet
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));
-    // A node that was suspended for long is none that has failed.
+    // Do not shut down after a long JVM pause.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1000, TimeUnit.DAYS));
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
-    int buffer = Math.max(BUFFER_BYTES_MIN, largestBytes + ENTRY_ROOM_BYTES);
+    int buffer = Math.max(BUFFER_BYTES_MIN, largestBytes + ENTRY_OVERHEAD_BYTES);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
     long heap = Runtime.getRuntime().maxMemory();
-    long segment = // Raft's log goes by these
+    long segment = // the Raft log is purged one segment at a time
         Math.min(Math.min(SEGMENT_BYTES, keptLogBytes), Math.max(1 << 20, heap / 64));
     RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
     RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
-    // Ratis would keep 200 MB of each group's log in memory, and 64 MB that wait for the disk,
-    // whatever the heap.
+    // By default, Ratis caches 200 MB of each group's log and queues 64 MB for the disk, regardless
+    // of heap size.
     RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
     RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
     RaftServerConfigKeys.Log.setQueueByteLimit(
         properties, SizeInBytes.valueOf(Math.max(heap / 32, buffer)));
-    // A power cut may leave the last entries half written, in any order. Nobody has counted on
-    // them.
+    // A power failure may leave the last entries partially written, in any order. They were never
+    // acknowledged.
     RaftServerConfigKeys.Log.setCorruptionPolicy(
         properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
     // The transport keeps appends in order. Ratis would start a thread for each one.
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
-    // Or each entry would be followed by a second one with its own fsync.
+    // Otherwise each entry would be followed by a metadata entry with a separate fsync.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     return properties;
   }
 
-  /** For what need not take longer if nodes may be silent for long. */
+  /**
+   * The base for timeouts that should not scale with a long failure detection timeout.
+   */
   long usualSilenceMillis() {
     return Math.min(USUAL_SILENCE_MILLIS, failureAfter.toMillis());
   }

@@ -3,7 +3,7 @@ package io.herald.persistence.replicated;
 /**
  * This node's replica of one Raft group, as last measured.
  *
- * @param group the group's number, from 0
+ * @param group the zero-based group number
  * @param role leader, follower or candidate; learner while the replica is not a voting member
  * @param term the current Raft term; 0 before the replica exists
  * @param leader the cluster address of the leader; empty if none is known

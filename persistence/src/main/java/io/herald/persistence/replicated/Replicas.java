@@ -9,9 +9,9 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.NodeCalls;
-import io.herald.persistence.lease.OtherDisks;
-import io.herald.persistence.lease.StoreParts;
-import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.lease.RaftGroups;
+import io.herald.persistence.replicated.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -46,11 +46,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The copies of the store on the nodes of a cluster, as this node sees them. Topics and partitions
- * are shared out among a few Raft groups, each with a leader of its own. Every member can propose
- * changes, but the leader saves a round trip. {@link Placement} says who is a member.
+ * The replicas of the store across the cluster, as seen from this node. Topics and partitions
+ * are sharded across a few Raft groups, each with its own leader. Any member can propose
+ * changes, but proposing on the leader saves a round trip. {@link Placement} determines the
+ * members.
  */
-public final class Replicas implements Replication, StoreParts, AutoCloseable {
+public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
 
   private static final long SYNC_MILLIS = 5000;
@@ -58,21 +59,27 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private static final long JOIN_MILLIS = 200;
 
-  /** Once admitted, a node checks groups of which it has no replica only in every fifth round. */
+  /** Once admitted, a node checks the groups that it does not replicate only every fifth round. */
   private static final int JOINS_PER_CHECK = 5;
 
-  /** A group that has no leader by then does not keep a node from starting. */
+  /**
+   * After this many failure detection timeouts, a leaderless group no longer blocks a node's
+   * startup.
+   */
   private static final int LEADERS_LATE = 10;
 
-  /** A node that cannot transfer a leadership within this time starts nevertheless. */
+  /** A node that cannot transfer leadership within this time starts anyway. */
   private static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
   private static final long LOG_SECONDS = 5;
 
-  private static final int ENDED_CHECKS_MAX = 10_000 / DiskPace.CHECK_MILLIS;
+  private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
-  /** How often calls and leaders are checked within {@link ReplicaSettings#failureAfter}. */
+  /**
+   * The number of times that calls and leaders are checked per {@link
+   * ReplicaSettings#failureAfter}.
+   */
   private static final int TICKS_PER_FAILURE = 12;
 
   private static final int SUCCESSION_ATTEMPTS = 4;
@@ -82,8 +89,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final RaftConnections connections;
   private final RaftTransport transport;
   private final StatusExchange statuses;
-  private final List<Membership> groups = new CopyOnWriteArrayList<>();
-  private final DiskWatch disk = new DiskWatch(groups, this::diskHasFailed);
+  private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
+  private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
   private final ReplicaMonitor monitor;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
@@ -95,26 +102,27 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
   private final ScheduledExecutorService electing = thread("herald-replica-elect");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
-  private volatile Consumer<Endpoint> whenEnded = node -> {};
-  private volatile Identity identity;
+  private volatile Consumer<Endpoint> onPeerExit = node -> {};
+  private volatile DiskIdentity identity;
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // for the syncing thread, like the next two
-  private long firstLedNanos; // since when the first group has had a leader
-  private long balancingSince; // 0: not yet
-  private int endedChecks; // for the watching thread: since Raft has ended a group
-  private long leadersCheckedNanos; // for the electing thread
-  private volatile Optional<String> stopReason = Optional.empty(); // why this node has given up
+  private int joins; // sync thread only, like the next two
+  private long firstLedNanos; // when the first group got a leader
+  private long balancingSince; // 0 until balancing starts
+  private int endedChecks; // watcher thread only: checks since Ratis closed a group
+  private long leadersCheckedNanos; // election thread only
+  private volatile Optional<String> stopReason =
+      Optional.empty(); // why this node stopped replicating
   private EmbeddedStore store;
   private DiskSpace space;
   private RaftServer server;
-  private Members members;
-  private Comparison comparison;
+  private GroupMembership members;
+  private ReplicaComparison comparison;
 
   private static ScheduledExecutorService thread(String name) {
     return Executors.newSingleThreadScheduledExecutor(new DaemonThread(name));
   }
 
-  /** Does nothing before {@link #start}. */
+  /** Creates an instance that is inactive until {@link #start}. */
   public Replicas(ReplicaSettings settings) {
     this.settings = settings;
     this.connections =
@@ -131,22 +139,22 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /**
    * Joins the other nodes; the store must be open.
    *
-   * @throws IllegalStateException with a reason for the operator, if this node cannot be a member
+   * @throws IllegalStateException with a message for the operator, if this node cannot be a member
    */
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     space = DiskSpace.of(store.dataDirectory());
-    identity = new OwnDisk(settings, store, statuses).identify();
+    identity = new StartupDiskCheck(settings, store, statuses).identify();
     members =
-        new Members(
+        new GroupMembership(
             identity.self(),
             settings.members(),
             groups,
             leaseTable(),
-            this::partOf,
+            this::groupOf,
             new ConcurrentHashMap<>(Map.of(settings.self(), settings.zone())));
-    comparison = new Comparison(members, comparing);
-    identity.cluster().ifPresent(this::createGroups); // Raft goes on with those that are there
+    comparison = new ReplicaComparison(members, comparing);
+    identity.cluster().ifPresent(this::createGroups); // Raft resumes the groups that already exist
     server =
         RaftServer.newBuilder()
             .setServerId(identity.self().id())
@@ -162,22 +170,25 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     if (identity.cluster().isPresent()) {
       startGroups();
     }
-    for (ReplicaMachine machine : disk.machines()) {
+    for (ReplicaStateMachine machine : disk.machines()) {
       machine.appliedBefore(
           server.getDivision(machine.getGroupId()).getRaftLog().getNextIndex() - 1);
     }
     var unusedReports = store.findMissing();
-    firstLedNanos = System.nanoTime(); // at the earliest
+    firstLedNanos = System.nanoTime(); // a lower bound
     repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, DiskPace.CHECK_MILLIS, this::watch);
+    repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
     repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
     repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
-    repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareCopies(true));
+    repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
 
-  /** Repeats a task even after an exception; otherwise Raft's log would never be purged again. */
+  /**
+   * Runs a task periodically, even after an exception; otherwise the Raft log would never be purged
+   * again.
+   */
   private static void repeat(
       ScheduledExecutorService thread, long firstMillis, long millis, Runnable task) {
     Runnable guarded =
@@ -202,10 +213,13 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         .toList();
   }
 
-  /** Fails while this node starts: it would seem empty, and others could found a new cluster. */
+  /**
+   * Fails during startup, because the node would appear empty and others could bootstrap a new
+   * cluster.
+   */
   private NodeStatus status() {
     if (!groups.isEmpty() && !started.isDone()) {
-      throw new IllegalStateException("this node does not know yet what it has");
+      throw new IllegalStateException("this node has not checked its data yet");
     }
     return identity.status(
         settings.cluster(),
@@ -213,8 +227,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         disk.status(space),
         groups.stream().flatMap(group -> group.part().stream()).toList(),
         groups.stream()
-            .filter(Membership::isQuarantined)
-            .map(Membership::number)
+            .filter(LocalReplica::isQuarantined)
+            .map(LocalReplica::number)
             .collect(Collectors.toSet()));
   }
 
@@ -224,23 +238,24 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
           new ReplicaGroup(
               number,
               cluster.group(number),
-              // What any node can take, until this one knows the others.
+              // Use a limit that every node accepts until the others' limits are known.
               Math.min(identity.changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
               settings.failureAfter(),
               this::leaderHasChanged);
-      groups.add(new Membership(group, identity.self(), store, isIn(number), settings.directory()));
+      groups.add(
+          new LocalReplica(group, identity.self(), store, isIn(number), settings.directory()));
     }
   }
 
   private Predicate<String> isIn(int group) {
-    return key -> partOf(key) == group;
+    return key -> groupOf(key) == group;
   }
 
-  private ReplicaMachine createMachine(RaftGroupId id) {
-    Membership group =
+  private ReplicaStateMachine createMachine(RaftGroupId id) {
+    LocalReplica group =
         groups.stream().filter(each -> each.group().id().equals(id)).findFirst().orElseThrow();
     var machine =
-        new ReplicaMachine(
+        new ReplicaStateMachine(
             store,
             group.group(),
             isIn(group.number()),
@@ -258,15 +273,15 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     started.complete(Done.getInstance());
   }
 
-  /** Begins the groups of which this disk is one of the first members. */
+  /** Bootstraps the groups in which this node is an initial member. */
   private void begin(Cluster cluster) throws IOException {
-    for (Membership group : groups) {
-      List<Member> founders = cluster.founders(group.number());
+    for (LocalReplica group : groups) {
+      List<RaftMember> founders = cluster.founders(group.number());
       if (founders.contains(identity.self()) && !group.isJoined()) {
         group.join(founders);
       }
     }
-    Identity begun = identity.begun();
+    DiskIdentity begun = identity.begun();
     begun.write(settings.directory());
     identity = begun;
   }
@@ -281,8 +296,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Does nothing when this node has all copies that it should have. If Raft has ended a group here,
-   * only the others know whether this node is still a member.
+   * Does nothing if this node has all of its replicas. If Ratis has closed a group locally, only
+   * the other nodes can confirm whether this node is still a member.
    */
   private void joinGroups() {
     if (admitted.isDone() && led.isDone() && !balanced.isDone()) {
@@ -296,7 +311,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     try {
       checkAdmitted(isSettled() ? Optional.empty() : discover());
     } catch (IOException | RuntimeException e) {
-      LOG.debug("cannot take part yet", e);
+      LOG.debug("Cannot join the Raft groups yet", e);
     }
   }
 
@@ -307,9 +322,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       firstLedNanos = now;
     }
     boolean isLate = now - firstLedNanos > LEADERS_LATE * settings.failureAfter().toNanos();
-    List<Membership> needed = // most members of the others may be gone for good
+    List<LocalReplica> needed = // the other groups may have permanently lost their majority
         groups.stream().filter(group -> !isLate || !members.canWait(group)).toList();
-    boolean hasPlace = !needed.isEmpty() && needed.stream().allMatch(Membership::hasPlace);
+    boolean hasPlace = !needed.isEmpty() && needed.stream().allMatch(LocalReplica::hasPlace);
     if (hasPlace) {
       placed.complete(Done.getInstance());
     }
@@ -319,16 +334,21 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     refusal.ifPresent(reason -> placed.completeExceptionally(new IllegalStateException(reason)));
   }
 
-  /** Whether this node is a member of all groups, so that it need not poll the other nodes. */
+  /**
+   * Whether this node is a member of all groups, in which case it need not poll the other nodes.
+   */
   private boolean isSettled() {
     return !groups.isEmpty()
         && !identity.begins()
         && groups.stream().allMatch(group -> group.isMember() && group.hasPlace());
   }
 
-  /** Polls the other nodes and takes the next step; returns the reason if this node is refused. */
+  /**
+   * Polls the other nodes and performs the next admission step. Returns the reason if this node
+   * is rejected.
+   */
   private Optional<String> discover() throws IOException {
-    Map<Endpoint, NodeStatus> answers = statuses.askAround(settings.self(), others());
+    Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(settings.self(), others());
     if (identity.cluster().isEmpty()) {
       Admission.Entry entry =
           Admission.enter(status(), !store.ids().isEmpty(), settings.members(), answers);
@@ -336,7 +356,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         obstacle = entry.reason();
         return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
       }
-      Identity inCluster = identity.in(entry.cluster().get());
+      DiskIdentity inCluster = identity.in(entry.cluster().get());
       inCluster.write(settings.directory());
       identity = inCluster;
       createGroups(entry.cluster().get());
@@ -346,16 +366,17 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       begin(identity.cluster().orElseThrow());
     }
     if (Admission.isGone(status(), settings.members(), answers)) {
-      return Optional.of("the cluster that this node was about to join is gone. Start it again");
+      return Optional.of(
+          "the cluster that this node was about to join no longer exists. Restart" + " this node");
     }
     Map<Endpoint, NodeStatus> peers = peers(answers);
     limitChanges(peers);
     members.update(peers);
-    obstacle = members.obstacle(status(), answers); // a new disk is no peer yet
-    return peers.isEmpty() // else they go on, whoever else answers at a seed's address
+    obstacle = members.obstacle(status(), answers); // a node with a new disk is not a peer yet
+    return peers.isEmpty() // if there are peers, ignore seeds from another cluster
         ? Admission.otherCluster(settings.cluster(), identity.cluster(), answers)
             .map(Admission.Entry::reason)
-        : members.refusal();
+        : members.rejectionReason();
   }
 
   private Map<Endpoint, NodeStatus> peers(Map<Endpoint, NodeStatus> answers) {
@@ -365,7 +386,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   /**
    * Waits until the groups that this node needs have a leader and more than one member.
    *
-   * @throws IllegalStateException with a reason for the operator, if it cannot be
+   * @throws IllegalStateException with a message for the operator, if this node cannot be a member
    */
   public void awaitQuorum() throws InterruptedException {
     while (true) {
@@ -373,14 +394,14 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         placed.get(LOG_SECONDS, TimeUnit.SECONDS);
         return;
       } catch (TimeoutException notYet) {
-        LOG.info("{}{}", obstacle(), Endpoint.unknownAmong(settings.members()));
+        LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.members()));
       } catch (ExecutionException refused) {
         throw new IllegalStateException(refused.getCause().getMessage(), refused);
       }
     }
   }
 
-  /** What keeps this node from starting, in a sentence. */
+  /** A message that explains what is blocking this node's startup. */
   String obstacle() {
     return obstacle
         + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
@@ -394,16 +415,16 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
     Map<Endpoint, NodeStatus> answers = compareDisks();
     limitChanges(answers);
-    members.noteZones(answers);
+    members.recordZones(answers);
     Placement placement = members.placement();
-    for (Membership group : groups) {
+    for (LocalReplica group : groups) {
       try {
         if (group.isMember() && placement.isKnown()) {
           balanceLeadership(group, placement.preferredLeader(group.number()));
           members.removeSurplus(group, placement);
         }
       } catch (IOException | RuntimeException e) {
-        LOG.debug("cannot maintain group {}", group.number(), e);
+        LOG.debug("Cannot maintain Raft group {}", group.number(), e);
       }
     }
     members.forgetRemoved(placement);
@@ -415,7 +436,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
 
   private void checkDisks() {
     disk.repair();
-    if (disk.isOtherShort()) {
+    if (disk.isPeerLowOnSpace()) {
       var unused = compareDisks();
     }
   }
@@ -431,12 +452,15 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     groups.forEach(group -> group.group().limitEntryBytes(bytesMax));
   }
 
-  /** Checks leaders and the disk; on a thread of its own, because the others block on the disk. */
+  /**
+   * Checks the leaders and the disk. Runs on a dedicated thread, because the others block on disk
+   * I/O.
+   */
   private void watch() {
     boolean hasLeft = false;
     groups.forEach(each -> each.group().expire(System.nanoTime()));
     disk.checkPace();
-    for (Membership each : groups) {
+    for (LocalReplica each : groups) {
       ReplicaGroup group = each.group();
       try {
         if (stopReason.isPresent()) {
@@ -446,36 +470,38 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
             stopReplication("its Raft server has closed a group", "Restart this node");
             return;
           }
-          hasLeft = true; // most probably: then this copy is to be deleted, and nothing else
+          hasLeft = true; // probably removed from the group, so only delete this replica
           continue;
         }
         group.watchDisk(disk.isFailing(), disk.isSlow());
         if (group.holdsUpOthers() && each.leads()) {
-          // Takes seconds if the disk hangs, and this thread must see the leader change.
+          // Takes seconds if the disk is stalled, and this thread must stay free to see the leader
+          // change.
           var unused = connections.async(() -> group.yieldLeadership(each.others()));
         }
         if (each.machine().isPresent()) {
           each.machine().get().resume();
         }
       } catch (IOException | RuntimeException e) {
-        LOG.debug("cannot watch group {}", each.number(), e);
+        LOG.debug("Cannot check Raft group {}", each.number(), e);
       }
     }
     endedChecks = hasLeft ? endedChecks + 1 : 0;
   }
 
   /**
-   * When all nodes start at once, any of them can be elected. Topics run where their group is led,
-   * and would soon have to move under their first messages.
+   * Balances leadership at startup. When all nodes start together, any of them can win an
+   * election. Topics run on their group's leader, so balancing later would move them just as
+   * their first messages arrive.
    */
   private void balanceAtStart() {
     boolean isBalanced = false;
     try {
       Placement placement = members.placement();
       isBalanced = placement.isKnown();
-      for (Membership group : groups) {
+      for (LocalReplica group : groups) {
         if (placement.isKnown() && group.leads()) {
-          Member preferred = group.member(placement.preferredLeader(group.number()));
+          RaftMember preferred = group.member(placement.preferredLeader(group.number()));
           isBalanced &=
               preferred.node().equals(settings.self())
                   || group.group().transferLeadershipTo(preferred)
@@ -483,7 +509,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
         }
       }
     } catch (IOException | RuntimeException e) {
-      LOG.debug("cannot balance the leadership of groups yet", e);
+      LOG.debug("Cannot balance Raft leadership yet", e);
       isBalanced = false;
     }
     balancingSince = balancingSince == 0 ? System.nanoTime() : balancingSince;
@@ -492,8 +518,8 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
-  /** Transfers the leadership to the group's preferred leader. */
-  private void balanceLeadership(Membership group, Endpoint preferred) {
+  /** Transfers leadership to the group's preferred leader. */
+  private void balanceLeadership(LocalReplica group, Endpoint preferred) {
     if (group.group().isStableLeader() && !preferred.equals(settings.self())) {
       var unused = group.group().transferLeadershipTo(group.member(preferred));
     }
@@ -510,7 +536,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   @Override
-  public OtherDisks otherDisks() {
+  public PeerDisks peerDisks() {
     return disk;
   }
 
@@ -525,7 +551,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   void transferLeaderships() {
-    for (Membership group : groups) {
+    for (LocalReplica group : groups) {
       var unused = group.group().transferLeadershipToAny(group.others());
     }
   }
@@ -536,17 +562,17 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
       cause = cause.getCause();
     }
     stopReplication(
-        "its disk fails (" + cause.getMessage() + ")",
-        "Make room or replace the disk, then restart this node");
+        "its disk is failing (" + cause.getMessage() + ")",
+        "Free up space or replace the disk, then restart this node");
   }
 
-  /** Stops Raft on this node; the others continue if they are a quorum. */
+  /** Stops Raft on this node; the others continue if they form a quorum. */
   private void stopReplication(String reason, String advice) {
     if (stopReason.isEmpty() && !syncing.isShutdown()) {
       stopReason =
           Optional.of(
-              ("this node has stopped keeping copies, because %s. The other nodes continue if"
-                      + " they are a majority. %s")
+              ("this node has stopped replicating because %s. The other nodes stay"
+                      + " available if they form a majority. %s")
                   .formatted(reason, advice));
       LOG.error("{}", stopReason.get());
       var unused = CompletableFuture.runAsync(this::stop);
@@ -559,9 +585,9 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     try {
       server.close();
     } catch (IOException e) {
-      LOG.debug("closing Raft", e);
+      LOG.debug("Cannot close the Raft server", e);
     }
-    groups.forEach(Membership::withdraw);
+    groups.forEach(LocalReplica::withdraw);
   }
 
   void makeDurable() {
@@ -569,20 +595,20 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Removes a node that is gone for good from all groups, so that a new one can replace it.
+   * Removes a permanently lost node from all groups so that a new node can replace it.
    *
-   * @return completes with false if that node is no member
+   * @return completes with false if the node is not a member
    */
-  public CompletionStage<Boolean> free(Endpoint gone) {
-    return connections.async(() -> members.free(gone));
+  public CompletionStage<Boolean> removeMember(Endpoint gone) {
+    return connections.async(() -> members.removeMember(gone));
   }
 
   /**
    * Moves a node's replicas to other nodes, and then removes it from the groups. This continues in
    * the background.
    *
-   * @return completes with the number of groups of which it still has copies; fails with an
-   *     IllegalStateException for the operator if too few nodes would be left
+   * @return completes with the number of groups that still have a replica on the node; fails with
+   *     an IllegalStateException for the operator if too few nodes would be left
    */
   public CompletionStage<Integer> remove(Endpoint node) {
     return CompletableFuture.supplyAsync(() -> members.remove(node), syncing)
@@ -590,52 +616,53 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * Whether there is a quorum without a node that has fallen silent. True on one node at most: the
-   * leader of the group that has the leases.
+   * Whether there is a quorum without an unresponsive node. True on at most one node: the leader of
+   * the group that stores the leases.
    */
   public boolean hasQuorumWithout(Endpoint silent) {
     try {
       return groups.get(0).group().hasQuorumWithout(groups.get(0).member(silent));
     } catch (IOException | NoSuchElementException e) {
-      LOG.debug("this node does not know about {}: {}", silent, e.toString());
+      LOG.debug("Cannot check for a quorum without {}: {}", silent, e.toString());
       return false;
     }
   }
 
   /**
-   * Reports nodes whose process seems to have ended, on a thread that may block. That can be wrong:
-   * a node that has stopped keeping copies looks the same, and so does a firewall that refuses.
+   * Registers a listener for nodes whose process appears to have exited. The listener may block.
+   * False positives are possible: a node that has stopped replicating looks the same, as does a
+   * firewall that refuses connections.
    */
-  public void whenEnded(Consumer<Endpoint> listener) {
-    whenEnded = listener;
+  public void onPeerExit(Consumer<Endpoint> listener) {
+    onPeerExit = listener;
   }
 
-  /** Elects new leaders at once, instead of waiting until the old one has been silent for long. */
+  /** Triggers elections immediately instead of waiting for the election timeout. */
   private void onEnded(Endpoint node) {
-    whenEnded.accept(node);
+    onPeerExit.accept(node);
     for (int attempt = 0; attempt < SUCCESSION_ATTEMPTS; attempt++) {
-      standForElection(group -> transport.succeed(group, node));
+      startElection(group -> transport.triggerElection(group, node));
       LockSupport.parkNanos(SUCCESSION_PAUSE_NANOS); // the last entries may still be arriving
     }
   }
 
-  /** Skips a turn after this process has been paused: the leader's requests may only be waiting. */
+  /** Skips a round after a process pause, because the leader's requests may simply be queued. */
   private void replaceSilentLeaders() {
     long before = leadersCheckedNanos;
     leadersCheckedNanos = System.nanoTime();
     if (TimeUnit.NANOSECONDS.toMillis(leadersCheckedNanos - before) <= 2 * tickMillis()) {
-      standForElection(transport::succeedIfSilent);
+      startElection(transport::triggerElectionIfSilent);
     }
   }
 
-  private void standForElection(CheckedConsumer<RaftGroupId, IOException> attempt) {
-    for (Membership group : groups) {
+  private void startElection(CheckedConsumer<RaftGroupId, IOException> attempt) {
+    for (LocalReplica group : groups) {
       try {
         if (group.machine().isPresent()) {
           attempt.accept(group.group().id());
         }
       } catch (IOException | RuntimeException e) {
-        LOG.debug("cannot stand for election in group {}", group.number(), e);
+        LOG.debug("Cannot start an election in Raft group {}", group.number(), e);
       }
     }
   }
@@ -646,7 +673,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     }
   }
 
-  /** Completes when the groups have leaders and this node is a member of all that it should be. */
+  /** Completes when the groups have leaders and this node has joined all of its groups. */
   public CompletionStage<Done> whenComplete() {
     return admitted.thenCombine(balanced, (done, too) -> done);
   }
@@ -656,70 +683,81 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     return monitor.statuses();
   }
 
-  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
-  public Optional<String> laggingBecause() {
+  /**
+   * The reason why this node is too far behind to maintain a quorum if another node fails; empty
+   * if it is in sync.
+   */
+  public Optional<String> lagReason() {
     return monitor.lagging();
   }
 
-  /** All nodes that keep copies, reachable or not. */
+  /** All replica nodes, reachable or not. */
   public List<Endpoint> nodes() {
     return started.isDone() ? members.nodes() : List.of();
   }
 
-  /** When the data that this cluster was founded with was restored, since 1970; otherwise 0. */
+  /**
+   * When the data that bootstrapped this cluster was restored, in epoch milliseconds; 0 if it was
+   * not restored.
+   */
   public long restoredMillis() {
     return identity.cluster().map(Cluster::restoredMillis).orElse(0L);
   }
 
-  /** What to change in the settings of this node if they name nodes that have no copy. */
+  /** Advice for the operator if this node's seed list includes nodes that hold no replicas. */
   public Optional<String> staleSeeds() {
     List<Endpoint> members = nodes();
     return settings.members().containsAll(members)
         ? Optional.empty()
         : Optional.of(
-            "the copies are kept by "
+            "the replicas are on "
                 + Admission.names(members, " and ")
-                + ": name these nodes as --cluster-seed");
+                + ": list these nodes in --cluster-seed");
   }
 
-  /** Why this node keeps no copies until it is restarted; empty if it does. */
+  /**
+   * The reason why this node has stopped replicating until its next restart; empty if it is
+   * replicating.
+   */
   public Optional<String> stopReason() {
     return stopReason;
   }
 
-  /** Why nothing can be stored; empty if it can. */
-  public Optional<String> trouble() {
+  /** The reason why writes are currently impossible; empty if they are possible. */
+  public Optional<String> unavailableReason() {
     if (stopReason.isPresent()) {
       return stopReason;
     }
     if (!members.haveLeaders()) {
       return Optional.of(
-          "this node knows no leader: a majority of the nodes that keep copies must be running"
-              + " with their data, and be reachable");
+          "this node has no Raft leader: a majority of the replica nodes must be"
+              + " running with their data and be reachable");
     }
-    return disk.machines().stream().allMatch(ReplicaMachine::isIntact)
+    return disk.machines().stream().allMatch(ReplicaStateMachine::isIntact)
         ? Optional.empty()
         : Optional.of(
-            "this node's copy is damaged; it is repaired as soon as another node sends the data");
+            "this node's replica is damaged; it will be repaired as soon as another"
+                + " node sends the data");
   }
 
-  private Membership group(String key) {
-    return groups.get(partOf(key));
+  private LocalReplica group(String key) {
+    return groups.get(groupOf(key));
   }
 
   /**
-   * What belongs to a partition is in one group, and partitions of a topic are in several. Takes
-   * persistence ids as well.
+   * All data of a partition is in one group, while a topic's partitions are spread across groups.
+   * Also accepts persistence IDs.
    */
   @Override
-  public int partOf(String key) {
+  public int groupOf(String key) {
     return TopicOrPartition.of(key).group(groups.size());
   }
 
   @Override
-  public Optional<String> home(int part) {
-    Membership group = groups.get(part);
-    // A disk that hangs cannot store the next term, so this node does not hear who has won it.
+  public Optional<String> leaderOf(int part) {
+    LocalReplica group = groups.get(part);
+    // A node with a stalled disk cannot persist the next term, so it never sees the election
+    // result.
     return group
         .leader()
         .or(() -> group.others().stream().filter(any -> group.group().hasBadDisk()).findFirst())
@@ -727,18 +765,19 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   @Override
-  public List<String> users(int part) {
-    return groups.get(part).users().stream().map(Endpoint::toString).toList();
+  public List<String> eligibleNodes(int part) {
+    return groups.get(part).eligibleNodes().stream().map(Endpoint::toString).toList();
   }
 
   @Override
   public CompletionStage<Boolean> isFit(String node, int part) {
-    Membership group = groups.get(part);
+    LocalReplica group = groups.get(part);
     Endpoint asked = Endpoint.parse(node);
     return connections
         .async(
             () ->
-                asked.equals(settings.self()) // it may not reach its own announced address
+                asked.equals(
+                        settings.self()) // it may be unable to reach its own advertised address
                     ? machine(group).fitness()
                     : new RemoteReplica(group.group(), group.member(asked)).fitness())
         .thenApply(RemoteReplica.Fitness::mayKeepTopics)
@@ -752,17 +791,17 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   /**
-   * All groups for a backup: the replicas on this node, and of other groups those of the leaders.
+   * The backup parts for all groups: the local replica where there is one, otherwise the leader's.
    *
-   * @param topics only these; all if there are none
+   * @param topics the topics to include; all if empty
    */
   public List<Backup.Part> parts(Collection<String> topics) {
     List<Backup.Part> parts = new ArrayList<>();
-    for (Membership group : groups) {
+    for (LocalReplica group : groups) {
       parts.add(
           group.isMember()
               ? machine(group).part(topics)
-              : new RemotePart(
+              : new RemoteBackupPart(
                   new RemoteReplica(group.group(), group.leader().orElseThrow(Replicas::noLeader)),
                   topics));
     }
@@ -770,11 +809,11 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
   }
 
   private static IllegalStateException noLeader() {
-    return new IllegalStateException("a part of the store has no leader now; try again");
+    return new IllegalStateException("a Raft group currently has no leader; try again");
   }
 
   @Override
-  public CopyComparison compareCopies(boolean isNew) {
+  public ComparisonResult compareReplicas(boolean isNew) {
     return comparison.run(isNew);
   }
 
@@ -795,36 +834,37 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
    * Makes this node the only writer of a topic or partition, until another node calls this. Late
    * writes of the former owner are rejected on all nodes.
    *
-   * @param lease its name
-   * @param epoch of this node's ownership; without effect if a later one has been here
+   * @param lease the lease name
+   * @param epoch this node's ownership epoch; the call has no effect if a writer with a later epoch
+   *     has already taken over
    * @return the latest epoch, once this node has applied everything that was stored before
    */
   CompletableFuture<Long> fence(String lease, long epoch) {
-    Membership group = group(lease);
+    LocalReplica group = group(lease);
     return group
         .group()
         .replicate("", LeaseRows.writerOf(lease, epoch))
         .thenCompose(latest -> machine(group).applied().thenApply(done -> (Long) latest));
   }
 
-  /** The tables of leases, which all nodes have. Requests wait until {@link #start}. */
+  /** The lease tables, which are replicated to all nodes. Requests wait until {@link #start}. */
   public LeaseTable leaseTable() {
     return new LeaseRows.Table(
         change -> started.thenCompose(done -> groups.get(0).group().replicate("", change)),
-        question ->
+        query ->
             started
                 .thenCompose(done -> groups.get(0).group().catchUp())
-                .thenApply(done -> machine(groups.get(0)).answer(question)),
-        question -> started.thenApply(done -> machine(groups.get(0)).answer(question)));
+                .thenApply(done -> machine(groups.get(0)).answer(query)),
+        query -> started.thenApply(done -> machine(groups.get(0)).answer(query)));
   }
 
-  private static ReplicaMachine machine(Membership group) {
+  private static ReplicaStateMachine machine(LocalReplica group) {
     return group
         .machine()
-        .orElseThrow(() -> new IllegalStateException("this node keeps no copies any more"));
+        .orElseThrow(() -> new IllegalStateException("this node has stopped replicating"));
   }
 
-  /** Leaves the other nodes; the store must still be open. */
+  /** Disconnects from the other nodes. The store must still be open. */
   @Override
   public void close() throws IOException {
     syncing.shutdown();
@@ -832,7 +872,7 @@ public final class Replicas implements Replication, StoreParts, AutoCloseable {
     monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
-    for (Membership group : groups) {
+    for (LocalReplica group : groups) {
       group.group().close();
     }
     try (connections) {

@@ -1,9 +1,9 @@
 package io.herald.persistence.replicated;
 
-import static io.herald.persistence.replicated.RaftConnections.ANSWER_LIMIT;
+import static io.herald.persistence.replicated.RaftConnections.RESPONSE_TIMEOUT;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.RaftConnections.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Exchanges the identity and replica status of nodes at Raft's port, also before they share a
+ * Exchanges node identities and replica statuses over the Raft port, even before the nodes share a
  * cluster.
  */
 final class StatusExchange {
@@ -34,16 +34,16 @@ final class StatusExchange {
   /**
    * The status that a node reports.
    *
-   * @param name of the cluster, by its settings
+   * @param name the configured cluster name
    * @param zone its failure domain; empty if it has none
-   * @param disk empty if its data directory is gone
-   * @param cluster empty as long as it has no data of one
-   * @param parts the groups of which it has a replica
+   * @param disk empty if its data directory is missing
+   * @param cluster empty until the node has data from a cluster
+   * @param parts the statuses of its replicas
    * @param quarantined the groups whose replica on this node is damaged and has no vote
    */
   record NodeStatus(
       String name,
-      Member self,
+      RaftMember self,
       String zone,
       int changeBytesMax,
       Optional<DiskStatus> disk,
@@ -54,49 +54,57 @@ final class StatusExchange {
   /**
    * The status of a node's disk.
    *
-   * @param reserveBytes what the node keeps free
-   * @param takesTopics whether other nodes may count on its space
+   * @param reserveBytes the space that the node keeps free
+   * @param takesTopics whether the disk is healthy, so that topics can fail over to this node
    */
   record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics) {}
 
   /**
    * The status of one replica of a group.
    *
-   * @param self the disk that has it
+   * @param self the member that holds the replica
    * @param committed its commit index
    * @param members the members in its latest configuration
-   * @param joining those of the members that a configuration change in progress is adding
+   * @param joining the members being added by a configuration change in progress
    * @param since the index of that configuration
-   * @param confirmed the last entry that each disk is known to have had, by disk
+   * @param confirmed the last entry that each member is known to have stored
    */
   record GroupStatus(
       int number,
-      Member self,
+      RaftMember self,
       long committed,
       boolean leads,
-      List<Member> members,
-      List<Member> joining,
+      List<RaftMember> members,
+      List<RaftMember> joining,
       long since,
       Map<String, Long> confirmed) {
-    /** Whether a committed configuration has removed a member that does not know it yet. */
-    boolean excludes(Member member, GroupStatus its) {
+    /** Whether a committed configuration has removed a member that is not yet aware of it. */
+    boolean excludes(RaftMember member, GroupStatus its) {
       return since > its.since() && since <= committed && !members.contains(member);
     }
 
-    /** Whether a disk is a member. The change that adds one may be lost with its leader. */
-    boolean hasMember(Member member) {
+    /**
+     * Whether the given member belongs to the group. A pending change that adds a member may be
+     * lost if the leader fails.
+     */
+    boolean hasMember(RaftMember member) {
       return members.contains(member) && !joining.contains(member);
     }
 
-    /** Whether this leader counts on no entry or vote of a disk, now or after a failover. */
-    boolean hasReleased(Member member) {
+    /**
+     * Whether this leader no longer depends on a member's entries or votes, and no future leader
+     * will.
+     */
+    boolean hasReleased(RaftMember member) {
       return since <= committed
           && !members.contains(member)
           && !confirmed.containsKey(member.disk());
     }
 
-    /** Whether a disk is known to have had an entry. */
-    boolean hasConfirmed(Member member, long entry) {
+    /**
+     * Whether a member is known to have stored an entry.
+     */
+    boolean hasConfirmed(RaftMember member, long entry) {
       return confirmed.getOrDefault(member.disk(), -1L) >= entry;
     }
   }
@@ -113,12 +121,12 @@ final class StatusExchange {
     this.connections = connections;
   }
 
-  /** The answer to {@link #ask}. */
+  /** The response to {@link #ask}. */
   static BytesValue answer(NodeStatus own) {
     return BytesValue.of(ByteString.copyFrom(Json.write(own)));
   }
 
-  /** Asks some nodes at the same time; those that do not answer in time are not in the result. */
+  /** Polls nodes concurrently. Nodes that do not respond in time are omitted from the result. */
   Map<Endpoint, NodeStatus> ask(Collection<Endpoint> nodes) {
     Map<Endpoint, Future<byte[]>> asked = new HashMap<>();
     for (Endpoint node : nodes) {
@@ -128,8 +136,8 @@ final class StatusExchange {
               .async(
                   () ->
                       connections.call(
-                          node, Kind.STATUS, BytesValue.getDefaultInstance(), ANSWER_LIMIT))
-              .orTimeout(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS));
+                          node, Kind.STATUS, BytesValue.getDefaultInstance(), RESPONSE_TIMEOUT))
+              .orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
     }
     Map<Endpoint, NodeStatus> answers = new HashMap<>();
     asked.forEach(
@@ -141,19 +149,22 @@ final class StatusExchange {
           } catch (InterruptedException closing) {
             Thread.currentThread().interrupt();
           } catch (ExecutionException | IOException silent) {
-            LOG.debug("{} does not report its status", node, silent);
+            LOG.debug("{} did not report its status", node, silent);
           }
         });
     return answers;
   }
 
-  /** Asks also those nodes that the first ones know: not all need to be seeds. */
-  Map<Endpoint, NodeStatus> askAround(Endpoint self, Collection<Endpoint> nodes) {
+  /**
+   * Polls the given nodes and any other nodes that they report, because not every node is a
+   * seed.
+   */
+  Map<Endpoint, NodeStatus> pollTransitively(Endpoint self, Collection<Endpoint> nodes) {
     Map<Endpoint, NodeStatus> answers = ask(nodes);
     Set<Endpoint> more =
         answers.values().stream()
             .flatMap(answer -> answer.parts().stream())
-            .flatMap(part -> part.members().stream().map(Member::node))
+            .flatMap(part -> part.members().stream().map(RaftMember::node))
             .filter(node -> !nodes.contains(node) && !node.equals(self))
             .collect(Collectors.toSet());
     answers.putAll(ask(more));

@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated;
 
 /**
- * What a persistence id or the name of a lease is about: a topic, or one of its partitions.
+ * The topic or partition that a persistence ID or lease name refers to.
  *
  * @param partition {@link #NONE} for the topic itself
  */
@@ -10,7 +10,9 @@ record TopicOrPartition(String topic, int partition) {
   private static final String TOPIC = "topic|";
   private static final String PARTITION = "partition|";
 
-  /** From {@code topic|orders}, {@code partition|orders/0} or {@code segment|orders|1f|0|7}. */
+  /**
+   * Parses {@code topic|orders}, {@code partition|orders/0} or {@code segment|orders|1f|0|7}.
+   */
   static TopicOrPartition of(String key) {
     int name = key.indexOf('|') + 1;
     if (key.startsWith(TOPIC)) {
@@ -28,7 +30,9 @@ record TopicOrPartition(String topic, int partition) {
         Integer.parseInt(key, partition, end < 0 ? key.length() : end, 10));
   }
 
-  /** The name of the lease whose owner may change it. */
+  /**
+   * The name of the lease that grants write access to this topic or partition.
+   */
   String lease() {
     return partition == NONE ? TOPIC + topic : PARTITION + topic + "/" + partition;
   }

@@ -6,13 +6,12 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * The bytes of one type of value.
+ * The binary encoding of one type.
  *
  * @param writer appends a value
- * @param reader reads a value back; throws an IllegalArgumentException if the bytes hold something
- *     else
- * @param absent what a component of this type is when a record does not mention it: 0, false or
- *     empty. Null if the type has no such value, and so is always written
+ * @param reader reads a value; throws IllegalArgumentException on invalid input
+ * @param absent the value of a component of this type that a record omits: 0, false or empty. Null
+ *     if the type has no such value and is always written
  */
 public record Codec<T>(
     BiConsumer<T, VarintWriter> writer, Function<VarintReader, T> reader, T absent) {
@@ -24,14 +23,14 @@ public record Codec<T>(
     return reader.apply(in);
   }
 
-  /** Writes numbers with 7 bits a byte, low bits first; bit 7 says that more follow (LEB128). */
+  /** Writes LEB128 varints: 7 bits per byte, low bits first, with bit 7 as the continuation bit. */
   public static class VarintWriter {
     private static final int NUMBER_BYTES_MAX = 10;
 
     private byte[] bytes = new byte[64];
     private int length;
 
-    /** For numbers that are never negative: small ones are short. */
+    /** Writes a non-negative number. Small values use fewer bytes. */
     public void unsigned(long value) {
       if (value < 0) {
         throw new IllegalArgumentException(value + " is negative");
@@ -39,12 +38,12 @@ public record Codec<T>(
       write(value);
     }
 
-    /** For numbers near zero on both sides (zigzag). */
+    /** Writes a signed number with zigzag encoding, which is compact for values near zero. */
     public void signed(long value) {
       write((value << 1) ^ (value >> 63));
     }
 
-    /** A number that is as often large as small, in 8 bytes, high ones first. */
+    /** Writes 8 big-endian bytes, for numbers that are not usually small. */
     public void fixed(long value) {
       makeRoom(Long.BYTES);
       for (int shift = 56; shift >= 0; shift -= 8) {
@@ -52,7 +51,7 @@ public record Codec<T>(
       }
     }
 
-    /** Text as its length in bytes and its UTF-8 bytes. */
+    /** Writes a string as its length in bytes followed by its UTF-8 bytes. */
     public void text(String text) {
       byte[] encoded = text.getBytes(StandardCharsets.UTF_8);
       write(encoded.length);
@@ -82,7 +81,7 @@ public record Codec<T>(
     }
   }
 
-  /** Reads what {@link VarintWriter} wrote; anything else is an IllegalArgumentException. */
+  /** Reads the output of {@link VarintWriter}. Throws IllegalArgumentException on invalid input. */
   public static class VarintReader {
     private final byte[] bytes;
     private int position;
@@ -106,7 +105,7 @@ public record Codec<T>(
 
     public long fixed() {
       if (bytes.length - position < Long.BYTES) {
-        throw new IllegalArgumentException("a number is cut off");
+        throw new IllegalArgumentException("a number is truncated");
       }
       long value = 0;
       for (int n = 0; n < Long.BYTES; n++) {
@@ -115,7 +114,10 @@ public record Codec<T>(
       return value;
     }
 
-    /** A number of things that take at least {@code bytesEach} bytes each of what is left. */
+    /**
+     * Reads an element count and checks that the remaining input has at least {@code bytesEach}
+     * bytes per element.
+     */
     public int count(int bytesEach) {
       long count = unsigned();
       if (count > (bytes.length - position) / bytesEach) {
@@ -147,7 +149,7 @@ public record Codec<T>(
       long value = 0;
       for (int shift = 0; shift < 64; shift += 7) {
         if (position == bytes.length) {
-          throw new IllegalArgumentException("a number is cut off");
+          throw new IllegalArgumentException("a number is truncated");
         }
         byte next = bytes[position++];
         value |= (next & 0x7FL) << shift;

@@ -1,7 +1,7 @@
 package io.herald.persistence.serialization;
 
 /**
- * An event whose loss in a power cut does no harm. The embedded store confirms it when the
- * operating system has it, and everything else when its durability says so.
+ * Marks an event that is safe to lose in a power failure. The embedded store acknowledges it once
+ * it is in the page cache, regardless of the durability setting.
  */
 public interface LazilyStored {}

@@ -8,9 +8,9 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * The compact form of messages, between nodes and for large events. It leaves out frame headers and
- * repeated due times, which would multiply the size of an MPUB of short messages; so it is about as
- * large as the command that published them.
+ * A compact message encoding, used between nodes and for large events. It omits frame headers and
+ * repeated due times, which would multiply the size of an MPUB of small messages. The result is
+ * about as large as the command that published them.
  *
  * <pre>
  *   bodies     { length (varint)  body }
@@ -20,7 +20,7 @@ import java.util.Arrays;
 public final class PackedMessages {
   private PackedMessages() {}
 
-  /** The size of what {@link #writeBodies} writes, in bytes. */
+  /** The number of bytes that {@link #writeBodies} writes. */
   public static int bodiesBytes(byte[] frames, int from, int count) {
     int bytes = 0;
     int at = from;
@@ -56,7 +56,7 @@ public final class PackedMessages {
   }
 
   /**
-   * Reads bodies into frames without id and timestamp.
+   * Reads bodies into frames without an ID or timestamp.
    *
    * @throws IllegalArgumentException if the input does not have {@code count} bodies
    */
@@ -94,7 +94,7 @@ public final class PackedMessages {
     throw new IllegalArgumentException("the length of a body is missing or too large");
   }
 
-  /** Writes the deferrals of messages that begin at {@code baseOffset}. */
+  /** Writes the deferrals of messages starting at {@code baseOffset}. */
   public static void writeDeferrals(Deferrals deferrals, long baseOffset, VarintWriter out) {
     out.unsigned(runCount(deferrals));
     long previousEnd = baseOffset;
@@ -129,10 +129,10 @@ public final class PackedMessages {
   }
 
   /**
-   * Reads deferrals, with offsets from 0.
+   * Reads deferrals, with zero-based offsets.
    *
-   * @param count number of messages; must have been checked, because it limits the allocation
-   * @throws IllegalArgumentException if a run reaches beyond the messages
+   * @param count number of messages; must already be validated, because it bounds the allocation
+   * @throws IllegalArgumentException if a run extends past the last message
    */
   public static Deferrals readDeferrals(VarintReader in, int count) {
     int runs = in.count(3);
@@ -148,7 +148,7 @@ public final class PackedMessages {
       long length = in.unsigned();
       long due = in.signed();
       if (length == 0 || gap > count - offset || length > count - offset - gap) {
-        throw new IllegalArgumentException("deferrals reach beyond message " + count);
+        throw new IllegalArgumentException("deferrals extend past message " + count);
       }
       for (offset += gap; length > 0; length--) {
         offsets[size] = offset++;

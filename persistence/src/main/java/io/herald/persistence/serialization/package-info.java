@@ -1,5 +1,5 @@
 /**
- * Turns events and states into bytes: compact numbers and text, and the codecs that consist of
- * them. {@link io.herald.persistence.RecordSerializer} derives those of records.
+ * Serializes events and states: compact encodings for numbers and strings, and the codecs built on
+ * them. {@link io.herald.persistence.RecordSerializer} derives the codecs for records.
  */
 package io.herald.persistence.serialization;

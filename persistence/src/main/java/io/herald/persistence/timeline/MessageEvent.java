@@ -1,20 +1,20 @@
 package io.herald.persistence.timeline;
 
-/** The events of a message's life in a channel, as traced. */
+/** The traced lifecycle events of a message in a channel. */
 public enum MessageEvent {
   /** It was sent to a client. */
   DELIVERED(1),
-  /** The client has finished it. */
+  /** The client finished it. */
   FINISHED(2),
   /** The client requeued it, with or without a delay. */
   REQUEUED(3),
   /** The client did not finish it in time. */
   TIMED_OUT(4),
-  /** The client's connection ended before the message was finished. */
+  /** The client disconnected before finishing the message. */
   CLIENT_LEFT(5),
-  /** It was older than the topic's ttl and was not delivered. */
+  /** It exceeded the topic's TTL and was not delivered. */
   EXPIRED(6),
-  /** It had reached its maximum of attempts and went to the dead-letter topic. */
+  /** It reached the maximum number of attempts and was moved to the dead-letter topic. */
   DEAD_LETTERED(7);
 
   private final int code;

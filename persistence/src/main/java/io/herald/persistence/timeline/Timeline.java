@@ -4,19 +4,19 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The newest events of the traced messages of a channel, on one partition. Immutable.
+ * The most recent trace events of a channel's messages on one partition. Immutable.
  *
- * @param parts oldest first; the first may be cut
+ * @param parts oldest first; the first may be truncated
  */
 public record Timeline(List<TimelineAppended> parts) {
-  /** Nothing has happened. */
+  /** The empty timeline. */
   public static final Timeline EMPTY = new Timeline(List.of());
 
   public Timeline {
     parts = List.copyOf(parts);
   }
 
-  /** This timeline with more entries, without the oldest ones beyond its limit. */
+  /** Appends entries and evicts the oldest ones beyond the limit. */
   public Timeline apply(TimelineAppended appended) {
     List<TimelineAppended> all = new ArrayList<>(parts);
     all.add(appended);
@@ -41,7 +41,7 @@ public record Timeline(List<TimelineAppended> parts) {
     return parts.stream().mapToInt(part -> part.entries().size()).sum();
   }
 
-  /** What happened to one message, oldest first. */
+  /** The events of one message, oldest first. */
   public List<TimelineEntry> of(long offset) {
     return parts.stream()
         .flatMap(part -> part.entries().stream())

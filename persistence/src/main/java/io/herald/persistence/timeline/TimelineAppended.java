@@ -9,21 +9,22 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What happened to traced messages since the last write.
+ * The trace events since the last write.
  *
- * @param entries in the order in which it happened
- * @param entriesMax how many entries the timeline keeps from now on; the oldest go first
+ * @param entries in chronological order
+ * @param entriesMax the number of entries that the timeline retains from now on; the oldest are
+ *     evicted first
  */
 public record TimelineAppended(List<TimelineEntry> entries, int entriesMax) {
   /**
-   * The bytes, in which each client is named once.
+   * The encoding, which stores each client once.
    *
    * <pre>
    *   entriesMax  count { clientId  remoteAddress }
-   *   count { offset - offset before (signed)  at - at before (signed)  event  attempts  client }
+   *   count { offset - previous offset (signed)  at - previous at (signed)  event  attempts  client }
    * </pre>
    *
-   * <p>{@code client} counts from 1 in the list of clients before; 0 = none.
+   * <p>{@code client} is a one-based index into the client list; 0 means none.
    */
   public static final Codec<TimelineAppended> CODEC =
       new Codec<>(TimelineAppended::write, TimelineAppended::read, null);
@@ -95,7 +96,7 @@ public record TimelineAppended(List<TimelineEntry> entries, int entriesMax) {
   private static Client client(List<Client> clients, long index) {
     if (index >= clients.size()) {
       throw new IllegalArgumentException(
-          "an entry names client " + index + ", which is not listed");
+          "an entry refers to client " + index + ", which is not listed");
     }
     return clients.get((int) index);
   }

@@ -1,14 +1,14 @@
 package io.herald.persistence.timeline;
 
 /**
- * One event in the life of one message.
+ * One trace event of one message.
  *
- * @param offset of the message
- * @param atMillis when, in milliseconds since 1970
- * @param event what
- * @param attempts how often it had been delivered then
- * @param clientId of the client that had it, as in /stats; empty if none did
- * @param remoteAddress of that client, {@code host:port}
+ * @param offset the offset of the message
+ * @param atMillis the time, in epoch milliseconds
+ * @param event the event type
+ * @param attempts the number of delivery attempts at that time
+ * @param clientId the ID of the client that held the message, as in /stats; empty if there was none
+ * @param remoteAddress the address of that client, {@code host:port}
  */
 public record TimelineEntry(
     long offset,

@@ -1,2 +1,2 @@
-/** The history of traced messages. */
+/** The stored timelines of traced messages. */
 package io.herald.persistence.timeline;

@@ -6,9 +6,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The settings of a topic or channel that differ from the defaults, as names and texts. Their
- * meaning and defaults are defined where they are used, so a new setting does not change what is
- * stored.
+ * The settings of a topic or channel that differ from the defaults, as key-value pairs. Their
+ * meaning and defaults are defined where they are used, so a new setting does not change the
+ * storage format.
  */
 public record SettingValues(SortedMap<String, String> byName) {
   /** No settings: every default applies. */
@@ -22,7 +22,7 @@ public record SettingValues(SortedMap<String, String> byName) {
     return new SettingValues(new TreeMap<>(byName));
   }
 
-  /** A copy with some values changed; an empty text removes a setting. */
+  /** A copy with some values changed; an empty string removes a setting. */
   public SettingValues with(Map<String, String> changes) {
     SortedMap<String, String> changed = new TreeMap<>(byName);
     changed.putAll(changes);

@@ -18,7 +18,7 @@ public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> c
     channels = Collections.unmodifiableMap(new TreeMap<>(channels));
   }
 
-  /** What is set for this channel. */
+  /** The settings of a channel. */
   public SettingValues of(ChannelName channel) {
     return channels.getOrDefault(channel, SettingValues.NONE);
   }

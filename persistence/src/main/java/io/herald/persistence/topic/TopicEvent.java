@@ -2,7 +2,7 @@ package io.herald.persistence.topic;
 
 import io.herald.protocol.name.ChannelName;
 
-/** What happens to a topic; applied by {@link TopicState#apply}. */
+/** A change to a topic, applied by {@link TopicState#apply}. */
 public sealed interface TopicEvent {
 
   /**
@@ -22,13 +22,13 @@ public sealed interface TopicEvent {
   /** The topic was paused or unpaused. */
   record TopicPaused(boolean paused) implements TopicEvent {}
 
-  /** Settings of the topic were changed; an empty text resets one to its default. */
+  /** The topic's settings were changed. An empty string resets a setting to its default. */
   record TopicConfigured(SettingValues values) implements TopicEvent {}
 
-  /** Settings of a channel were changed; an empty text resets one to its default. */
+  /** A channel's settings were changed. An empty string resets a setting to its default. */
   record ChannelConfigured(ChannelName channel, SettingValues values) implements TopicEvent {}
 
-  /** The topic was deleted; its data is still to be removed. */
+  /** The topic was deleted; its data has not been removed yet. */
   enum TopicDeleted implements TopicEvent {
     INSTANCE
   }

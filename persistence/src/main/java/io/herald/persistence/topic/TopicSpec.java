@@ -1,11 +1,11 @@
 package io.herald.persistence.topic;
 
 /**
- * What is chosen when a topic is created.
+ * The options chosen when a topic is created.
  *
- * @param partitions how many partitions; 0 = the node's default
- * @param isOrdered whether each partition delivers strictly in the order of publishing, one message
- *     at a time for each channel
+ * @param partitions the number of partitions; 0 for the node's default
+ * @param isOrdered whether each partition delivers in strict publish order, one message at a time
+ *     per channel
  */
 public record TopicSpec(int partitions, boolean isOrdered) {
   /** Nothing is specified: the node's defaults apply. */

@@ -17,13 +17,13 @@ import java.util.TreeSet;
  * The durable state of a topic. Immutable.
  *
  * @param phase whether it exists
- * @param incarnation which life of the topic; differs each time it is created
+ * @param incarnation changes each time the topic is re-created
  * @param channels by name
- * @param paused whether its messages are held back from the channels
- * @param spec what was chosen when it was created, with the current number of partitions; {@link
+ * @param paused whether its messages are withheld from the channels
+ * @param spec the creation options, with the current number of partitions; {@link
  *     TopicSpec#UNSPECIFIED} before it was created
  * @param config the settings of the topic and its channels
- * @param revision number of events so far; tells which of two states is older
+ * @param revision number of events so far; orders two states of the same topic
  */
 public record TopicState(
     Phase phase,
@@ -39,14 +39,14 @@ public record TopicState(
     NONE,
     /** It exists. */
     LIVE,
-    /** It has been deleted; its files may still be there. */
+    /** It has been deleted; its files may still exist. */
     DELETED
   }
 
   public static final TopicState NONE =
       new TopicState(Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0);
 
-  /** How many partitions it has; 0 before it was created. */
+  /** The number of partitions; 0 before the topic is created. */
   public int partitions() {
     return spec.partitions();
   }
@@ -90,7 +90,7 @@ public record TopicState(
       return withConfig(config.withTopic(config.topic().with(configured.values().byName())));
     }
     if (event instanceof ChannelConfigured configured) {
-      if (!channels.contains(configured.channel())) { // its deletion was being written
+      if (!channels.contains(configured.channel())) { // its deletion was being written concurrently
         return withConfig(config);
       }
       return withConfig(

@@ -1,2 +1,2 @@
-/** What is stored for a topic: that it exists, its partitions and channels, and its settings. */
+/** The stored state of a topic: its existence, partitions, channels and settings. */
 package io.herald.persistence.topic;

@@ -44,21 +44,21 @@ CREATE TABLE IF NOT EXISTS ${keyspace}.snapshots (
 ) WITH CLUSTERING ORDER BY (sequence_nr DESC)
   AND compaction = {'class': 'SizeTieredCompactionStrategy'};
 
--- One row for each start of a node, while it lives: it says so by raising renewals.
+-- One row per node process. A live node keeps incrementing renewals.
 CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (
   session text PRIMARY KEY,
   node text,
   renewals bigint
 );
 
--- Which session owns what. The epoch rises with each owner; no owner: given back.
+-- The owning session of each key. The epoch increases with each owner; no owner means released.
 CREATE TABLE IF NOT EXISTS ${keyspace}.ownerships (
   key text PRIMARY KEY,
   epoch bigint,
   owner text
 );
 
--- Written last: the schema is there when its version is.
+-- Written last: the schema is complete once its version exists.
 CREATE TABLE IF NOT EXISTS ${keyspace}.schema_version (
   part text PRIMARY KEY,
   version int

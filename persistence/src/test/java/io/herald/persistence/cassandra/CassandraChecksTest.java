@@ -6,14 +6,14 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What is said of a keyspace's replication; the checks of a real server are in multi-jvm-tests. */
+/** Warnings about a keyspace's replication. Checks against a real server are in multi-jvm-tests. */
 @Tag("fast")
 class CassandraChecksTest {
   private static final String CLASS = "org.apache.cassandra.locator.NetworkTopologyStrategy";
 
   @Test
-  void oneReplicaIsWarnedOf() {
-    String risk = "replication factor 1: the loss of one Cassandra node loses messages";
+  void aSingleReplicaCausesAWarning() {
+    String risk = "replication factor 1: losing one Cassandra node loses messages";
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "datacenter1", "1")))
         .contains(risk);
     assertThat(
@@ -23,17 +23,17 @@ class CassandraChecksTest {
   }
 
   @Test
-  void anEvenNumberIsNoBetterThanOneLess() {
+  void anEvenReplicationFactorCausesAWarning() {
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "datacenter1", "2")))
         .contains(
-            "replication factor 2: QUORUM needs 2 of them, so no more may fail (0) than with 1");
+            "replication factor 2: QUORUM needs 2 replicas, so it tolerates no more failures (0) than factor 1");
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "east", "2", "west", "2")))
         .contains(
-            "replication factor 4: QUORUM needs 3 of them, so no more may fail (1) than with 3");
+            "replication factor 4: QUORUM needs 3 replicas, so it tolerates no more failures (1) than factor 3");
   }
 
   @Test
-  void sizesAreReadAsCassandraWritesThem() {
+  void sizesAreParsedInCassandraFormat() {
     assertThat(CassandraChecks.bytes("16384KiB")).contains(16 << 20);
     assertThat(CassandraChecks.bytes("9961472B")).contains(9_961_472);
     assertThat(CassandraChecks.bytes("4GiB")).contains(Integer.MAX_VALUE);
@@ -41,7 +41,7 @@ class CassandraChecksTest {
   }
 
   @Test
-  void threeAreAsTheyShouldBe() {
+  void threeReplicasCauseNoWarning() {
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "datacenter1", "3")))
         .isEmpty();
     assertThat(CassandraChecks.replicationWarning(Map.of("class", CLASS, "datacenter1", "3/1")))

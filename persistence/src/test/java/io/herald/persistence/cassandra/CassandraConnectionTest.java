@@ -8,21 +8,24 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Addresses without a Cassandra behind them; the real one is in multi-jvm-tests. */
+/** Addresses where no Cassandra is running. Tests against a real server are in multi-jvm-tests. */
 class CassandraConnectionTest {
   @Test
-  void whatIsNoCassandraIsSaidToBeNone() throws Exception {
-    try (AnsweringServer server = new AnsweringServer("HTTP/1.1 400 Bad Request\r\n\r\n")) {
+  void aServerThatIsNotCassandraIsReported() throws Exception {
+    try (FixedResponseServer server = new FixedResponseServer("HTTP/1.1 400 Bad Request\r\n\r\n")) {
       String address = "127.0.0.1:" + server.address().getPort();
-      expectRefusal("Cassandra at " + address + " does not answer: it does not speak CQL", address);
+      expectRefusal(
+          "Cassandra at " + address + " is not responding: it does not speak CQL", address);
     }
   }
 
-  /** The driver itself would try 127.0.0.1:9042, and whoever is there would get the messages. */
+  /**
+   * The driver would fall back to 127.0.0.1:9042 and send the messages to whatever listens there.
+   */
   @Test
-  void hostsThatNobodyKnowsAreNotReplacedByThisOne() {
+  void unknownHostsDoNotFallBackToLocalhost() {
     expectRefusal(
-        "Cassandra at one.invalid:9042, two.invalid:9042 does not answer: unknown host two.invalid",
+        "Cassandra at one.invalid:9042, two.invalid:9042 is not responding: unknown host two.invalid",
         "one.invalid:9042",
         "two.invalid:9042");
   }
@@ -34,7 +37,7 @@ class CassandraConnectionTest {
   }
 
   @Test
-  void timesAreReadable() {
+  void durationsAreHumanReadable() {
     assertThat(
             CassandraConnection.reason(new DriverTimeoutException("Query timed out after PT1M30S")))
         .isEqualTo("Query timed out after 1m30s");

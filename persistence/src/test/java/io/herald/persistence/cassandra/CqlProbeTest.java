@@ -9,17 +9,20 @@ import java.net.Socket;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What is said of an address where no Cassandra answers; the real one is in multi-jvm-tests. */
+/**
+ * Errors for addresses where no Cassandra responds. Tests against a real server are in
+ * multi-jvm-tests.
+ */
 class CqlProbeTest {
   @Test
-  void aHostThatNobodyKnowsIsNamed() {
-    assertThat(CqlProbe.problem(InetSocketAddress.createUnresolved("nobody.invalid", 9042)))
-        .contains("unknown host nobody.invalid");
+  void anUnknownHostIsReported() {
+    assertThat(CqlProbe.problem(InetSocketAddress.createUnresolved("missing.invalid", 9042)))
+        .contains("unknown host missing.invalid");
   }
 
   @Test
-  void nobodyListens() throws IOException {
-    try (var bound = new Socket()) { // so that nobody else takes the port
+  void aClosedPortIsReported() throws IOException {
+    try (var bound = new Socket()) { // reserves the port
       bound.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       assertThat(CqlProbe.problem((InetSocketAddress) bound.getLocalSocketAddress()))
           .contains("Connection refused");
@@ -27,7 +30,7 @@ class CqlProbeTest {
   }
 
   @Test
-  void whoeverSpeaksAnotherProtocolIsNoCassandra() throws Exception {
+  void aServerWithAnotherProtocolIsRejected() throws Exception {
     assertThat(problemOfServerThatSays("HTTP/1.1 400 Bad Request\r\n\r\n"))
         .contains("it does not speak CQL");
     assertThat(problemOfServerThatSays("")).contains("it closed the connection");
@@ -39,7 +42,7 @@ class CqlProbeTest {
   }
 
   private static Optional<String> problemOfServerThatSays(String answer) throws IOException {
-    try (AnsweringServer server = new AnsweringServer(answer)) {
+    try (FixedResponseServer server = new FixedResponseServer(answer)) {
       return CqlProbe.problem(server.address());
     }
   }

@@ -68,7 +68,7 @@ class CursorRecordsTest extends GoldenFilesTest {
   }
 
   @Test
-  void randomBytesAreReadOrRefusedAndNothingElse() {
+  void randomBytesAreEitherReadOrRejected() {
     Random random = new Random(7);
     for (int i = 0; i < 20_000; i++) {
       byte[] bytes = new byte[random.nextInt(30)];

@@ -20,7 +20,7 @@ class CursorStateTest {
           10, OffsetRanges.of(12, 15, 20, 25), 40, pending(11, 900, 3, 30, 0, 2), false);
 
   @Test
-  void aCursorOpensWhereItIsTold() {
+  void aCursorOpensAtTheGivenOffset() {
     assertThat(CursorState.NEVER_OPENED.isOpen()).isFalse();
     CursorState opened = CursorState.NEVER_OPENED.apply(new CursorOpened(7, 0));
     assertThat(opened).isEqualTo(CursorState.startingAt(7));
@@ -28,7 +28,7 @@ class CursorStateTest {
   }
 
   @Test
-  void anAdvanceAddsWhatWasFinished() {
+  void anAdvanceAddsFinishedOffsets() {
     CursorState advanced =
         HALFWAY.apply(
             new CursorAdvanced(
@@ -52,7 +52,7 @@ class CursorStateTest {
   }
 
   @Test
-  void aFloorThatReachesFinishedMessagesMovesBehindThem() {
+  void aFloorThatReachesFinishedMessagesMovesPastThem() {
     CursorState advanced =
         HALFWAY.apply(
             new CursorAdvanced(
@@ -71,7 +71,7 @@ class CursorStateTest {
   }
 
   @Test
-  void aSeekForgetsEverythingButThePause() {
+  void aSeekResetsEverythingExceptThePause() {
     CursorState paused = HALFWAY.apply(new ChannelPaused(true));
     for (long offset : new long[] {3, 21, 100}) {
       CursorState sought = paused.apply(new CursorSeeked(offset, 0));
@@ -83,7 +83,7 @@ class CursorStateTest {
   }
 
   @Test
-  void howFarMessagesAreReadAgainIsKept() {
+  void theReplayBoundaryIsRetained() {
     CursorState replaying = HALFWAY.apply(new CursorSeeked(3, 40));
     assertThat(replaying.apply(new ChannelPaused(true)).replayedTo()).isEqualTo(40);
     assertThat(replaying.apply(new CursorSeeked(1, 9)).replayedTo()).isEqualTo(40);
@@ -94,7 +94,7 @@ class CursorStateTest {
   }
 
   @Test
-  void anEventAppliedTwiceDoesNoHarm() {
+  void applyingAnEventIsIdempotent() {
     CursorAdvanced event =
         new CursorAdvanced(
             11,
@@ -111,7 +111,7 @@ class CursorStateTest {
   }
 
   @Test
-  void anOlderEventAppliedLateTakesNothingBack() {
+  void anOlderEventAppliedLateRevertsNothing() {
     CursorState emptied = HALFWAY.apply(new CursorEmptied(60));
     CursorState late =
         emptied.apply(
@@ -129,7 +129,7 @@ class CursorStateTest {
   }
 
   @Test
-  void whatWasReadInALostEventCountsAsNeverDelivered() {
+  void messagesReadInALostEventCountAsNeverDelivered() {
     CursorState advanced = HALFWAY.apply(advanced(OffsetRanges.of(41, 43), 48, 46));
     assertThat(advanced.pending())
         .isEqualTo(pending(11, 900, 3, 30, 0, 2, 40, 0, 0, 43, 0, 0, 44, 7000, 1));
@@ -167,20 +167,20 @@ class CursorStateTest {
   }
 
   @Test
-  void emptyingDropsOnlyWhatIsBelow() {
+  void emptyingDropsOnlyLowerOffsets() {
     CursorState emptied = HALFWAY.apply(new CursorEmptied(22));
     assertThat(emptied)
         .isEqualTo(new CursorState(25, OffsetRanges.EMPTY, 40, pending(30, 0, 2), false));
   }
 
   @Test
-  void theUnfinishedAreTheGapsBelowReadTo() {
+  void unfinishedMessagesAreTheGapsBelowReadTo() {
     assertThat(HALFWAY.unfinished()).isEqualTo(OffsetRanges.of(10, 12, 15, 20, 25, 40));
     assertThat(CursorState.START.unfinished().isEmpty()).isTrue();
   }
 
   @Test
-  void aShorterLogIsForgottenBeyondItsTail() {
+  void aRewindDiscardsStateBeyondTheTail() {
     assertThat(HALFWAY.apply(new CursorRewound(22)))
         .isEqualTo(
             new CursorState(10, OffsetRanges.of(12, 15, 20, 22), 22, pending(11, 900, 3), false));
@@ -209,7 +209,7 @@ class CursorStateTest {
   }
 
   @Test
-  void whatRetiredIsKnownOnceHoweverOftenItIsSaid() {
+  void retiredMessagesAreCountedOnlyOnce() {
     CursorAdvanced event =
         new CursorAdvanced(
             12,
@@ -229,7 +229,7 @@ class CursorStateTest {
   }
 
   @Test
-  void whatIsToBeDeliveredAgainHasNotRetired() {
+  void messagesToRedeliverAreNotRetired() {
     CursorState.RetiredMessages retired =
         CursorState.RetiredMessages.NONE.with(
             OffsetRanges.of(3, 5), OffsetRanges.of(7, 9), OffsetRanges.of(2, 3, 5, 7), 10);
@@ -245,11 +245,11 @@ class CursorStateTest {
   }
 
   @Test
-  void whatWasDroppedIsCountedForEver() {
+  void theDroppedCountNeverDecreases() {
     CursorState counted =
         CursorState.START
             .apply(dropped(3))
-            .apply(dropped(2)) // of an earlier flush that was written once more
+            .apply(dropped(2)) // from an earlier flush that was written again
             .apply(
                 new CursorAdvanced(
                     6,

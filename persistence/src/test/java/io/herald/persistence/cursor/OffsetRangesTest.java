@@ -11,28 +11,28 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class OffsetRangesTest {
   @Test
-  void touchingAndOverlappingRangesBecomeOne() {
+  void adjacentAndOverlappingRangesAreMerged() {
     assertThat(OffsetRanges.of(1, 3, 3, 5, 4, 8, 9, 10)).isEqualTo(OffsetRanges.of(1, 8, 9, 10));
   }
 
   @Test
-  void emptyRangesAreLeftOut() {
+  void emptyRangesAreIgnored() {
     assertThat(OffsetRanges.of(5, 5)).isEqualTo(OffsetRanges.EMPTY);
   }
 
   @Test
-  void rangesMustRise() {
+  void rangesMustBeAscending() {
     assertThatThrownBy(() -> OffsetRanges.of(5, 6, 1, 2))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void aMissingEndIsRefused() {
+  void aMissingEndIsRejected() {
     assertThatThrownBy(() -> OffsetRanges.of(5)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void aRangeHoldsItsStartAndNotItsEnd() {
+  void aRangeIncludesItsStartAndExcludesItsEnd() {
     OffsetRanges ranges = OffsetRanges.of(10, 20, 30, 31);
     assertThat(ranges.contains(9)).isFalse();
     assertThat(ranges.contains(10)).isTrue();
@@ -43,7 +43,7 @@ class OffsetRangesTest {
   }
 
   @Test
-  void gapsAreWhatIsMissing() {
+  void gapsAreTheMissingOffsets() {
     OffsetRanges ranges = OffsetRanges.of(10, 20, 30, 40);
     assertThat(ranges.gapsWithin(5, 50)).isEqualTo(OffsetRanges.of(5, 10, 20, 30, 40, 50));
     assertThat(ranges.gapsWithin(12, 35)).isEqualTo(OffsetRanges.of(20, 30));

@@ -37,7 +37,7 @@ class OffsetTallyTest {
   }
 
   @Test
-  void countsAreRightInAnyOrderAndWithRepetitions() {
+  void countsAreCorrectInAnyOrderAndWithDuplicates() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     OffsetTally tally = OffsetTally.EMPTY;
@@ -58,7 +58,7 @@ class OffsetTallyTest {
   }
 
   @Test
-  void whatIsCutOffBelowTheFoldIsForgotten() {
+  void truncatingBelowTheFoldClearsTheTally() {
     OffsetTally tally = new OffsetTally(50, 1000, OffsetRanges.of(1000, 1010));
     assertThat(tally.below(1005)).isEqualTo(new OffsetTally(50, 1000, OffsetRanges.of(1000, 1005)));
     assertThat(tally.below(900).count()).isZero();

@@ -27,7 +27,7 @@ class PendingMessagesTest {
   }
 
   @Test
-  void aMessageThatWasDeliveredOnceAndWaitsForNothingNeedsNoEntry() {
+  void aMessageDeliveredOnceAndNotDeferredNeedsNoEntry() {
     assertThat(pending(5, 900, 0).merge(pending(5, 0, 1), 0, OffsetRanges.EMPTY).isEmpty())
         .isTrue();
   }
@@ -46,7 +46,7 @@ class PendingMessagesTest {
   }
 
   @Test
-  void aTableIsCutAtBothEnds() {
+  void aTableIsTrimmedAtBothEnds() {
     PendingMessages table = pending(1, 0, 2, 5, 0, 3, 9, 0, 4);
     assertThat(table.within(1, 9)).isEqualTo(pending(1, 0, 2, 5, 0, 3));
     assertThat(table.within(2, 100)).isEqualTo(pending(5, 0, 3, 9, 0, 4));
@@ -63,14 +63,14 @@ class PendingMessagesTest {
   }
 
   @Test
-  void attemptsAreOfSixteenBits() {
+  void attemptsAreLimitedToSixteenBits() {
     assertThat(pending(1, 0, 65_535).attempts(0)).isEqualTo(65_535);
     assertThatThrownBy(() -> pending(1, 0, 65_536)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> pending(1, 0, -1)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void offsetsMustRise() {
+  void offsetsMustBeAscending() {
     assertThatThrownBy(() -> pending(1, 0, 1, 1, 0, 1))
         .isInstanceOf(IllegalArgumentException.class);
   }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Durability;
-import io.herald.persistence.LocalPart;
+import io.herald.persistence.LocalBackupPart;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayInputStream;
@@ -46,7 +46,9 @@ class BackupTest {
 
   private static Backup backup(RawStore store, String... topics) {
     return new Backup(
-        List.of(new LocalPart(store.store(), LocalPart.ofTopics(Arrays.asList(topics)), () -> {})));
+        List.of(
+            new LocalBackupPart(
+                store.store(), LocalBackupPart.ofTopics(Arrays.asList(topics)), () -> {})));
   }
 
   private Path restore(byte[] backup, String name) throws IOException {
@@ -64,10 +66,10 @@ class BackupTest {
     }
   }
 
-  /** While it is read, the store goes on, and deletes most of what is in the backup. */
+  /** While the backup is read, the store keeps running and deletes most of the backed-up data. */
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aBackupHasWhatTheStoreHadWhenItBegan(Durability durability) throws Exception {
+  void aBackupContainsTheStoreAsOfItsStart(Durability durability) throws Exception {
     byte[] saved;
     try (RawStore store = open("data", durability)) {
       for (String id : List.of("topic|t", MANIFEST, SEGMENT + 1, SEGMENT + 2, CURSOR)) {
@@ -106,7 +108,7 @@ class BackupTest {
 
   /** An Error skips the cleanup, as kill -9 does. */
   @Test
-  void anInterruptedRestoreIsRefusedByNodesAndCanBeRepeated() throws Exception {
+  void anInterruptedRestoreBlocksStartupAndCanBeRetried() throws Exception {
     byte[] saved;
     try (RawStore store = open("data", Durability.PROCESS)) {
       write(store, "topic|t", 1, EVENTS);
@@ -132,7 +134,7 @@ class BackupTest {
     assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("is not empty");
   }
 
-  /** Other than after a crash, a segment that its manifest does not know would be in the way. */
+  /** Unlike after a crash, a segment missing from its manifest would cause a conflict. */
   @Test
   void aManifestIsSavedWithExactlyItsSegments() throws Exception {
     int rounds = Volume.of(20, 200);
@@ -167,16 +169,16 @@ class BackupTest {
     }
   }
 
-  /** Otherwise messages would be deleted, and their space would not be free. */
+  /** Otherwise deleting messages would not free any space. */
   @Test
-  void aBackupGivesWayWhenTheDiskIsShort() throws Exception {
+  void aBackupIsAbortedWhenDiskSpaceIsLow() throws Exception {
     try (RawStore store = open("data", Durability.PROCESS);
         Backup backup = backup(store)) {
       for (String id : List.of("topic|t", "topic|u")) { // more than a page each
         store.write(id, 1, new byte[Checkpoint.PAGE_BYTES]).join();
       }
       byte[] header = backup.readNBytes(20);
-      DiskSpace.of(store.store().dataDirectory()).endBackups();
+      DiskSpace.of(store.store().dataDirectory()).abortBackups();
       Path trash = directory.resolve("data/trash");
       Await.until("the links are gone", () -> trash.toFile().list().length == 0);
       byte[] rest = backup.readAllBytes();
@@ -186,7 +188,7 @@ class BackupTest {
   }
 
   @Test
-  void onlySomeBackupsAreMadeAtTheSameTime() throws Exception {
+  void concurrentBackupsAreLimited() throws Exception {
     try (RawStore store = open("data", Durability.PROCESS)) {
       write(store, "topic|t", 1, 1);
       Deque<Backup> running = new ArrayDeque<>();
@@ -206,7 +208,7 @@ class BackupTest {
   }
 
   @Test
-  void aDamagedOrTruncatedBackupIsRefusedAndLeavesNothing() throws Exception {
+  void aDamagedOrTruncatedBackupIsRejectedAndLeavesNothing() throws Exception {
     byte[] saved;
     try (RawStore store = open("data", Durability.PROCESS)) {
       write(store, "topic|t", 1, 10);
@@ -216,7 +218,7 @@ class BackupTest {
     for (int at = 0; at < saved.length; at += 31) {
       byte[] truncated = Arrays.copyOf(saved, at);
       assertThatThrownBy(() -> restore(truncated, "target"))
-          .hasMessage("the backup is not complete: its end is missing");
+          .hasMessage("the backup is incomplete: it is truncated");
       byte[] damaged = saved.clone();
       damaged[at] ^= 1;
       assertThatThrownBy(() -> restore(damaged, "target")).hasMessageContaining("backup");
@@ -227,7 +229,7 @@ class BackupTest {
     assertThatThrownBy(() -> restore(saved, "target")).hasMessageContaining("is not empty");
   }
 
-  /** Whatever the events say, no log is missing. */
+  /** Never reports a missing log. */
   private static final class NoContents implements StoreCheck.Contents {
     @Override
     public boolean wants(String persistenceId) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What many logs have in common: one fsync, and what is left of it after a crash. */
+/** The commit log: one fsync shared by many logs, and recovery after a crash. */
 @Tag("fast")
 final class CommitLogTest {
   private static final int LOGS = 20;
@@ -35,7 +35,7 @@ final class CommitLogTest {
     return ("payload " + nr).getBytes(java.nio.charset.StandardCharsets.US_ASCII);
   }
 
-  /** The first event of each log goes past the commit log: it makes the file's name durable. */
+  /** The first event of each log bypasses the commit log, to make the file's name durable. */
   private static void begin(RawStore store) {
     for (int i = 0; i < LOGS; i++) {
       store.write("log-" + i, 1, payload(1)).join();
@@ -46,10 +46,13 @@ final class CommitLogTest {
     writeAll(store, nr, () -> {});
   }
 
-  /** At most two groups, however quick the disk is: it waits until all have been submitted. */
+  /**
+   * Produces at most two groups, however fast the disk is, by stalling it until all writes are
+   * submitted.
+   */
   private static void writeTogether(RawStore store, FaultyStorage storage, long nr) {
     storage.stall();
-    writeAll(store, nr, storage::answer);
+    writeAll(store, nr, storage::resume);
   }
 
   private static void writeAll(RawStore store, long nr, Runnable whenSubmitted) {
@@ -80,8 +83,8 @@ final class CommitLogTest {
       for (long nr = 2; nr <= 11; nr++) {
         writeTogether(store, storage, nr);
       }
-      // 200 events; the writers of a round wait for each other, so there are few groups. The files
-      // of the commit log (8 KiB here) become full now and then and have the log files forced.
+      // 200 events. The writers in a round wait for each other, so there are few groups. The commit
+      // files (8 KiB here) occasionally fill up, which triggers fsyncs of the log files.
       int forces = storage.forces() - before;
       assertThat(forces).isLessThan(130);
       check(store, 11);
@@ -89,7 +92,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void oneFsyncConfirmsAGroupWhileNoFileIsFull() throws Exception {
+  void oneFsyncCommitsAGroupWhileNoFileIsFull() throws Exception {
     var storage = new FaultyStorage();
     EmbeddedStoreSettings small = RawStore.settings(root, Durability.POWER);
     var large =
@@ -112,14 +115,14 @@ final class CommitLogTest {
       for (long nr = 2; nr <= 51; nr++) {
         writeTogether(store, storage, nr);
       }
-      // 1,000 events, each of which would have been an fsync of its own.
+      // 1,000 events, each of which would otherwise need a separate fsync.
       assertThat(storage.forces() - before).isLessThanOrEqualTo(50 * 2);
       check(store, 51);
     }
   }
 
   @Test
-  void whatIsOnlyInTheCommitLogSurvivesAPowerCut() throws IOException {
+  void dataOnlyInTheCommitLogSurvivesAPowerCut() throws IOException {
     var storage = new PowerCutStorage(root.resolve("a"));
     try (var store = open(root.resolve("a"), storage)) {
       begin(store);
@@ -137,7 +140,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void aTornGroupIsNotPutBackAndThoseBeforeItAre() throws IOException {
+  void aTornGroupIsNotReplayedButEarlierGroupsAre() throws IOException {
     var storage = new PowerCutStorage(root.resolve("a"));
     try (var store = open(root.resolve("a"), storage)) {
       begin(store);
@@ -164,24 +167,24 @@ final class CommitLogTest {
   }
 
   @Test
-  void aLogThatWasPurgedAndBegunAnewDoesNotGetOldEventsBack() throws IOException {
+  void aPurgedAndRecreatedLogDoesNotGetOldEventsBack() throws IOException {
     var storage = new PowerCutStorage(root.resolve("a"));
     try (var store = open(root.resolve("a"), storage)) {
       begin(store);
       writeAll(store, 2);
       store.store().purge("log-0").toCompletableFuture().join();
-      store.write("log-0", 1, "anew".getBytes(java.nio.charset.StandardCharsets.US_ASCII)).join();
+      store.write("log-0", 1, "next".getBytes(java.nio.charset.StandardCharsets.US_ASCII)).join();
       storage.copyDurable(store.store().dataDirectory().path(), root.resolve("b"));
     }
     try (var store = open(root.resolve("b"), new Storage.Disk())) {
       assertThat(store.read("log-0", 1)).hasSize(1);
-      assertThat(store.read("log-0", 1).get(1L)).asString().isEqualTo("anew");
+      assertThat(store.read("log-0", 1).get(1L)).asString().isEqualTo("next");
       assertThat(store.store().repairReports()).isEmpty();
     }
   }
 
   @Test
-  void afterAFailedFsyncNothingOfTheGroupCountsAndTheNextOneDoes() throws IOException {
+  void aFailedFsyncDiscardsItsGroupButNotTheNext() throws IOException {
     var storage = new FaultyStorage();
     try (var store = open(root, storage)) {
       begin(store);
@@ -203,11 +206,11 @@ final class CommitLogTest {
     }
   }
 
-  /** The new event is where the old one would be put back. */
+  /** The new event occupies the position where the old one would be replayed. */
   @Test
-  void aGroupThatFailedDoesNotComeBackWithItsFile() throws IOException {
+  void aFailedGroupDoesNotReappearWithItsFile() throws IOException {
     var storage = new PowerCutStorage(root.resolve("a"));
-    var large = new byte[1500]; // goes past the commit log
+    var large = new byte[1500]; // bypasses the commit log
     var settings =
         new EmbeddedStoreSettings(
             root.resolve("a"),
@@ -237,7 +240,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void aFullDiskRefusesAndLosesNothing() {
+  void aFullDiskRejectsWritesAndLosesNothing() {
     var storage = new FaultyStorage();
     try (var store = open(root, storage)) {
       begin(store);
@@ -252,7 +255,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void readersSeeWhatIsOnlyInTheCommitLog() {
+  void readersSeeDataThatIsOnlyInTheCommitLog() {
     try (var store = open(root, new FaultyStorage())) {
       begin(store);
       for (long nr = 2; nr <= 6; nr++) {
@@ -263,7 +266,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void whatAProcessHasOnlyInMemorySurvivesItsEnd() throws IOException {
+  void bufferedDataSurvivesAProcessCrash() throws IOException {
     Path alive = root.resolve("a");
     EmbeddedStoreSettings small = RawStore.settings(alive, Durability.PROCESS);
     var large =
@@ -283,7 +286,8 @@ final class CommitLogTest {
     long highest = 1;
     try (var store = new RawStore(large, new Storage.Disk())) {
       begin(store);
-      // Its files are made in the background; until one is there, the log files get everything.
+      // Commit files are created in the background; until one exists, all writes go to the log
+      // files.
       for (int used = 0; used < 5; used += isCommitLogUsed(alive) ? 1 : 0) {
         writeAll(store, ++highest);
       }
@@ -304,7 +308,7 @@ final class CommitLogTest {
   }
 
   @Test
-  void onlyWhatHasItsPlaceOnTheDiskIsWrittenThroughMemory() throws IOException {
+  void onlyAllocatedRegionsAreWrittenThroughTheMapping() throws IOException {
     var storage = new FaultyStorage();
     ByteBuffer memory = ByteBuffer.allocate(100);
     try (var file = new Storage.MappedFile(storage.create(root.resolve("mapped")), memory)) {

@@ -23,9 +23,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Writes random batches, damages one file at a random byte, opens the store again. Everything that
- * the damage did not hit must be there, nothing else may be, and what is gone must be reported.
- * {@code -Dherald.damage.seed=N -Dherald.damage.rounds=N} repeats or extends a run.
+ * Writes random batches, corrupts a random byte in one file and reopens the store. All unaffected
+ * events must be present, no others may be, and every loss must be reported. {@code
+ * -Dherald.damage.seed=N -Dherald.damage.rounds=N} repeats or extends a run.
  */
 @Tag("fast")
 final class DamagedFileTest {
@@ -38,7 +38,7 @@ final class DamagedFileTest {
 
   @BeforeAll
   static void createRoot() throws IOException {
-    // In memory where there is such a place: the rounds are many and small.
+    // Use a RAM disk if available, because there are many small rounds.
     Path memory = Path.of("/dev/shm");
     root =
         Files.isWritable(memory)
@@ -51,18 +51,18 @@ final class DamagedFileTest {
     delete(root);
   }
 
-  /** An event and where its atomic write begins and ends. */
+  /** An event and the bounds of its atomic write. */
   private record Written(byte[] payload, long writeFirst, long writeLast) {}
 
   private record Place(Path file, long from, long to) {}
 
   private final Map<Long, Written> written = new TreeMap<>();
-  private final Map<Long, Place> places = new TreeMap<>(); // also of deleted events
+  private final Map<Long, Place> places = new TreeMap<>(); // includes deleted events
   private long deletedTo;
   private Path directory;
 
   @Test
-  void everythingTheDamageDidNotHitSurvivesAndTheRestIsReported() throws IOException {
+  void undamagedEventsSurviveAndTheRestIsReported() throws IOException {
     for (int round = 0; round < ROUNDS; round++) {
       long seed = SEED + round;
       try {
@@ -136,7 +136,7 @@ final class DamagedFileTest {
             .as("report of %d in %s", nr, offline)
             .isTrue();
       }
-      // The log goes on behind the damage, and the next start finds nothing new.
+      // The log continues after the damage, and the next startup finds no new damage.
       long next = store.highest(PID) + 1;
       assertThat(store.write(PID, next, bytes(random))).isCompleted();
     }
@@ -153,7 +153,8 @@ final class DamagedFileTest {
   private boolean mayBeLost(long nr, Path victim, boolean isNewest, long at, boolean cut) {
     Written event = written.get(nr);
     boolean hit = false;
-    // The newest file ends with a complete atomic write, so the rest of a hit one may go too.
+    // The newest file must end with a complete atomic write, so the rest of a damaged write may
+    // also be lost.
     for (long i = event.writeFirst(); i <= event.writeLast(); i++) {
       Place place = places.get(i);
       boolean isHit =
@@ -198,7 +199,7 @@ final class DamagedFileTest {
     }
   }
 
-  /** Random bytes; sometimes ones that look like a record of a journal. */
+  /** Random bytes that sometimes look like a journal record. */
   private byte[] bytes(Random random) {
     var bytes = new byte[random.nextInt(random.nextInt(8) == 0 ? 2000 : 200)];
     random.nextBytes(bytes);
@@ -269,7 +270,7 @@ final class DamagedFileTest {
   }
 
   @Test
-  void anEmptiedFileAndAWriteCutBetweenItsRecordsAreReportedWhole() throws IOException {
+  void anEmptiedFileAndAWriteTornBetweenRecordsAreFullyReported() throws IOException {
     for (boolean emptied : new boolean[] {true, false}) {
       directory = root.resolve("emptied-" + emptied);
       places.clear();

@@ -32,7 +32,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryThatAnotherProcessHoldsIsRefusedWithItsPid() throws Exception {
+  void aDirectoryHeldByAnotherProcessIsRejectedWithItsPid() throws Exception {
     Path path = root.resolve("data");
     Process other = startHolder(path);
     try {
@@ -67,14 +67,14 @@ final class DataDirectoryTest {
       try (DataDirectory held = DataDirectory.open(Path.of(args[0]))) {
         System.out.print(held.path().getNameCount() > 0 ? 'L' : '?');
         System.out.flush();
-        // Ends when the parent's end of the pipe closes, if it is not killed before.
+        // Exits when the parent closes the pipe, unless it is killed first.
         int unused = System.in.read();
       }
     }
   }
 
   @Test
-  void aDirectoryThatCannotBeCreatedIsNamed() throws Exception {
+  void aDirectoryThatCannotBeCreatedIsReported() throws Exception {
     Path file = Files.createFile(root.resolve("file"));
     assertThatThrownBy(() -> DataDirectory.open(file.resolve("data")))
         .hasMessageStartingWith("cannot open data directory " + file.resolve("data"));
@@ -108,7 +108,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryOfThisFormatIsOpenedAgain() {
+  void aDirectoryInThisFormatCanBeReopened() {
     Path path = written();
     assertThat(path.resolve("format")).hasContent("1\n");
     try (var store = RawStore.withoutForce(RawStore.settings(path, Durability.PROCESS))) {
@@ -117,26 +117,26 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryOfAnotherFormatIsRefused() throws Exception {
+  void aDirectoryInAnotherFormatIsRejected() throws Exception {
     Path path = written();
     Files.writeString(path.resolve("format"), "2\n");
     assertRefused(path, "format 2");
   }
 
-  /** It may be a part of another file after a damage, so the log must not quote it. */
+  /** A damaged file may contain part of another file, so the log must not quote it. */
   @ParameterizedTest
   @ValueSource(
       strings = {"{\"card\": 4711}\0\0", "\u00ff\u0080{\"card\": 4711}", "", "99999999999"})
   void aDamagedFormatIsNotQuoted(String content) throws Exception {
     Path path = written();
     Files.write(path.resolve("format"), content.getBytes(StandardCharsets.ISO_8859_1));
-    assertRefused(path, "a damaged file named format");
+    assertRefused(path, "a damaged format file");
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"{\"card\": 4711}", "\u00ff\u0080", "x p\n", "1", "99999999999999999999 p\n"})
-  void aDamagedCleanMarkIsAsGoodAsNone(String content) throws Exception {
+  void aDamagedCleanMarkIsIgnored(String content) throws Exception {
     Path path = written();
     Files.write(path.resolve("clean"), content.getBytes(StandardCharsets.ISO_8859_1));
     try (var store = RawStore.withoutForce(RawStore.settings(path, Durability.PROCESS))) {
@@ -145,10 +145,10 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryOfBeforeThereWereFormatsIsRefused() throws Exception {
+  void aDirectoryThatPredatesFormatsIsRejected() throws Exception {
     Path path = written();
     Files.delete(path.resolve("format"));
-    assertRefused(path, "data of a development version in it");
+    assertRefused(path, "data from a development version");
   }
 
   @Test
@@ -156,7 +156,7 @@ final class DataDirectoryTest {
     Path path = Files.createDirectories(root.resolve("data"));
     Files.createDirectories(path.resolve("journal"));
     Files.createFile(path.resolve("lock"));
-    Files.createFile(path.resolve("format")); // the power was cut when it was new
+    Files.createFile(path.resolve("format")); // power failed right after it was created
     assertThat(written().resolve("format")).hasContent("1\n");
   }
 

@@ -53,7 +53,8 @@ final class EmbeddedStoreTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aLogIsCutIntoFilesNamedByTheirFirstNumber(Durability durability) throws IOException {
+  void aLogIsSplitIntoFilesNamedAfterTheirFirstSequenceNumber(Durability durability)
+      throws IOException {
     try (RawStore store = open(durability)) {
       writeMany(store, "p", 1, 100, 200);
       List<Path> files = files("p", ".log");
@@ -65,7 +66,7 @@ final class EmbeddedStoreTest {
             .containsExactlyElementsOf(LongStream.rangeClosed(first, 100).boxed().toList());
       }
     }
-    // Closing completes the indexes, so the next start needs no scan.
+    // Closing completes the indexes, so the next startup needs no scan.
     assertThat(files("p", ".idx")).hasSameSizeAs(files("p", ".log"));
   }
 
@@ -122,7 +123,7 @@ final class EmbeddedStoreTest {
       assertThat(store.read("p", 1)).isEmpty();
       store.write("p", 101, new byte[5]).join();
       store.deleteTo("p", Long.MAX_VALUE);
-      // Too small to be worth a new file, and still gone.
+      // Too small to roll the file, but the events are still deleted.
       assertThat(files("p", ".log")).hasSize(1);
       assertThat(store.read("p", 1)).isEmpty();
     }
@@ -134,7 +135,7 @@ final class EmbeddedStoreTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aPurgedIdIsGoneWithAllItsFilesAndMayBeginAgain(Durability durability) throws Exception {
+  void aPurgeDeletesAllFilesAndTheIdCanBeReused(Durability durability) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(2);
     var settings = RawStore.settings(directory, durability);
     try (var store = new RawStore(settings, storage, threads)) {
@@ -142,7 +143,7 @@ final class EmbeddedStoreTest {
       writeMany(store, "q", 1, 3, 20);
       store.store().snapshots().save("p", RawStore.record(50, 0, new byte[9]), 1);
       var purged = store.store().purge("p").toCompletableFuture();
-      // Written while the purge is running: belongs to the new life of the id.
+      // Written during the purge, so it belongs to the new incarnation of the ID.
       CompletableFuture<?> again = store.write("p", 1, new byte[] {7});
       purged.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
       again.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
@@ -262,8 +263,8 @@ final class EmbeddedStoreTest {
   }
 
   /**
-   * The second write comes in the moment in which the first one ends, and the third right behind
-   * it, which once overtook the second. Without the cure, about one round in 100,000 finds that.
+   * The second write arrives just as the first completes, and the third right after it. The third
+   * used to overtake the second, in about one round in 100,000.
    */
   @Test
   void writesToALogThatIsBeingOpenedStayInOrder() {

@@ -19,7 +19,7 @@ final class EscapedNameTest {
   }
 
   @Test
-  void dangerousNamesAreDefused() {
+  void dangerousNamesAreEscaped() {
     assertThat(EscapedName.of(".")).isEqualTo("%2E");
     assertThat(EscapedName.of("..")).isEqualTo("%2E.");
     assertThat(EscapedName.of("")).isEqualTo("%");
@@ -28,7 +28,7 @@ final class EscapedNameTest {
   }
 
   @Test
-  void everyStringComesBackAndNoTwoShareAName() {
+  void everyStringRoundTripsWithoutCollisions() {
     var random = new Random(42);
     var names = new HashSet<String>();
     Set<String> ids =
@@ -58,7 +58,7 @@ final class EscapedNameTest {
   }
 
   @Test
-  void namesThatAreNotOursAreNoPersistenceIds() {
+  void foreignNamesAreNotPersistenceIds() {
     assertThat(EscapedName.unescape("Upper")).isEmpty();
     assertThat(EscapedName.unescape("%6")).isEmpty();
     assertThat(EscapedName.unescape("%61")).isEmpty();

@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The real disk, until told to be full, to fail an fsync, to do none, or not to answer. */
+/** The real disk, with injectable faults: a full disk, failed or skipped fsyncs, and stalls. */
 public final class FaultyStorage implements Storage {
   private final Storage.Disk disk = new Storage.Disk();
   private final AtomicInteger forces = new AtomicInteger();
@@ -17,7 +17,7 @@ public final class FaultyStorage implements Storage {
   private volatile boolean failsTruncate;
   private volatile boolean failsClose;
   private volatile boolean skipsForce;
-  private volatile CountDownLatch answer = new CountDownLatch(0);
+  private volatile CountDownLatch resume = new CountDownLatch(0);
 
   /** For tests whose subject is not durability: thousands of fsyncs take minutes. */
   static FaultyStorage withoutForce() {
@@ -31,7 +31,7 @@ public final class FaultyStorage implements Storage {
     return new EmbeddedStoreSetup(data, this, Optional.of(replication));
   }
 
-  /** From now on, so many bytes can be written. */
+  /** Allows only this many more bytes to be written. */
   public void fullAfter(long bytes) {
     bytesFree = bytes;
   }
@@ -40,7 +40,7 @@ public final class FaultyStorage implements Storage {
     failsForce = fails;
   }
 
-  /** From now on, each fsync ends with an error of the JVM, or none does. */
+  /** Sets whether each fsync throws a JVM error. */
   void lackMemory(boolean lacks) {
     lacksMemory = lacks;
   }
@@ -49,23 +49,23 @@ public final class FaultyStorage implements Storage {
     failsTruncate = fails;
   }
 
-  /** As with Linux, a file is closed even if that reports an error. */
+  /** As on Linux, the file is closed even if closing reports an error. */
   void failClose(boolean fails) {
     failsClose = fails;
   }
 
-  /** From now on, writes and fsyncs wait until {@link #answer}. */
+  /** From now on, writes and fsyncs wait until {@link #resume}. */
   public void stall() {
-    answer = new CountDownLatch(1);
+    resume = new CountDownLatch(1);
   }
 
-  public void answer() {
-    answer.countDown();
+  public void resume() {
+    resume.countDown();
   }
 
   private void awaitAnswer() throws IOException {
     try {
-      answer.await();
+      resume.await();
     } catch (InterruptedException e) {
       throw new IOException(e);
     }

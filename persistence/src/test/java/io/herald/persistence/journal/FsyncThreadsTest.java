@@ -26,7 +26,7 @@ class FsyncThreadsTest {
     assertThat(done).hasValue(3);
   }
 
-  /** The caller may take back what has failed, so nothing must go on meanwhile. */
+  /** The caller may roll back failed work, so no task may still be running. */
   @Test
   void aFailureWaitsForTheOtherTasks() {
     Thread caller = Thread.currentThread();

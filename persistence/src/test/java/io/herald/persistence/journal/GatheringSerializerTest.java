@@ -20,7 +20,7 @@ final class GatheringSerializerTest {
   /**
    * Frames inside a larger array, as a broker holds them.
    *
-   * @param isDirect whether they are handed over in native memory
+   * @param isDirect whether they are passed in native memory
    */
   record Frames(byte[] array, int from, int to, boolean isDirect) {
     byte[] bytes() {
@@ -28,7 +28,7 @@ final class GatheringSerializerTest {
     }
   }
 
-  /** Gives a length and the frames; refuses to copy. */
+  /** Serializes a length and the frames, and fails on any attempt to copy. */
   public static final class FramesSerializer extends GatheringSerializer {
     @Override
     public int identifier() {
@@ -71,7 +71,7 @@ final class GatheringSerializerTest {
   }
 
   @Test
-  void framesGoInAndOutWithoutToBinaryAndFromBinary() {
+  void framesRoundTripWithoutToBinaryAndFromBinary() {
     try (var system =
         new StoreSystem(
             directory,

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The rules that Akka's persistence TCK sets for a journal; run for both durabilities. */
+/** The journal contract from the Akka Persistence TCK, run for both durability levels. */
 abstract class JournalContractTest {
   private static final String PID = "p-1";
   private static final long MAX = Long.MAX_VALUE;
@@ -62,27 +62,27 @@ abstract class JournalContractTest {
   }
 
   @Test
-  void replayKeepsALowerBound() {
+  void replayRespectsALowerBound() {
     assertReplays(journal.replay(PID, 3, MAX, MAX), 3, 5);
   }
 
   @Test
-  void replayKeepsAnUpperBound() {
+  void replayRespectsAnUpperBound() {
     assertReplays(journal.replay(PID, 1, 3, MAX), 1, 3);
   }
 
   @Test
-  void replayKeepsACountLimit() {
+  void replayRespectsACountLimit() {
     assertReplays(journal.replay(PID, 1, MAX, 3), 1, 3);
   }
 
   @Test
-  void replayKeepsBothBounds() {
+  void replayRespectsBothBounds() {
     assertReplays(journal.replay(PID, 2, 3, MAX), 2, 3);
   }
 
   @Test
-  void replayKeepsBothBoundsAndACountLimit() {
+  void replayRespectsBothBoundsAndACountLimit() {
     assertReplays(journal.replay(PID, 2, 5, 2), 2, 3);
   }
 
@@ -224,7 +224,7 @@ abstract class JournalContractTest {
   }
 
   @Test
-  void writesRightAfterEachOtherStayInOrder() {
+  void backToBackWritesStayInOrder() {
     for (long i = 1; i <= 200; i++) {
       journal.send(List.of(atomic(event("fresh", i, "c-" + i))));
     }

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.stream.LongStream;
 import scala.jdk.javaapi.CollectionConverters;
 
-/** Speaks Akka's journal protocol with a journal plugin, as a persistent actor does. */
+/** Drives a journal plugin through the Akka journal protocol, like a persistent actor. */
 final class JournalProbe {
   static final String WRITER = "writer-1";
 
@@ -45,7 +45,7 @@ final class JournalProbe {
         probe.getRef());
   }
 
-  /** The next answer of the journal. */
+  /** The journal's next reply. */
   <T> T expect(Class<T> type) {
     return probe.expectMsgClass(type);
   }
@@ -66,7 +66,7 @@ final class JournalProbe {
     }
   }
 
-  /** What a replay brought. */
+  /** The result of a replay. */
   record Replay(List<PersistentRepr> events, long highestSequenceNr) {
     List<Long> sequenceNrs() {
       return events.stream().map(PersistentRepr::sequenceNr).toList();

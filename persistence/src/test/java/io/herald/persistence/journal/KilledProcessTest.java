@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Kills a real process while it writes; what it was told is confirmed must be there. */
+/** Kills a real process while it is writing. All acknowledged events must survive. */
 final class KilledProcessTest {
   private static final int LIVES = Volume.of(2, 10);
   private static final int LOGS = 6;
@@ -28,7 +28,7 @@ final class KilledProcessTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void confirmedEventsSurviveTheKill(Durability durability) throws Exception {
+  void acknowledgedEventsSurviveTheKill(Durability durability) throws Exception {
     var confirmed = new HashMap<String, Long>();
     var random = new Random(7);
     for (int life = 0; life < LIVES; life++) {
@@ -41,7 +41,7 @@ final class KilledProcessTest {
           note(confirmed, lines.readLine());
         }
         assertThat(writer.toHandle().destroyForcibly()).isTrue();
-        // What it wrote before it died counts too; the last line may be cut short.
+        // Also count the output written just before it died; the last line may be truncated.
         String line = lines.readLine();
         while (line != null && line.endsWith(";")) {
           note(confirmed, line);
@@ -88,7 +88,7 @@ final class KilledProcessTest {
         .start();
   }
 
-  /** Writes until it is killed and prints what was confirmed: {@code LOG SEQNR;}. */
+  /** Writes until it is killed and prints each acknowledged event: {@code LOG SEQNR;}. */
   static final class Writer {
     private Writer() {}
 

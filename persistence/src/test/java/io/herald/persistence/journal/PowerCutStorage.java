@@ -21,17 +21,20 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.stream.Stream;
 
 /**
- * Remembers what has been forced, so that the state after a power cut can be made: files have what
- * their last force found in them and perhaps pieces of what came later, names exist if their
- * directory was synced since they appeared. After a failed force, the next one succeeds without
- * what the failed one has lost, as on Linux.
+ * Tracks fsyncs to simulate a power failure. Files retain their content as of the last fsync, plus
+ * possibly fragments of later writes. A directory entry exists only if the directory was fsynced
+ * after it was created. As on Linux, the fsync after a failed one succeeds without writing the lost
+ * data.
  */
 final class PowerCutStorage implements Storage {
   private final Storage.Disk disk = new Storage.Disk();
   private final Map<Object, Content> contents = new ConcurrentHashMap<>();
   private final Map<Path, Optional<Content>> durableNames = new ConcurrentHashMap<>();
 
-  /** A cut comes between two operations: who makes its image holds the write lock. */
+  /**
+   * A power failure happens between operations: the thread that captures the image holds the write
+   * lock.
+   */
   private final ReadWriteLock cut = new ReentrantReadWriteLock();
 
   private final AtomicInteger forcesToFail = new AtomicInteger();
@@ -39,11 +42,11 @@ final class PowerCutStorage implements Storage {
   private volatile Runnable whileFailing = () -> {};
   private volatile String failing = ""; // see failForceOf
 
-  /** What the disk has of a file, and what the page cache has written since. */
+  /** A file's content on disk, plus later writes in the page cache. */
   private static final class Content {
     private static final int SECTOR_BYTES = 512;
 
-    /** A write, or with null bytes, the cut of the file to a length. */
+    /** A write or, if the bytes are null, a truncation. */
     private record Change(long position, byte[] bytes) {}
 
     private final List<Change> cached = new ArrayList<>();
@@ -66,7 +69,7 @@ final class PowerCutStorage implements Storage {
       cached.clear();
     }
 
-    /** Puts what the disk has into the page cache. */
+    /** Replaces the page cache with the content on disk. */
     synchronized void evict(Storage.File file) throws IOException {
       for (Change change : cached) {
         if (change.bytes() != null) {
@@ -79,7 +82,7 @@ final class PowerCutStorage implements Storage {
       }
     }
 
-    /** Some of the sectors that were not forced have reached the disk, too. */
+    /** Some unsynced sectors have also reached the disk. */
     synchronized byte[] afterCut(Random random) {
       var left = new Bytes(durable.copy());
       for (Change change : cached) {
@@ -100,7 +103,7 @@ final class PowerCutStorage implements Storage {
       return left.copy();
     }
 
-    /** An array that grows. */
+    /** A growable array. */
     private static final class Bytes {
       private byte[] array;
       private int length;
@@ -133,7 +136,7 @@ final class PowerCutStorage implements Storage {
     }
   }
 
-  /** What is there now has survived earlier cuts, so it is on the disk. */
+  /** Existing files have survived earlier power failures, so they count as durable. */
   PowerCutStorage(Path directory) throws IOException {
     if (!Files.exists(directory)) {
       return;
@@ -180,12 +183,17 @@ final class PowerCutStorage implements Storage {
   private Optional<Content> contentOf(Path path) throws IOException {
     try {
       return Optional.ofNullable(contents.get(keyOf(path)));
-    } catch (FileSystemException gone) { // the store also forces /tmp, where others come and go
+    } catch (
+        FileSystemException
+            gone) { // the store also fsyncs /tmp, where other processes create and delete files
       return Optional.empty();
     }
   }
 
-  /** The next force of a file or directory of this name fails, although the disk has all of it. */
+  /**
+   * Fails the next fsync of a file or directory with this name, although all its data reaches the
+   * disk.
+   */
   void failForceOf(String name) {
     failing = name;
   }
@@ -202,21 +210,21 @@ final class PowerCutStorage implements Storage {
   }
 
   /**
-   * From now on, so many forces of files fail.
+   * Fails the next {@code count} file fsyncs.
    *
-   * @param losesCache whether the files look then as they are on the disk, as with btrfs
+   * @param losesCache whether the files then revert to their on-disk content, as on btrfs
    */
   void failForces(int count, boolean losesCache) {
     isCacheLost = losesCache;
     forcesToFail.set(count);
   }
 
-  /** Runs in a force that is about to fail. */
+  /** Sets an action to run during an fsync that is about to fail. */
   void whileFailing(Runnable action) {
     whileFailing = action;
   }
 
-  /** Copies to another directory what a power cut at this moment would leave. */
+  /** Copies the state that a power failure would leave right now to another directory. */
   void copyDurable(Path from, Path to) throws IOException {
     copyAfterCut(
         from,
@@ -229,7 +237,7 @@ final class PowerCutStorage implements Storage {
         });
   }
 
-  /** The same with some of what has not been forced. */
+  /** Like {@link #copyDurable}, but includes some unsynced data. */
   void copyAfterCut(Path from, Path to, Random random) throws IOException {
     cut.writeLock().lock();
     try {
@@ -263,7 +271,7 @@ final class PowerCutStorage implements Storage {
             return FileVisitResult.CONTINUE;
           }
 
-          /** A file is there again if its directory has not been forced since it was deleted. */
+          /** A deleted file reappears if its directory has not been fsynced since. */
           @Override
           public FileVisitResult postVisitDirectory(Path directory, IOException error)
               throws IOException {

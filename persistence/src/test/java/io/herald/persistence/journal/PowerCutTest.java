@@ -23,8 +23,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Cuts the power after random work, in which fsyncs fail now and then. With {@link
- * Durability#POWER} everything confirmed must be there afterwards; with {@link Durability#PROCESS}
+ * Simulates a power failure after a random workload with occasional fsync failures. With {@link
+ * Durability#POWER} all acknowledged events must survive; with {@link Durability#PROCESS}
  * everything up to the last background sync. {@code -Dherald.powercut.seed=N} repeats a run.
  */
 final class PowerCutTest {
@@ -32,14 +32,14 @@ final class PowerCutTest {
   private static final int ROUNDS =
       Integer.getInteger("herald.powercut.rounds", Volume.of(10, 100));
 
-  /** Has events that may be lost, but leave no damage behind. */
+  /** Its events may be lost, but must not leave damage. */
   private static final String LAZY = "lazy";
 
   @TempDir Path root;
 
   private long lazySequenceNr;
 
-  /** What must survive of one persistence id. */
+  /** The data of one persistence ID that must survive. */
   private static final class Expected {
     private final Map<Long, byte[]> events = new TreeMap<>();
     private long highest;
@@ -49,7 +49,7 @@ final class PowerCutTest {
   private final Map<String, Expected> expected = new HashMap<>();
 
   @Test
-  void whatWasConfirmedSurvives() throws IOException {
+  void acknowledgedEventsSurvive() throws IOException {
     for (int round = 0; round < ROUNDS; round++) {
       long seed = SEED + round;
       try {
@@ -57,7 +57,7 @@ final class PowerCutTest {
         Path directory = root.resolve("r" + round);
         var random = new Random(seed);
         Durability durability = random.nextBoolean() ? Durability.POWER : Durability.PROCESS;
-        // A second life begins on what the first one's power cut left.
+        // A second run starts from the state left by the first power failure.
         live(random, directory, root.resolve("r" + round + "cut"), durability);
         live(
             random, root.resolve("r" + round + "cut"), root.resolve("r" + round + "x"), durability);
@@ -84,7 +84,7 @@ final class PowerCutTest {
     }
   }
 
-  /** Only what is lazily stored may be lost. */
+  /** Only lazily stored events may be lost. */
   @Test
   void aPausedChannelStaysPaused() throws IOException {
     var storage = new PowerCutStorage(root);
@@ -129,7 +129,7 @@ final class PowerCutTest {
     }
   }
 
-  /** A reader must not skip what is there again in a moment. */
+  /** A reader must not skip data that is about to be restored. */
   private void checkEvents(RawStore store) {
     expected.forEach(
         (pid, id) ->
@@ -139,7 +139,7 @@ final class PowerCutTest {
   }
 
   private void step(Random random, RawStore store) throws IOException {
-    // A long id has a directory of another kind.
+    // A long ID gets an abbreviated directory name.
     String pid = random.nextInt(4) == 0 ? "Long".repeat(80) : "p-" + random.nextInt(3);
     Expected id = expected.computeIfAbsent(pid, key -> new Expected());
     int kind = random.nextInt(20);
@@ -176,7 +176,7 @@ final class PowerCutTest {
     }
   }
 
-  /** Fsyncs fail a few times only, and the store itself tries again every second. */
+  /** Only a few fsyncs fail, and the store retries every second. */
   private static <T> T untilItWorks(Supplier<T> work) {
     AtomicReference<T> result = new AtomicReference<>();
     Await.until(

@@ -18,7 +18,7 @@ class PrivateDirectoryTest {
   }
 
   @Test
-  void aNewOneIsForItsUserAlone() throws Exception {
+  void aNewDirectoryIsOwnerOnly() throws Exception {
     PrivateDirectory.create(root.resolve("above/new"));
     assertThat(modeOf(root.resolve("above/new"))).isEqualTo("rwx------");
     assertThat(modeOf(root.resolve("above"))).startsWith("rwxr");
@@ -31,7 +31,7 @@ class PrivateDirectoryTest {
     "rwxr-x---, rwxr-x---",
     "rwx------, rwx------"
   })
-  void oneThatEverybodyReadsIsClosed(String before, String after) throws Exception {
+  void aWorldReadableDirectoryIsRestricted(String before, String after) throws Exception {
     Path old = Files.createDirectory(root.resolve("old"));
     Files.setPosixFilePermissions(old, PosixFilePermissions.fromString(before));
     PrivateDirectory.create(old);

@@ -35,7 +35,7 @@ final class RawStore implements AutoCloseable {
     this(settings, storage, executor, Optional.empty());
   }
 
-  /** One of several copies: it is changed by {@link #apply}, and asks nothing of other nodes. */
+  /** A replica that is changed through {@link #apply} and never contacts other nodes. */
   static RawStore copy(EmbeddedStoreSettings settings, Storage storage) {
     var never =
         new Replication() {
@@ -68,7 +68,7 @@ final class RawStore implements AutoCloseable {
     this.store = EmbeddedStore.open(data, settings, storage, replication, executor);
   }
 
-  /** Small files and chunks, so that little data meets every boundary. */
+  /** Small files and chunks, so that a little data hits every boundary. */
   static EmbeddedStoreSettings settings(Path directory, Durability durability) {
     return new EmbeddedStoreSettings(
         directory, durability, Duration.ofHours(1), 4, 1500, 8192, 1024, 4096, 256, 16, 1024, 4096);
@@ -89,7 +89,7 @@ final class RawStore implements AutoCloseable {
         new ByteBuffer[] {ByteBuffer.wrap(payload)});
   }
 
-  /** Writes payloads from a sequence number on, as one atomic write. */
+  /** Writes payloads starting at a sequence number as one atomic write. */
   CompletableFuture<Done> write(String persistenceId, long from, byte[]... payloads) {
     var records = new ArrayList<LogRecord>();
     for (int i = 0; i < payloads.length; i++) {
@@ -102,7 +102,7 @@ final class RawStore implements AutoCloseable {
     return store.afterWrites(persistenceId).join();
   }
 
-  /** Uses all logs, also those that are gone; returns what was damaged. */
+  /** Opens all logs, including missing ones, and returns the damage found. */
   List<RepairReport> useAll() {
     store.findMissing().toCompletableFuture().join();
     store.persistenceIds().join().forEach(this::log);
@@ -118,7 +118,7 @@ final class RawStore implements AutoCloseable {
     return log(persistenceId).view().highestSequenceNr();
   }
 
-  /** All events that can be read from a sequence number on. */
+  /** All readable events, starting at a sequence number. */
   Map<Long, byte[]> read(String persistenceId, long from) {
     var found = new TreeMap<Long, byte[]>();
     var reader = new LogReader(log(persistenceId), from, Long.MAX_VALUE);

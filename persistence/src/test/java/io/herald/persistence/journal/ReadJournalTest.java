@@ -88,7 +88,7 @@ final class ReadJournalTest {
   }
 
   @Test
-  void currentEventsComeInOrderWithAllTheyCarry() {
+  void currentEventsArriveInOrderWithAllFields() {
     write("p", 1, 300);
     List<EventEnvelope> events = run(query.currentEventsByPersistenceId("p", 0, MAX));
     assertThat(numbersOf(events)).isEqualTo(numbers(1, 300));
@@ -101,7 +101,7 @@ final class ReadJournalTest {
   }
 
   @Test
-  void everyLowerAndUpperBoundIsKept() {
+  void everyLowerAndUpperBoundIsRespected() {
     write("p", 1, 120);
     for (long from = 0; from <= 121; from += 7) {
       for (long to = from; to <= 125; to += 13) {

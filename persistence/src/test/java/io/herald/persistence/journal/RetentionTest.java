@@ -44,7 +44,7 @@ final class RetentionTest {
       this.retained = retained;
     }
 
-    /** Tells {@code retained} the state after each deletion of events and snapshots. */
+    /** Sends the state to {@code retained} after each deletion of events and snapshots. */
     static Behavior<Add> create(ActorRef<Long> retained) {
       return Behaviors.setup(context -> new Counter(PersistenceId.ofUniqueId("counter"), retained));
     }
@@ -93,12 +93,12 @@ final class RetentionTest {
           counter.tell(new Add(probe.getRef()));
           total++;
           assertThat(probe.receiveMessage(DEADLINE)).isEqualTo(total);
-          // Akka skips snapshot and deletion while the last ones are under way, so a writer that
-          // does not wait gets as far ahead of them as the disk is slow.
+          // Akka skips snapshots and deletions while earlier ones are in progress, so the slower
+          // the disk, the further ahead a writer gets if it does not wait.
           if (total % SNAPSHOT_EVERY == 0 && total > SNAPSHOT_EVERY * SNAPSHOTS_KEPT) {
             assertThat(retained.receiveMessage(DEADLINE)).isEqualTo(total);
-            // 6 MB are written in each life; 200 KB are kept, and the active file is rolled beyond
-            // 256 KiB of deleted events.
+            // 6 MB are written in each run; 200 KB are retained, and the active file is rolled
+            // beyond 256 KiB of deleted events.
             assertThat(bytes(directory.resolve("journal"))).isLessThan(1_000_000);
             assertThat(bytes(directory.resolve("snapshots"))).isLessThan(250);
           }

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import scala.jdk.javaapi.OptionConverters;
 
-/** The rules that Akka's persistence TCK sets for a snapshot store, and what damage does. */
+/** The snapshot store contract from the Akka Persistence TCK, plus damage handling. */
 final class SnapshotContractTest {
   private static final String PID = "p-1";
   private static final long MAX = Long.MAX_VALUE;
@@ -108,20 +108,20 @@ final class SnapshotContractTest {
   }
 
   @Test
-  void theNewestSnapshotIsLoadedAlsoAfterARestart() {
+  void theNewestSnapshotIsLoadedEvenAfterARestart() {
     assertLoads(load(PID, LATEST, MAX), 5);
     stop();
     start();
     assertLoads(load(PID, LATEST, MAX), 5);
   }
 
-  /** Akka would give up on the whole store after five failures, and all topics with it. */
+  /** The Akka circuit breaker would open after five failures and block all topics. */
   @Test
-  void aLogThatCannotBeReadDoesNotKeepOthersFromTheirSnapshots() throws IOException {
+  void anUnreadableLogDoesNotBlockOtherSnapshots() throws IOException {
     Path log = directory.resolve("journal").resolve(EscapedName.of("unreadable"));
     Files.createDirectories(log);
     Path file = log.resolve("0000000000000000001.log");
-    Files.createSymbolicLink(file, file); // also root cannot read that
+    Files.createSymbolicLink(file, file); // even root cannot read this
     for (int n = 0; n < 20; n++) {
       tell(new SnapshotProtocol.LoadSnapshot("unreadable", LATEST, MAX));
       probe.expectMsgClass(SnapshotProtocol.LoadSnapshotFailed.class);
@@ -130,13 +130,13 @@ final class SnapshotContractTest {
   }
 
   @Test
-  void anUpperSequenceNumberSelects() {
+  void snapshotsAreSelectedByMaxSequenceNumber() {
     assertLoads(load(PID, upTo(13, MAX), MAX), 3);
     assertLoads(load(PID, LATEST, 13), 3);
   }
 
   @Test
-  void anUpperSequenceNumberAndTimestampSelect() {
+  void snapshotsAreSelectedByMaxSequenceNumberAndTimestamp() {
     assertLoads(load(PID, upTo(13, saved.get(2).timestamp()), MAX), 3);
     assertLoads(load(PID, upTo(MAX, saved.get(2).timestamp()), 13), 3);
   }
@@ -159,7 +159,7 @@ final class SnapshotContractTest {
   }
 
   @Test
-  void snapshotsYoungerThanTheCriteriaAreKept() {
+  void snapshotsNewerThanTheCriteriaAreKept() {
     var criteria = upTo(saved.get(3).sequenceNr(), saved.get(0).timestamp() - 1);
     tell(new SnapshotProtocol.DeleteSnapshots(PID, criteria));
     probe.expectMsgClass(DeleteSnapshotsSuccess.class);
@@ -206,7 +206,7 @@ final class SnapshotContractTest {
   }
 
   @Test
-  void theFallBackFailsWhenTheEventsBehindItAreDeleted() throws IOException {
+  void theFallbackFailsIfLaterEventsWereDeleted() throws IOException {
     var journal = new JournalProbe(system, system.journal());
     journal.writeEvents(PID, 1, 20);
     journal.deleteTo(PID, 15);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A disk that does not answer for a while, such as a network volume that is moved. */
+/** A disk that stalls for a while, such as a network volume that is being moved. */
 @Timeout(60)
 final class StalledDiskTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
@@ -28,19 +28,19 @@ final class StalledDiskTest {
 
   @AfterEach
   void answer() {
-    disk.answer();
+    disk.resume();
   }
 
-  /** Event loops write cursors, and have clients to serve. */
+  /** Cursors are written by event loops, which must keep serving clients. */
   @Test
-  void nobodyWhoStoresACursorWaitsForTheDisk() {
+  void cursorWritesDoNotBlockOnTheDisk() {
     try (RawStore store = new RawStore(RawStore.settings(directory, Durability.POWER), disk)) {
       writeCursor(store, 1).join();
       disk.stall();
       CompletableFuture<Done> second = writeCursor(store, 2);
       CompletableFuture<Done> third = writeCursor(store, 3);
       assertThat(second).isNotDone();
-      disk.answer();
+      disk.resume();
       assertThat(second).succeedsWithin(LIMIT);
       assertThat(third).succeedsWithin(LIMIT);
       assertThat(store.highest("cursor")).isEqualTo(3);
@@ -55,7 +55,7 @@ final class StalledDiskTest {
   }
 
   @Test
-  void theWatchSaysWhatTheDiskDoesNotAnswer() throws Exception {
+  void theMonitorReportsTheStalledOperation() throws Exception {
     try (StoreMonitor watch = new StoreMonitor(disk, directory);
         Storage.File file = watch.storage().create(directory.resolve("log"))) {
       disk.stall();
@@ -76,9 +76,9 @@ final class StalledDiskTest {
             return watch.stall().isPresent();
           });
       assertThat(watch.stall().orElseThrow())
-          .startsWith("The disk has not answered for ")
+          .startsWith("The disk has not responded for ")
           .endsWith("(writing " + directory.resolve("log") + ")");
-      disk.answer();
+      disk.resume();
       assertThat(writing).succeedsWithin(LIMIT);
       watch.check(begin + Duration.ofSeconds(30).toNanos());
       assertThat(watch.stall()).isEmpty();

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 
-/** Random changes as a Raft log has them, and small replicas to apply them to. */
+/** Random changes like those in a Raft log, and small replicas to apply them to. */
 public final class StoreChanges {
   private final Random random;
   private final Map<String, Long> highest = new HashMap<>();
@@ -22,7 +22,7 @@ public final class StoreChanges {
     this.random = random;
   }
 
-  /** Writes, snapshots with deletions, and purges of a few persistence ids, which are reused. */
+  /** Writes, snapshots with deletions, and purges of a few persistence IDs, which are reused. */
   public List<ByteBuffer> next() {
     String id = "log" + random.nextInt(4);
     long last = highest.getOrDefault(id, 0L);
@@ -60,7 +60,7 @@ public final class StoreChanges {
     return RawStore.record(sequenceNr, 0, payload);
   }
 
-  /** A store with small files that does not force them to the disk. */
+  /** A store with small files and no fsync. */
   public static final class Replica implements AutoCloseable {
     private final RawStore raw;
 
@@ -74,7 +74,7 @@ public final class StoreChanges {
       return raw.store();
     }
 
-    /** Applies changes, including those that the store refuses because it has them. */
+    /** Applies changes, including duplicates that the store rejects. */
     public void apply(List<ByteBuffer> changes) {
       for (ByteBuffer change : changes) {
         var unused = store().apply(change.duplicate()).handle((done, refused) -> done).join();

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is looked at and how; that all damage is found, {@link DamagedFileTest} shows. */
+/**
+ * What the check reads and how it behaves. {@link DamagedFileTest} verifies that it finds all
+ * damage.
+ */
 @Tag("fast")
 class StoreCheckTest {
   private static final String PID = "segment|t|1|0|1";
@@ -104,7 +107,7 @@ class StoreCheckTest {
   }
 
   @Test
-  void damageIsReportedAndLeftAsItIs() throws IOException {
+  void damageIsReportedButNotRepaired() throws IOException {
     flip(onlyFile("journal", LogFile.SUFFIX), LogFile.HEADER_BYTES + LogRecord.Header.BYTES + 30);
     flip(onlyFile("snapshots", ".snap"), 100);
     Map<Path, String> before = content();
@@ -118,7 +121,7 @@ class StoreCheckTest {
   }
 
   @Test
-  void aFileThatIsGoneIsReported() throws IOException {
+  void aMissingFileIsReported() throws IOException {
     Files.delete(onlyFile("journal", LogFile.SUFFIX));
     check();
     assertThat(found)
@@ -136,11 +139,12 @@ class StoreCheckTest {
   }
 
   /**
-   * Whether its only file or its directory is gone: a check says so, the next start, and no more.
+   * Whether its only file or its directory is missing, the loss is reported by a check and by the
+   * next startup, and never again.
    */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aLogThatIsGoneIsReportedWhenTheStoreWasClosed(boolean withDirectory) throws Exception {
+  void aMissingLogIsReportedAfterACleanShutdown(boolean withDirectory) throws Exception {
     Path log = directory.resolve("journal").resolve(EscapedName.of("topic|t"));
     delete(withDirectory ? log : log.resolve(LogFile.name(1)));
     check();
@@ -167,7 +171,7 @@ class StoreCheckTest {
   }
 
   @Test
-  void aPurgedLogIsNotMissed() throws Exception {
+  void aPurgedLogIsNotReportedAsMissing() throws Exception {
     for (int run = 0; run < 2; run++) {
       try (var store = RawStore.withoutForce(RawStore.settings(directory, Durability.PROCESS))) {
         store.store().purge("topic|t").toCompletableFuture().get();
@@ -178,7 +182,7 @@ class StoreCheckTest {
   }
 
   @Test
-  void aDirectoryInUseIsRefusedAndNobodyCanStartWhileItIsRead() throws IOException {
+  void aDirectoryInUseIsRejectedAndNoNodeCanStartDuringACheck() throws IOException {
     try (DataDirectory used = DataDirectory.open(directory)) {
       assertThatThrownBy(this::check)
           .isInstanceOf(DataDirectoryException.class)
@@ -192,7 +196,7 @@ class StoreCheckTest {
   }
 
   @Test
-  void whatIsNoDataDirectoryIsRefused() throws IOException {
+  void aPathThatIsNotADataDirectoryIsRejected() throws IOException {
     assertThatThrownBy(() -> StoreCheck.run(root, found::add, NOTHING))
         .isInstanceOf(NoSuchFileException.class)
         .hasMessageContaining("not a data directory");

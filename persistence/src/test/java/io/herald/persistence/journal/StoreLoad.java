@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 public final class StoreLoad {
   private StoreLoad() {}
 
-  /** An actor that persists as fast as its journal confirms. */
+  /** An actor that persists as fast as its journal acknowledges. */
   private static final class Writer extends EventSourcedBehavior<Integer, byte[], Long> {
     private final ActorRef<Integer> self;
     private final byte[] event;
@@ -69,7 +69,7 @@ public final class StoreLoad {
     }
   }
 
-  /** See the class. */
+  /** See the class comment. */
   public static void main(String[] args) throws Exception {
     ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(Level.WARN);
     String durability = args[0];

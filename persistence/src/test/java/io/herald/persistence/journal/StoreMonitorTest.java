@@ -13,11 +13,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
-/** What the log says about a disk that is full. */
+/** Log output for a full disk. */
 @Isolated
 final class StoreMonitorTest {
   @Test
-  void writesThatSucceedBetweenFailuresAreNoRecovery() {
+  void successfulWritesBetweenFailuresDoNotCountAsRecovery() {
     var logger = (Logger) LoggerFactory.getLogger(StoreMonitor.class);
     var seen = new ListAppender<ILoggingEvent>();
     seen.start();

@@ -22,7 +22,7 @@ final class StoreSystem implements AutoCloseable {
     this.system = ActorSystem.create("store", config(directory, durability, settings));
   }
 
-  /** On a disk of the test's choice; the caller closes the directory afterwards. */
+  /** Uses the given storage. The caller closes the directory afterward. */
   StoreSystem(DataDirectory data, Storage storage, Durability durability) {
     Config config = config(data.path(), durability);
     this.system =

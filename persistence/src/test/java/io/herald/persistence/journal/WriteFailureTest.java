@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a full or failing disk does to the store. */
+/** The store's behavior on a full or failing disk. */
 @Tag("fast")
 final class WriteFailureTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
@@ -37,7 +37,7 @@ final class WriteFailureTest {
     assertThat(store.store().repairReports()).isEmpty();
   }
 
-  /** Work in the background may report its failure late; only a write restores the health. */
+  /** Background work may report a failure late, and only a write makes the store healthy again. */
   private static void awaitHealth(RawStore store) {
     Await.until(
         "the store is healthy",
@@ -49,7 +49,7 @@ final class WriteFailureTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aFullDiskFailsTheWriteAndLeavesNoHalfRecord(Durability durability) {
+  void aFullDiskFailsTheWriteAndLeavesNoPartialRecord(Durability durability) {
     try (RawStore store = open(durability)) {
       store.write("p", 1, new byte[100]).join();
       assertThat(store.store().health().isHealthy()).isTrue();
@@ -71,9 +71,9 @@ final class WriteFailureTest {
     }
   }
 
-  /** A nearly full disk takes some writes. Only the node's memory knows that others have failed. */
+  /** A nearly full disk accepts some writes. The failed ones are recorded only in memory. */
   @Test
-  void aCopyThatIsRestartedBeforeItsRepairGetsWhatItMissedFromRaftsLog() {
+  void aReplicaRestartedBeforeItsRepairRecoversFromTheRaftLog() {
     EmbeddedStoreSettings settings = RawStore.settings(directory, Durability.PROCESS);
     try (RawStore store = RawStore.copy(settings, disk)) {
       store.apply("p", 1).join();
@@ -107,7 +107,7 @@ final class WriteFailureTest {
     }
   }
 
-  /** Segments of messages are like that: they have snapshots, and all of their events. */
+  /** Message segments are like this: they have snapshots and still retain all their events. */
   @Test
   void aFullDiskCanBeEmptied() throws IOException {
     try (RawStore store = open(Durability.PROCESS)) {
@@ -124,7 +124,7 @@ final class WriteFailureTest {
       store.write("p", 1, new byte[100]).join();
       store.store().snapshots().save("p", RawStore.record(1, 0, new byte[9]), 1);
       store.deleteTo("p", 1); // the snapshot is needed from now on
-      disk.fullAfter(0); // and two directories need a note on the disk
+      disk.fullAfter(0); // removing two directories requires an intent file
       assertThat(store.store().purge("p")).failsWithin(LIMIT);
       disk.fullAfter(Long.MAX_VALUE);
       assertThat(store.store().purge("p")).succeedsWithin(LIMIT);
@@ -147,12 +147,12 @@ final class WriteFailureTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aFileThatCannotBeCutBackIsCutBeforeItsNextUse(Durability durability) {
+  void aFailedTruncationIsRetriedBeforeTheNextUse(Durability durability) {
     try (RawStore store = open(durability)) {
       store.write("p", 1, new byte[100]).join();
       disk.fullAfter(70);
       disk.failTruncate(true);
-      // Large enough to go into the log file at once under either durability.
+      // Large enough to go directly to the log file at either durability level.
       assertThat(store.write("p", 2, new byte[2000])).failsWithin(LIMIT);
       disk.fullAfter(Long.MAX_VALUE);
       disk.failTruncate(false);
@@ -164,10 +164,10 @@ final class WriteFailureTest {
     }
   }
 
-  /** A mark of a clean shutdown would tell the next start that these bytes are on the disk. */
+  /** A clean-shutdown marker would make the next startup assume that these bytes are on disk. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aFileThatCannotBeCutBackIsCutAtTheShutdownOrTheShutdownIsNotClean(boolean recovers) {
+  void aFailedTruncationIsRetriedAtShutdownOrTheShutdownIsNotClean(boolean recovers) {
     Path cleanMark;
     try (RawStore store = open(Durability.POWER)) {
       store.write("p", 1, new byte[100]).join();
@@ -184,7 +184,7 @@ final class WriteFailureTest {
     }
   }
 
-  /** With three copies, Raft's state says at each start how long the logs are. */
+  /** In the replicated store, the Raft state provides the log lengths at each startup. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aCleanShutdownDoesNotVouchForALogThatWasNotOpenedSinceACrash(boolean isExpected)
@@ -212,7 +212,7 @@ final class WriteFailureTest {
     }
   }
 
-  /** After {@code cluster detach}, only the mark knows how long an unused log has been. */
+  /** After {@code cluster detach}, only the marker records the length of an unused log. */
   @Test
   void aCleanShutdownKeepsTheLengthOfALogThatWasNotOpened() {
     try (RawStore store = open(Durability.POWER)) {
@@ -225,7 +225,7 @@ final class WriteFailureTest {
   }
 
   @Test
-  void aFileThatFailsToCloseKeepsNoOtherOneOpen() throws IOException {
+  void aFileThatFailsToCloseDoesNotKeepOthersOpen() throws IOException {
     try (var handles = new FileHandles(disk, 2)) {
       disk.failClose(true);
       handles.create(directory.resolve("a")).close();
@@ -242,7 +242,7 @@ final class WriteFailureTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 60})
-  void aFailedFsyncFailsTheWriteAndTakesItBack(int before) {
+  void aFailedFsyncFailsAndRollsBackTheWrite(int before) {
     try (RawStore store = open(Durability.POWER)) {
       for (int i = 1; i <= before; i++) {
         store.write("p", i, new byte[100]).join();
@@ -264,10 +264,10 @@ final class WriteFailureTest {
     }
   }
 
-  /** Otherwise, the log would refuse this sequence number until the next restart. */
+  /** Otherwise, the log would reject this sequence number until the next restart. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 60})
-  void anOutOfMemoryErrorFailsTheWriteAndTakesItBack(int before) {
+  void anOutOfMemoryErrorFailsAndRollsBackTheWrite(int before) {
     try (RawStore store = open(Durability.POWER)) {
       for (int i = 1; i <= before; i++) {
         store.write("p", i, new byte[100]).join();
@@ -286,7 +286,7 @@ final class WriteFailureTest {
 
   /** As with btrfs, or when Linux needs the memory. The commit log still has the event. */
   @Test
-  void aReaderGetsWhatAFailedFsyncHasLost() throws IOException {
+  void aReaderGetsDataLostByAFailedFsync() throws IOException {
     var cut = new PowerCutStorage(directory);
     try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), cut)) {
       store.write("p", 1, new byte[100]).join();
@@ -300,7 +300,7 @@ final class WriteFailureTest {
 
   /** Linux reports a failure to one caller only, and the commit log lacks a large batch. */
   @Test
-  void aWriteThatAnotherThreadsFsyncHasDestroyedIsNotConfirmed() throws IOException {
+  void aWriteLostByAnotherThreadsFsyncIsNotAcknowledged() throws IOException {
     var cut = new PowerCutStorage(directory);
     try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), cut)) {
       store.write("p", 1, new byte[100]).join();
@@ -324,9 +324,9 @@ final class WriteFailureTest {
     }
   }
 
-  /** The next file has the same name, and only one of the two would hear of a failed fsync. */
+  /** The next file has the same name, and only one of the two would see a failed fsync. */
   @Test
-  void aFileThatWasTakenBackIsNotForcedAnyMore() {
+  void aRolledBackFileIsNoLongerFsynced() {
     try (RawStore store = open(Durability.POWER)) {
       disk.failForce(true);
       assertThat(store.write("p", 1, new byte[2000])).failsWithin(LIMIT);
@@ -339,9 +339,9 @@ final class WriteFailureTest {
     }
   }
 
-  /** It would fail a write that happens at the same time. */
+  /** It would fail a concurrent write. */
   @Test
-  void aFileThatIsDeletedBeforeItsFsyncIsNoFailure() throws IOException {
+  void deletingAFileBeforeItsFsyncIsNotAFailure() throws IOException {
     try (RawStore store = open(Durability.POWER)) {
       store.write("p", 1, new byte[9000]).join();
       store.write("p", 2, new byte[100]).join();
@@ -367,7 +367,7 @@ final class WriteFailureTest {
   }
 
   @Test
-  void aFileThatCannotBeCutBackIsForgottenWhenItIsDeleted() throws IOException {
+  void aPendingTruncationIsDroppedWhenTheFileIsDeleted() throws IOException {
     try (RawStore store = open(Durability.POWER)) {
       store.write("p", 1, new byte[2000]).join();
       disk.fullAfter(70);
@@ -380,7 +380,7 @@ final class WriteFailureTest {
     }
   }
 
-  /** Or the next log of this name would be written into the deleted file. */
+  /** Otherwise the next log with this name would be written to the deleted file. */
   @Test
   void aReaderDuringAPurgeLeavesNoFileOpen() throws IOException {
     try (RawStore store = open(Durability.POWER)) {
@@ -391,14 +391,17 @@ final class WriteFailureTest {
     }
   }
 
-  /** A failed write is on the disk at the end of one file, and its number begins the next one. */
+  /**
+   * A failed write is on disk at the end of one file, and the next file starts with its sequence
+   * number.
+   */
   @Test
-  void aPowerCutDoesNotBringBackAWriteThatWasTakenBack(@TempDir Path image) throws IOException {
+  void aRolledBackWriteDoesNotReappearAfterAPowerCut(@TempDir Path image) throws IOException {
     var cut = new PowerCutStorage(directory);
     try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), cut)) {
       store.write("p", 1, new byte[100]).join();
       var group = new CompletableFuture<CompletableFuture<?>>();
-      cut.whileFailing( // which holds up the store, so that these two are written together
+      cut.whileFailing( // blocks the store so that these two are written together
           () -> {
             var unused = store.write("p", 2, new byte[100]);
             group.complete(store.write("p", 3, new byte[9000]));
@@ -418,7 +421,7 @@ final class WriteFailureTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void onlyPowerWaitsForTheDisk(Durability durability) {
+  void onlyPowerDurabilityWaitsForTheDisk(Durability durability) {
     try (RawStore store = open(durability)) {
       int before = disk.forces();
       store.write("p", 1, new byte[100]).join();

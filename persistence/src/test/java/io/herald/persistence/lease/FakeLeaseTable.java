@@ -11,11 +11,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * The tables as a store that is sometimes slow: a change happens at some moment, the answer comes
- * later or never, and a change whose sender has given up may still happen.
+ * Lease tables on a store that is sometimes slow: a change is applied at an arbitrary time, the
+ * response is late or lost, and a change may still be applied after its sender has timed out.
  */
 final class FakeLeaseTable implements LeaseTable {
-  private static final long GIVEN_UP_MILLIS = 2000;
+  private static final long REQUEST_TIMEOUT_MILLIS = 2000;
 
   private final LeaseWorld world;
   private final double troubles;
@@ -25,13 +25,13 @@ final class FakeLeaseTable implements LeaseTable {
   private boolean isThrowing;
   private int ownersAsked;
 
-  /** Takes the share of requests that go wrong. */
+  /** {@code troubles} is the fraction of requests that fail. */
   FakeLeaseTable(LeaseWorld world, double troubles) {
     this.world = world;
     this.troubles = troubles;
   }
 
-  /** Whether requests fail before they are made, as those of a closed connection do. */
+  /** Sets whether requests fail before they are sent, as on a closed connection. */
   void throwing(boolean throwing) {
     isThrowing = throwing;
   }
@@ -71,7 +71,7 @@ final class FakeLeaseTable implements LeaseTable {
     return later(() -> Map.copyOf(sessions));
   }
 
-  /** From a copy that lags behind now and then, and does not need the others. */
+  /** Reads from a replica that occasionally lags and does not need a quorum. */
   @Override
   public CompletionStage<Map<String, Long>> recentSessions() {
     if (world.random().nextInt(4) > 0) {
@@ -120,7 +120,7 @@ final class FakeLeaseTable implements LeaseTable {
     }
     CompletableFuture<T> answer = new CompletableFuture<>();
     boolean isTroubled = world.random().nextDouble() < troubles;
-    long appliedAfter = world.span(isTroubled ? 4 * GIVEN_UP_MILLIS : 20);
+    long appliedAfter = world.span(isTroubled ? 4 * REQUEST_TIMEOUT_MILLIS : 20);
     boolean isAnswerLost = isTroubled && world.random().nextBoolean();
     world.at(
         world.now() + appliedAfter,
@@ -131,7 +131,7 @@ final class FakeLeaseTable implements LeaseTable {
           }
         });
     world.at(
-        world.now() + GIVEN_UP_MILLIS * 1_000_000,
+        world.now() + REQUEST_TIMEOUT_MILLIS * 1_000_000,
         () -> answer.completeExceptionally(new IOException("no answer")));
     return answer;
   }

@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /**
- * A node with a clock that runs a little wrong, and that stands still at times: nothing of it runs
- * then, while its clock goes on, or stands still as well.
+ * A node with a drifting clock that pauses at times. During a pause nothing runs on it, and its
+ * clock may or may not advance.
  */
 public final class FakeNode implements LeaseTime {
   private static final double WORST_DRIFT = 0.04;
@@ -14,8 +14,8 @@ public final class FakeNode implements LeaseTime {
   private final double rate;
   private final long offset;
   private final TableLeases leases;
-  private long standsStillUntil;
-  private long clockStoodStill;
+  private long pausedUntil;
+  private long clockPausedNanos;
   private boolean isDead;
 
   public FakeNode(
@@ -30,15 +30,15 @@ public final class FakeNode implements LeaseTime {
     return leases;
   }
 
-  public void standStill(long nanos) {
-    standsStillUntil = Math.max(standsStillUntil, world.now() + nanos);
+  public void pause(long nanos) {
+    pausedUntil = Math.max(pausedUntil, world.now() + nanos);
   }
 
-  /** As a virtual machine does that is being moved: it does not notice any of it. */
+  /** Pauses the node and its clock, like a virtual machine being migrated. */
   public void suspend(long nanos) {
-    long before = Math.max(standsStillUntil, world.now());
-    standStill(nanos);
-    clockStoodStill += standsStillUntil - Math.min(before, standsStillUntil);
+    long before = Math.max(pausedUntil, world.now());
+    pause(nanos);
+    clockPausedNanos += pausedUntil - Math.min(before, pausedUntil);
   }
 
   public void die() {
@@ -51,7 +51,7 @@ public final class FakeNode implements LeaseTime {
 
   @Override
   public long nanoTime() {
-    return offset + (long) ((world.now() - clockStoodStill) * rate);
+    return offset + (long) ((world.now() - clockPausedNanos) * rate);
   }
 
   @Override
@@ -76,8 +76,8 @@ public final class FakeNode implements LeaseTime {
           if (isDead) {
             return;
           }
-          if (world.now() < standsStillUntil) {
-            runAt(standsStillUntil, task);
+          if (world.now() < pausedUntil) {
+            runAt(pausedUntil, task);
           } else {
             task.run();
           }

@@ -1,6 +1,6 @@
 package io.herald.persistence.lease;
 
-/** One that is always valid. */
+/** An ownership that is always valid. */
 public record FakeOwnership(long epoch) implements Ownership {
   @Override
   public boolean isValid() {

@@ -3,7 +3,7 @@ package io.herald.persistence.lease;
 import java.util.PriorityQueue;
 import java.util.Random;
 
-/** A clock that jumps from event to event, for nodes and a table that are played on one thread. */
+/** A discrete-event clock for simulating nodes and a table on one thread. */
 public final class LeaseWorld {
   private record Event(long at, long order, Runnable task) implements Comparable<Event> {
     @Override
@@ -34,12 +34,12 @@ public final class LeaseWorld {
     events.add(new Event(Math.max(now, time), order++, task));
   }
 
-  /** A random span, in nanoseconds. */
+  /** A random duration, in nanoseconds. */
   public long span(long mostMillis) {
     return (long) (random.nextDouble() * mostMillis * 1e6);
   }
 
-  /** Runs all events up to a time; {@code check} looks after each of them. */
+  /** Runs all events up to a time, calling {@code check} after each. */
   public void runTo(long end, Runnable check) {
     while (!events.isEmpty() && events.peek().at() <= end) {
       Event next = events.remove();

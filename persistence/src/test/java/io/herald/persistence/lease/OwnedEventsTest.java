@@ -13,9 +13,9 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /**
- * A persistence id with several writers, as Cassandra keeps it: rows by sequence number and, within
- * one, by the writers' clocks. A failure prints its seed; {@code -Dherald.lease.seed=N} plays it
- * again.
+ * A persistence ID with several writers, stored as in Cassandra: rows are ordered by sequence
+ * number and then by the writers' clocks. A failure prints its seed; {@code -Dherald.lease.seed=N}
+ * replays it.
  */
 class OwnedEventsTest {
   private static final int SEEDS = Volume.of(1000, 20_000);
@@ -26,7 +26,7 @@ class OwnedEventsTest {
   private final List<Row> rows = new ArrayList<>();
   private long clock;
 
-  /** An owner's actor; what it has been told is stored is its {@code state}. */
+  /** An owner's actor. Its {@code state} contains the acknowledged events. */
   private final class Writer {
     private final OwnedEvents<String, List<String>> events =
         new OwnedEvents<>(OwnedEventsTest::added);
@@ -43,7 +43,7 @@ class OwnedEventsTest {
       sequenceNr = rows.stream().mapToLong(Row::sequenceNr).max().orElse(0);
     }
 
-    /** Writes them at once; the row's time is what the writer's clock shows. */
+    /** Writes the events together, timestamped with the writer's clock. */
     void write(long time, List<String> added) {
       for (Object event : events.toWrite(added)) {
         rows.add(new Row(++sequenceNr, time, events.manifest(event), event));
@@ -58,7 +58,7 @@ class OwnedEventsTest {
     return List.copyOf(all);
   }
 
-  /** As the plugin reads: when it has met the highest sequence number it is done. */
+  /** Reads like the plugin, which stops at the first row with the highest sequence number. */
   private List<String> replayed(OwnedEvents<String, List<String>> events) {
     rows.sort(Comparator.comparingLong(Row::sequenceNr).thenComparingLong(Row::clock));
     long highest = rows.isEmpty() ? 0 : rows.get(rows.size() - 1).sequenceNr();
@@ -79,7 +79,7 @@ class OwnedEventsTest {
   }
 
   @Test
-  void aLateEventOfAFormerOwnerThatHadWrittenNothingBeforeCostsTheNewOneNothing() {
+  void aLateFirstEventOfAFormerOwnerDoesNotAffectTheNewOwner() {
     new Writer(1).write(clock++, List.of("a"));
     Writer former = new Writer(2);
     Writer present = new Writer(3);
@@ -89,9 +89,9 @@ class OwnedEventsTest {
     assertThat(replayed()).containsExactly("a", "b", "c");
   }
 
-  /** One of several nodes goes on alone, and has others again later. */
+  /** One of several nodes continues alone and is later joined by others again. */
   @Test
-  void whatASingleOwnerWritesCountsWheneverItComes() {
+  void eventsOfASingleOwnerAreNeverLate() {
     new Writer(0).write(clock++, List.of("a"));
     new Writer(5).write(clock++, List.of("b"));
     new Writer(0).write(clock++, List.of("c"));
@@ -102,7 +102,7 @@ class OwnedEventsTest {
   }
 
   @Test
-  void oneWhoseClockIsBehindDoesNotTakeThePlaceOfTheNewOnesLastEvent() {
+  void aWriterWithASlowClockDoesNotReplaceTheNewOwnersLastEvent() {
     Writer former = new Writer(1);
     former.write(10, List.of("a"));
     Writer present = new Writer(2);
@@ -112,19 +112,19 @@ class OwnedEventsTest {
   }
 
   @Test
-  void aWriteThatWasGivenUpAndComesAfterRecoveryNeverHappened() {
+  void anAbandonedWriteThatArrivesAfterRecoveryIsIgnored() {
     Writer writer = new Writer(1);
     writer.write(clock++, List.of("a"));
     Writer same = new Writer(1);
     same.recover();
     same.write(clock + 1, List.of("b"));
-    writer.write(clock, List.of("given up"));
+    writer.write(clock, List.of("abandoned"));
     assertThat(replayed()).containsExactly("a", "b");
   }
 
-  /** A channel is deleted, and created again at the same offset. */
+  /** A channel is deleted and re-created at the same offset. */
   @Test
-  void aLateEventFromBeforeADeletionNeverHappened() {
+  void aLateEventFromBeforeADeletionIsIgnored() {
     Writer deleted = new Writer(1);
     deleted.write(clock++, List.of("a"));
     rows.clear();
@@ -134,7 +134,7 @@ class OwnedEventsTest {
   }
 
   @Test
-  void eventsOfOneOwnerForEverAreLeftAsTheyAre() {
+  void eventsOfASoleOwnerAreNotStamped() {
     OwnedEvents<String, List<String>> events = new OwnedEvents<>(OwnedEventsTest::added);
     events.ownedBy(SoleOwner.INSTANCE);
     assertThat(events.toWrite(List.of("a"))).containsExactly("a");
@@ -146,14 +146,14 @@ class OwnedEventsTest {
   }
 
   @Test
-  void whoeverComesNextReadsWhatTheLastOwnerWasTold() {
+  void theNextOwnerReadsAllAcknowledgedEvents() {
     Long only = Long.getLong("herald.lease.seed");
     for (long seed = only == null ? 0 : only; seed < (only == null ? SEEDS : only + 1); seed++) {
       play(seed);
     }
   }
 
-  /** Owners follow each other; a former one may be late, once, with what it writes at once. */
+  /** Owners succeed each other. One write by a former owner may arrive late. */
   private void play(long seed) {
     Random random = new Random(seed);
     rows.clear();
@@ -189,7 +189,7 @@ class OwnedEventsTest {
   }
 
   @Test
-  void theNoOpEventIsReadForEver() throws IOException {
+  void theNoOpEventEncodingIsStable() throws IOException {
     GoldenFile.check(new RecordSerializer(), "lease", "NoOpEvent", OwnedEvents.NoOpEvent.INSTANCE);
   }
 }

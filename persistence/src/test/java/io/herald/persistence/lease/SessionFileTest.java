@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A session is known again in its own directory, and nowhere and never else. */
+/** A session is recognized only in its original directory and during the same boot. */
 @Tag("fast")
 class SessionFileTest {
   @TempDir Path directory;
@@ -28,25 +28,25 @@ class SessionFileTest {
   }
 
   @Test
-  void theNextProcessKnowsTheLastSession() {
+  void theNextProcessFindsTheLastSession() {
     assertThat(new SessionFile(directory, bootId).former()).contains("two");
   }
 
   @Test
-  void aCopyOfTheDirectoryIsNotBelieved() throws IOException {
+  void aCopyOfTheDirectoryIsNotTrusted() throws IOException {
     Path copy = Files.createDirectory(directory.resolve("copy"));
     Files.copy(directory.resolve("session"), copy.resolve("session"));
     assertThat(new SessionFile(copy, bootId).former()).isEmpty();
   }
 
   @Test
-  void anotherStartOfTheMachineIsNotBelieved() throws IOException {
+  void aFileFromAnotherBootIsNotTrusted() throws IOException {
     Files.writeString(bootId, "second\n");
     assertThat(new SessionFile(directory, bootId).former()).isEmpty();
   }
 
   @Test
-  void aFileThatWasCutOffIsNotBelieved() throws IOException {
+  void aTruncatedFileIsNotTrusted() throws IOException {
     Files.writeString(directory.resolve("session"), "two\n", UTF_8);
     assertThat(file.former()).isEmpty();
     Files.write(directory.resolve("session"), new byte[] {(byte) 0xff});
@@ -54,7 +54,7 @@ class SessionFileTest {
   }
 
   @Test
-  void nothingIsBelievedWhereTheMachineDoesNotTellItsStart() throws IOException {
+  void nothingIsTrustedWithoutABootId() throws IOException {
     Files.delete(bootId);
     assertThat(file.former()).isEmpty();
     file.write("three");

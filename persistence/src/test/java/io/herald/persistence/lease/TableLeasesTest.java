@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Nodes that stand still, die and lose answers, over thousands of seeds: whatever happens, at no
- * moment do two of them own the same thing. A failure prints its seed; {@code
- * -Dherald.lease.seed=N} plays it again.
+ * Simulates nodes that pause, crash and lose responses, over thousands of seeds. Two nodes must
+ * never own the same key at the same time. A failure prints its seed; {@code -Dherald.lease.seed=N}
+ * replays it.
  */
 @Tag("fast")
 @Order(1)
@@ -43,7 +43,10 @@ class TableLeasesTest {
         .isGreaterThan(only == null ? 3 * SEEDS : 1);
   }
 
-  /** Two minutes of two or three nodes that all want the same; returns how often one got it. */
+  /**
+   * Simulates two or three nodes competing for the same keys for two minutes. Returns the number of
+   * acquisitions.
+   */
   private int play(long seed) {
     world(new Random(seed), seed % 4 == 0 ? 0 : 0.15);
     int[] acquired = new int[1];
@@ -74,7 +77,7 @@ class TableLeasesTest {
     assertThat(valid).as("valid owners, seed %d", seed).isLessThanOrEqualTo(1);
   }
 
-  /** Takes it, keeps it for a while, gives it back or loses it, and wants it again. */
+  /** Acquires a key, holds it for a while, releases or loses it, and repeats. */
   private void want(FakeNode node, int key, List<Owned> owned, int[] acquired) {
     var unused =
         node.leases()
@@ -108,14 +111,14 @@ class TableLeasesTest {
           if (world.random().nextInt(12) == 0) {
             node.die();
           } else {
-            node.standStill(world.span(world.random().nextBoolean() ? 3_000 : 30_000));
+            node.pause(world.span(world.random().nextBoolean() ? 3_000 : 30_000));
           }
           trouble(node);
         });
   }
 
   @Test
-  void aDeadNodesThingsAreTakenAfterItsLeaseAndNotBefore() {
+  void aDeadNodesKeysAreAcquiredOnlyAfterItsLeaseExpires() {
     world(new Random(1), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -131,9 +134,9 @@ class TableLeasesTest {
     assertThat(before.isValid()).isFalse();
   }
 
-  /** Where copies of the store elect a new leader, because the dead node was the former one. */
+  /** Happens when the replicas elect a new leader because the dead node was the leader. */
   @Test
-  void aTableThatTakesNoChangesForAWhileDoesNotProlongTheLeaseOfADeadNode() {
+  void aTemporarilyReadOnlyTableDoesNotExtendTheLeaseOfADeadNode() {
     world(new Random(1), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -148,34 +151,34 @@ class TableLeasesTest {
     assertThat(next).isDone();
   }
 
-  /** They are what an operator sees before a node loses its topics, and after. */
+  /** An operator sees these metrics before and after a node loses its topics. */
   @Test
-  void figuresTellThatALeaseRunsOutAndWhatWasLost() {
+  void metricsShowAnExpiringLeaseAndTheLostKeys() {
     world(new Random(1), 0);
     FakeNode first = node("first");
     Ownership owned = acquired(first, 2 * SECOND);
-    LeaseFigures healthy = first.leases().figures().orElseThrow();
+    LeaseMetrics healthy = first.leases().metrics().orElseThrow();
     assertThat(healthy.held()).isEqualTo(1);
     assertThat(healthy.lost()).isZero();
     assertThat(healthy.secondsLeft()).isBetween(LEASE.toSeconds() / 2.0, LEASE.toSeconds() + 0.0);
 
     CompletableFuture<Ownership> next =
         node("second").leases().acquire("a|0").toCompletableFuture();
-    first.standStill(3 * LEASE_NANOS);
+    first.pause(3 * LEASE_NANOS);
     world.runTo(world.now() + LEASE_NANOS * 2, () -> {});
     assertThat(owned.isValid()).isFalse();
-    assertThat(first.leases().figures().orElseThrow().secondsLeft()).isZero();
+    assertThat(first.leases().metrics().orElseThrow().secondsLeft()).isZero();
     world.runTo(world.now() + LEASE_NANOS * 2, () -> {});
     assertThat(next).isCompleted();
-    LeaseFigures after = first.leases().figures().orElseThrow();
+    LeaseMetrics after = first.leases().metrics().orElseThrow();
     assertThat(after.held()).isZero();
     assertThat(after.lost()).isEqualTo(1);
     assertThat(after.secondsLeft()).as("of its next session").isPositive();
   }
 
-  /** So it is with the lease by which a split cluster decides which side goes on. */
+  /** This applies to the lease that decides which side of a split cluster survives. */
   @Test
-  void whoGivesWayGetsItFromADeadNodeOnlyAndKnowsSoonThatTheOwnerLives() {
+  void acquireUnlessHeldSucceedsOnlyForADeadOwnerAndOtherwiseFailsFast() {
     world(new Random(8), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -185,7 +188,7 @@ class TableLeasesTest {
     CompletableFuture<Ownership> two =
         second.leases().acquireUnlessHeld("a|0", session -> false).toCompletableFuture();
     world.runTo(world.now() + LEASE_NANOS, () -> {});
-    assertThat(one.isCancelled() ? two : one).as("one of two goes on").isCompleted();
+    assertThat(one.isCancelled() ? two : one).as("one of two survives").isCompleted();
     assertThat(one.isCancelled()).isNotEqualTo(two.isCancelled());
     (one.isCancelled() ? second : first).die();
     CompletableFuture<Ownership> next =
@@ -195,7 +198,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void whatIsGivenBackIsTakenAtOnce() {
+  void aReleasedKeyIsAcquiredImmediately() {
     world(new Random(2), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -207,22 +210,22 @@ class TableLeasesTest {
   }
 
   @Test
-  void whoHasGivenUpDoesNotTakeItFromTheNext() {
+  void aCanceledAcquisitionDoesNotPreemptTheNextOwner() {
     world(new Random(6), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
     FakeNode third = node("third");
     Ownership before = acquired(first, 2 * SECOND);
-    CompletableFuture<Ownership> givenUp = second.leases().acquire("a|0").toCompletableFuture();
+    CompletableFuture<Ownership> abandoned = second.leases().acquire("a|0").toCompletableFuture();
     world.runTo(world.now() + SECOND, () -> {});
-    givenUp.cancel(false);
+    abandoned.cancel(false);
     var unused = first.leases().release("a|0", before);
     world.runTo(world.now() + 2 * LEASE_NANOS, () -> {});
     assertThat(acquired(third, 2 * SECOND).isValid()).isTrue();
   }
 
   @Test
-  void aNodeThatStopsInGoodOrderIsNotWaitedFor() {
+  void aGracefullyStoppedNodeIsNotWaitedFor() {
     world(new Random(3), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -245,12 +248,12 @@ class TableLeasesTest {
   }
 
   @Test
-  void aNodeWhoseSessionWasEndedNeverOwnsByItAgainAndGoesOnWithAnother() {
+  void aRevokedSessionIsNeverReusedAndTheNodeStartsAnother() {
     world(new Random(4), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
     Ownership before = acquired(first, 2 * SECOND);
-    first.standStill(3 * LEASE_NANOS);
+    first.pause(3 * LEASE_NANOS);
     CompletableFuture<Ownership> taken = second.leases().acquire("a|0").toCompletableFuture();
     world.runTo(world.now() + 2 * LEASE_NANOS, () -> {});
     assertThat(taken).isDone();
@@ -263,22 +266,22 @@ class TableLeasesTest {
   }
 
   @Test
-  void aShortSilenceCostsNothingButIsNoticed() {
+  void aShortSilenceIsDetectedButLosesNothing() {
     world(new Random(5), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
     Ownership before = acquired(first, 2 * SECOND);
-    first.standStill(LEASE_NANOS + SECOND / 2);
+    first.pause(LEASE_NANOS + SECOND / 2);
     boolean[] wasInvalid = new boolean[1];
     world.runTo(world.now() + LEASE_NANOS + SECOND, () -> wasInvalid[0] |= !before.isValid());
     world.runTo(world.now() + SECOND, () -> {});
     assertThat(wasInvalid[0]).as("no OK while others might own it").isTrue();
-    assertThat(before.isValid()).as("nobody wanted it: it goes on").isTrue();
+    assertThat(before.isValid()).as("no other node wanted it, so it stays valid").isTrue();
     assertThat(second.isDead()).isFalse();
   }
 
   @Test
-  void aThingThatIsForgottenBeginsWithALargerEpochThanItEverHad() {
+  void aRemovedKeyRestartsWithAHigherEpoch() {
     world(new Random(7), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -292,12 +295,12 @@ class TableLeasesTest {
     world.runTo(world.now() + SECOND, () -> {});
     var unusedToo = first.leases().forget("a|0");
     world.runTo(world.now() + SECOND, () -> {});
-    assertThat(table.hasOwner("a|0")).as("a row that nobody needs").isFalse();
+    assertThat(table.hasOwner("a|0")).as("an unused row").isFalse();
     assertThat(acquired(second, 2 * SECOND).epoch()).isGreaterThan(before.epoch());
   }
 
   @Test
-  void aSessionIsEndedByAnybodyWhenItsNodeIsGoneForLong() {
+  void anyNodeRevokesALongAbandonedSession() {
     world(new Random(8), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
@@ -312,17 +315,17 @@ class TableLeasesTest {
   }
 
   @Test
-  void whoOwnedSomethingIsToldThatItIsLostAndNotThatItMayBe() {
+  void anOwnerIsNotifiedOnlyOfDefiniteLoss() {
     world(new Random(9), 0);
     FakeNode first = node("first");
     FakeNode second = node("second");
     Ownership before = acquired(first, 2 * SECOND);
     int[] told = new int[1];
     before.whenLost(() -> told[0]++);
-    first.standStill(LEASE_NANOS + SECOND / 2);
+    first.pause(LEASE_NANOS + SECOND / 2);
     world.runTo(world.now() + 2 * LEASE_NANOS, () -> {});
-    assertThat(told[0]).as("silent, but nobody wanted it").isZero();
-    first.standStill(3 * LEASE_NANOS);
+    assertThat(told[0]).as("silent, but no other node wanted it").isZero();
+    first.pause(3 * LEASE_NANOS);
     var unused = second.leases().acquire("a|0");
     world.runTo(world.now() + 4 * LEASE_NANOS, () -> {});
     assertThat(told[0]).as("another has taken it").isEqualTo(1);
@@ -331,7 +334,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void aNodeSeesWhetherOthersLiveBeforeItHasASession() {
+  void aNodeDetectsLiveNodesBeforeItHasASession() {
     world(new Random(12), 0);
     FakeNode first = node("first");
     world.runTo(2 * SECOND, () -> {});
@@ -344,7 +347,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void ofNodesThatClaimAStepAtTheSameTimeOneMayTakeIt() {
+  void onlyOneOfSeveralConcurrentClaimsSucceeds() {
     for (int seed = 0; seed < 200; seed++) {
       world(new Random(seed), 0);
       List<CompletableFuture<Boolean>> claims = new ArrayList<>();
@@ -357,7 +360,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void aClaimEndsWithTheBeginningOfTheSessionOrAfterAWhile() {
+  void aClaimEndsWhenTheSessionStartsOrAfterATimeout() {
     world(new Random(7), 0);
     FakeNode first = notStarted("first");
     CompletableFuture<Boolean> claimed = claim(first, "first");
@@ -371,11 +374,11 @@ class TableLeasesTest {
     world.runTo(4 * SECOND, () -> {});
     assertThat(next).as("while the first may still come").isNotDone();
     world.runTo(2 * LEASE_NANOS, () -> {});
-    assertThat(next).as("after its patience").isCompletedWithValue(true);
+    assertThat(next).as("after its timeout").isCompletedWithValue(true);
   }
 
   @Test
-  void whoClaimsWhatAnotherHasJustDoneMayNotDoItAgain() {
+  void aStepThatAnotherNodeJustCompletedCannotBeClaimed() {
     world(new Random(8), 0);
     FakeNode first = notStarted("first");
     CompletableFuture<Boolean> claimed = claim(first, "first");
@@ -400,7 +403,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void aTableThatThrowsIsAskedAgain() {
+  void requestsAreRetriedIfTheTableThrows() {
     world(new Random(10), 0);
     FakeNode first = node("first");
     Ownership before = acquired(first, 2 * SECOND);
@@ -413,7 +416,7 @@ class TableLeasesTest {
   }
 
   @Test
-  void nothingIsAskedForAsLongAsNothingCouldBeTaken() {
+  void noRequestsAreSentWhileNothingCanBeAcquired() {
     world(new Random(11), 0);
     FakeNode first = node("first");
     acquired(first, 2 * SECOND);

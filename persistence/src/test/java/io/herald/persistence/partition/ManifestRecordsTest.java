@@ -14,7 +14,7 @@ import io.herald.persistence.partition.ManifestEvent.SegmentOpened;
 import io.herald.persistence.partition.ManifestEvent.SegmentSealed;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
 import io.herald.persistence.serialization.GoldenFilesTest;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.name.ChannelName;
 import java.io.NotSerializableException;
 import java.util.List;
@@ -29,8 +29,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
 
   private static final KeyLog KEYS =
       KeyLog.EMPTY
-          .with(BASE + 40, 1_800_000_000_000L, PublishKey.of("order"))
-          .with(BASE + 90, 1_799_999_999_990L, PublishKey.of("order-2"));
+          .with(BASE + 40, 1_800_000_000_000L, DedupKey.of("order"))
+          .with(BASE + 90, 1_799_999_999_990L, DedupKey.of("order-2"));
 
   /** Manifest → the object that its golden file holds. */
   static Map<String, Object> samples() {
@@ -82,7 +82,7 @@ class ManifestRecordsTest extends GoldenFilesTest {
   }
 
   @Test
-  void statesBeforeAnyEventComeBack() throws NotSerializableException {
+  void initialStatesRoundTrip() throws NotSerializableException {
     assertThat(serializer.fromBinary(serializer.toBinary(ManifestState.EMPTY), "ManifestState"))
         .isEqualTo(ManifestState.EMPTY);
     assertThat(serializer.fromBinary(serializer.toBinary(SegmentState.EMPTY), "SegmentState"))

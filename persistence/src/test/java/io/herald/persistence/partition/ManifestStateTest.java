@@ -33,7 +33,7 @@ class ManifestStateTest {
     return state;
   }
 
-  /** Segments 1 = [100, 200) and 2 = [200, 300) sealed, 3 from 300 on open. */
+  /** Segments 1 = [100, 200) and 2 = [200, 300) are sealed; segment 3 starts at 300 and is open. */
   private static ManifestState threeSegments() {
     return after(
         new PartitionCreated(100),
@@ -57,7 +57,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void aSealedSegmentKnowsItsEndAndTheOpenOneIsTheLast() {
+  void aSealedSegmentHasAnEndAndTheOpenSegmentIsLast() {
     ManifestState state = threeSegments();
     assertThat(state.segments())
         .containsExactly(
@@ -73,7 +73,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void anOffsetIsLookedForInTheFirstSegmentThatReachesIt() {
+  void anOffsetMapsToTheFirstSegmentThatReachesIt() {
     ManifestState state = threeSegments().apply(new SegmentDeleted(1));
     assertThat(state.segmentFor(0).number()).isEqualTo(2);
     assertThat(state.segmentFor(200).number()).isEqualTo(2);
@@ -85,7 +85,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void whatWasDroppedStaysDropped() {
+  void droppedMessagesStayDropped() {
     assertThat(threeSegments().droppedTo()).isZero();
     ManifestState dropped = threeSegments().apply(new MessagesDropped(200));
     assertThat(dropped.droppedTo()).isEqualTo(200);
@@ -101,7 +101,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void channelsComeAndGo() {
+  void channelsCanBeOpenedAndClosed() {
     ManifestState two = after(new ChannelOpened(B, 5), new ChannelOpened(A, 9));
     assertThat(two.channels()).isEqualTo(Map.of(A, 9L, B, 5L));
     assertThat(two.apply(new ChannelClosed(A)).channels()).isEqualTo(Map.of(B, 5L));
@@ -110,7 +110,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void everyLifeOfATopicAndChannelHasItsOwnPersistenceIds() {
+  void everyIncarnationOfATopicAndChannelHasDistinctPersistenceIds() {
     PartitionId id = new PartitionId(new TopicName("t"), 255, 2);
     assertThat(id.manifestPersistenceId()).isEqualTo("manifest|t|ff|2");
     assertThat(id.segmentPersistenceId(9)).isEqualTo("segment|t|ff|2|9");
@@ -118,7 +118,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void aSegmentCountsBytesAndIndexesOneEventInSoManyBytes() {
+  void aSegmentCountsBytesAndIndexesEventsAtIntervals() {
     int size = 100 * 1024;
     SegmentState state = SegmentState.EMPTY;
     for (int n = 1; n <= 5; n++) {
@@ -146,7 +146,7 @@ class ManifestStateTest {
   }
 
   @Test
-  void anIndexNamesAnEventAtOrBeforeTheOffset() {
+  void theIndexReturnsAnEventAtOrBeforeTheOffset() {
     OffsetIndex index = OffsetIndex.EMPTY.with(100, 1).with(150, 6).with(300, 20);
     assertThat(index.size()).isEqualTo(3);
     assertThat(index.offset(1)).isEqualTo(150);

@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.serialization.GoldenFile;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -39,14 +39,14 @@ class MessagesSerializerTest {
     return MessageBatch.stamped(3, 7000, 2, frames, second, 1_700_000_000_000_000_000L);
   }
 
-  /** The same, of two publishers, the second with a key, for one channel. */
+  /** The same messages from two publishers, for one channel; the second has a deduplication key. */
   private static MessageBatch batchOf() {
     BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();
     publishers.add("10.0.0.7:53124", 1);
     publishers.add("10.0.0.8:53125", 1);
-    BatchMetadata.PublishKeys keys =
-        new BatchMetadata.PublishKeys(
-            List.of(new BatchMetadata.PublishKeys.Entry(7001, PublishKey.of("order-17"))), 6990);
+    BatchMetadata.DedupKeys keys =
+        new BatchMetadata.DedupKeys(
+            List.of(new BatchMetadata.DedupKeys.Entry(7001, DedupKey.of("order-17"))), 6990);
     return batch()
         .with(
             new BatchMetadata(
@@ -63,7 +63,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void whatAReleaseHasWrittenIsWrittenAndReadForEver() throws IOException {
+  void theEncodingMatchesTheGoldenFiles() throws IOException {
     byte[] golden = GoldenFile.bytes("partition", "MessagesAppended");
     MessagesAppended event = new MessagesAppended(batchOf());
     assertThat(serializer.manifest(event)).isEqualTo(MANIFEST);
@@ -73,7 +73,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void headersComeBack() throws IOException {
+  void headersRoundTrip() throws IOException {
     Headers headers = Headers.ofFirst("{\"a\":\"ü\"}").shifted(7001);
     BatchMetadata known = batchOf().metadata();
     MessageBatch batch =
@@ -84,7 +84,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void aBatchWithoutMetadataComesBack() throws IOException {
+  void aBatchWithoutMetadataRoundTrips() throws IOException {
     byte[] bytes = serializer.toBinary(new MessagesAppended(batch()));
     assertSame(((MessagesAppended) serializer.fromBinary(bytes, MANIFEST)).batch(), batch());
   }
@@ -98,7 +98,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void damagedMetadataIsReadOrRefusedAndNothingElse() throws IOException {
+  void damagedMetadataIsEitherReadOrRejected() throws IOException {
     byte[] golden = GoldenFile.bytes("partition", "MessagesAppended");
     Random random = new Random(17);
     for (int n = 0; n < 5_000; n++) {
@@ -113,7 +113,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void theFramesAreGivenAsTheyLieAndTogetherWithTheHeadAreTheBinary() {
+  void theBuffersShareTheFramesAndMatchToBinary() {
     MessageBatch batch = batch();
     MessagesAppended event = new MessagesAppended(batch);
     ByteBuffer[] parts = serializer.toBuffers(event);
@@ -126,14 +126,14 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void theRestOfABatchIsWrittenWithoutWhatCameBefore() throws NotSerializableException {
+  void theRestOfABatchIsWrittenWithoutEarlierMessages() throws NotSerializableException {
     MessageBatch rest = batch().from(7001);
     byte[] bytes = serializer.toBinary(new MessagesAppended(rest));
     assertSame(((MessagesAppended) serializer.fromBinary(bytes, MANIFEST)).batch(), rest);
   }
 
   @Test
-  void anEventIsReadWhereItLiesInALargerArray() {
+  void anEventIsReadInPlaceFromALargerArray() {
     byte[] bytes = serializer.toBinary(new MessagesAppended(batch()));
     byte[] larger = new byte[bytes.length + 50];
     System.arraycopy(bytes, 0, larger, 13, bytes.length);
@@ -155,7 +155,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void akkaFindsTheSerializerAndAnotherReleaseIsRefused() {
+  void akkaFindsTheSerializerAndAnotherReleaseIsRejected() {
     GoldenFile.checkBinding(serializer, List.of(new MessagesAppended(batch())));
     assertThatThrownBy(() -> serializer.fromBinary(new byte[20], "MessagesAppended:2"))
         .isInstanceOf(NotSerializableException.class);
@@ -177,7 +177,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void manyShortMessagesTakeLittleMoreThanTheirBodies() throws Exception {
+  void manySmallMessagesUseLittleMoreThanTheirBodies() throws Exception {
     MessageBatch batch = manyShortMessages(100_000).with(batchOf().metadata());
     MessagesAppended event = new MessagesAppended(batch);
     byte[] stored = serializer.toBinary(event);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.Admission.Step;
 import io.herald.persistence.replicated.ClusterSimulation.Fault;
-import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import io.herald.testkit.Volume;
@@ -29,7 +29,7 @@ class AdmissionTest {
   private static final int STEPS = 3000;
 
   @Test
-  void nothingAcknowledgedIsLostAndAnIntactMajorityServesAgain() {
+  void nothingAcknowledgedIsLostAndAnIntactMajorityRecovers() {
     long first = Long.getLong("seed", 0);
     Map<String, Integer> completed = new TreeMap<>();
     for (long seed = first; seed < first + CLUSTERS; seed++) {
@@ -51,23 +51,25 @@ class AdmissionTest {
     return simulation.completed();
   }
 
-  /** DNS or wrong seeds can lead to a node whose groups have got further than this one's. */
+  /**
+   * Stale DNS or wrong seeds can point to a node whose groups are further ahead than this node's.
+   */
   @Test
-  void nobodyDeletesACopyBecauseOfAnotherCluster() {
-    Member self = member(1);
-    Member stranger = member(2);
+  void noReplicaIsDeletedBecauseOfAnotherCluster() {
+    RaftMember self = member(1);
+    RaftMember foreign = member(2);
     GroupStatus own =
         new GroupStatus(1, self, 9, false, List.of(self, member(3)), List.of(), 5, Map.of());
     GroupStatus theirs =
-        new GroupStatus(1, stranger, 900, true, List.of(stranger), List.of(), 500, Map.of());
+        new GroupStatus(1, foreign, 900, true, List.of(foreign), List.of(), 500, Map.of());
     Cluster cluster = Cluster.begin("herald", self, List.of(self), 3);
-    Cluster another = Cluster.begin("herald", stranger, List.of(stranger), 3);
+    Cluster another = Cluster.begin("herald", foreign, List.of(foreign), 3);
     Map<Endpoint, NodeStatus> answers =
         Map.of(
-            stranger.node(),
+            foreign.node(),
             new NodeStatus(
                 "herald",
-                stranger,
+                foreign,
                 "",
                 0,
                 Optional.empty(),
@@ -80,9 +82,9 @@ class AdmissionTest {
     assertThat(Admission.peers("herald", another, answers)).isEqualTo(answers);
   }
 
-  /** In Kubernetes, a name may lead to the address that its pod had before. */
+  /** In Kubernetes, a name may resolve to its pod's previous address. */
   @Test
-  void aClusterBeginsWhenEachSeedIsAnotherNode() {
+  void aClusterBootstrapsOnlyWhenAllSeedsAreDistinctNodes() {
     List<Endpoint> seeds = IntStream.rangeClosed(1, 3).mapToObj(i -> member(i).node()).toList();
     for (int third = 2; third <= 3; third++) {
       Map<Endpoint, NodeStatus> answers =
@@ -92,17 +94,17 @@ class AdmissionTest {
     }
   }
 
-  /** This is when somebody deletes a directory that is needed. */
+  /** Without an explanation, an operator might delete a directory that is still needed. */
   @Test
-  void whoeverWaitsSaysWhatIsMissing() {
-    List<Member> members = List.of(member(1), member(2), member(3));
-    List<Endpoint> seeds = members.stream().map(Member::node).toList();
+  void aWaitingNodeReportsWhatIsMissing() {
+    List<RaftMember> members = List.of(member(1), member(2), member(3));
+    List<Endpoint> seeds = members.stream().map(RaftMember::node).toList();
     Map<Endpoint, NodeStatus> second = Map.of(seeds.get(1), newcomer(2));
     assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, Map.of()))
         .isEqualTo(
-            "Waiting for %s or %s: a leader needs the votes of 2 of the 3 nodes that keep copies"
+            "Waiting for %s or %s: a leader needs the votes of 2 of the 3 replicas"
                 .formatted(seeds.get(1), seeds.get(2)));
-    NodeStatus renewed = status(new Member("new", seeds.get(0)), Set.of());
+    NodeStatus renewed = status(new RaftMember("new", seeds.get(0)), Set.of());
     assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, second))
         .startsWith("Waiting for " + seeds.get(2) + ", which may have data")
         .endsWith(
@@ -110,11 +112,11 @@ class AdmissionTest {
                 + " came back with a new or damaged disk and cannot vote. Do not delete any data directory");
     assertThat(Admission.whyNoLeader(status(member(1), Set.of(0)), 0, members, seeds, second))
         .isEqualTo(Admission.whyNoLeader(renewed, 0, members, seeds, second));
-    NodeStatus replaced = status(new Member("other", seeds.get(1)), Set.of());
+    NodeStatus replaced = status(new RaftMember("other", seeds.get(1)), Set.of());
     assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, Map.of(seeds.get(1), replaced)))
         .startsWith("No leader can be elected")
         .endsWith("see herald cluster detach");
-    String soon = "Waiting until the nodes that keep copies agree on a leader";
+    String soon = "Waiting for the replicas to elect a leader";
     assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, second)).isEqualTo(soon);
     Map<Endpoint, NodeStatus> all = Map.of(seeds.get(1), newcomer(2), seeds.get(2), newcomer(3));
     assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, all)).isEqualTo(soon);
@@ -124,13 +126,13 @@ class AdmissionTest {
     return status(member(number), Set.of());
   }
 
-  private static NodeStatus status(Member self, Set<Integer> quarantined) {
+  private static NodeStatus status(RaftMember self, Set<Integer> quarantined) {
     return new NodeStatus(
         "herald", self, "", 0, Optional.empty(), Optional.empty(), List.of(), quarantined);
   }
 
-  private static Member member(int number) {
-    return new Member("disk" + number, new Endpoint("10.0.0." + number, 4550));
+  private static RaftMember member(int number) {
+    return new RaftMember("disk" + number, new Endpoint("10.0.0." + number, 4550));
   }
 
   /** Otherwise the test of all rules would prove little. */

@@ -21,7 +21,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Catch-ups between real stores, while the leader's store changes and transfers break off. */
+/**
+ * Catch-ups between real stores, while the leader's store changes and transfers are interrupted.
+ */
 class CatchUpModelTest {
   private static final int PAGE_BYTES = 600;
 
@@ -62,7 +64,7 @@ class CatchUpModelTest {
   }
 
   @Test
-  void onlyWhatIsMissingIsFetchedHoweverOftenTheTransferBreaksOff() throws IOException {
+  void onlyMissingDataIsFetchedDespiteRepeatedInterruptions() throws IOException {
     List<ByteBuffer> writes = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
       writes.add(changes.nextWrite());
@@ -91,12 +93,12 @@ class CatchUpModelTest {
     applied = end;
   }
 
-  /** The steps of {@code ReplicaMachine.catchUpFrom}; returns the number of bytes fetched. */
+  /** The steps of {@code ReplicaStateMachine.catchUpFrom}; returns the number of bytes fetched. */
   private long catchUp(int pagesMax, int commitsPerPage) throws IOException {
     int index = raftLog.size();
     commit(commitsPerPage);
     List<String> ids = leader.store().ids();
-    Set<String> obsolete = ReplicaMachine.allIds(follower.store(), id -> !ids.contains(id));
+    Set<String> obsolete = ReplicaStateMachine.allIds(follower.store(), id -> !ids.contains(id));
     obsolete.forEach(id -> follower.store().purgeHere(id).join());
     var catchUp =
         new CatchUp(
@@ -120,7 +122,7 @@ class CatchUpModelTest {
       catchUp.fetch(ids);
       applied = index;
     } catch (IOException | CompletionException interrupted) {
-      assertThat(interrupted).hasMessageMatching(".*(interrupted|was deleted meanwhile)");
+      assertThat(interrupted).hasMessageMatching(".*(interrupted|was deleted in the meantime)");
     }
     return catchUp.bytes();
   }

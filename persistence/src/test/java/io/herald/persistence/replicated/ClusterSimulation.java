@@ -2,7 +2,7 @@ package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.Admission.Step;
-import io.herald.persistence.replicated.Identity.Cluster;
+import io.herald.persistence.replicated.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.SimulatedReplica.Entry;
 import io.herald.persistence.replicated.StatusExchange.GroupStatus;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * A replicated cluster in one thread: the real {@link Admission} and {@link Placement} on a model
  * of Raft with one replica per group. Processes are killed, links fail, disks are lost, damaged and
  * restored, and an operator adds, removes, replaces and detaches nodes. Every step happens at a
- * random moment, and a seed repeats all of them.
+ * random moment, and a seed reproduces the whole run.
  *
  * <ul>
  *   <li>Safety: a leader has every acknowledged message of its group, and a term has one leader.
@@ -40,32 +40,36 @@ final class ClusterSimulation {
   private static final int SETTLING_STEPS = 30_000;
   private static final int NODES_MAX = 6;
 
-  /** What was wrong before, or could be: the simulation must find each of these. */
+  /** Past or potential bugs. The simulation must find each of them. */
   enum Fault {
-    /** Two empty nodes found a cluster without the third, which is only offline. */
+    /** Two empty nodes bootstrap a cluster without the third, which is only offline. */
     BEGINS_WITHOUT_ALL(6),
-    /** A node answers before it has looked at its disk, as if that were empty. */
+    /** A node reports its status before checking its disk, as if the disk were empty. */
     ANSWERS_TOO_EARLY(5),
     /** A replica that was stopped during a catch-up counts as damaged. */
     AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(73),
     /** Damage in one group takes all of a node's replicas out of their groups. */
     DAMAGE_TAKES_THE_WHOLE_DISK(4),
-    /** What cannot be read in the Raft log is cut off, and the replica stays a member. */
+    /** The Raft log is truncated at an unreadable entry, and the replica stays a member. */
     DAMAGE_IS_CUT_OFF(4),
-    /** A disk that was restored from a backup continues where that was made. */
+    /** A disk that was restored from a backup resumes from the time of the backup. */
     BACKUPS_COUNT(20),
-    /** A node leaves before most members have agreed that it may. */
+    /** A node leaves before a majority have agreed that it may. */
     LEAVES_TOO_EARLY(0),
     /** A vote does not survive a crash. */
     FORGETS_VOTES(6),
-    /** Ratis without {@link Votes}: no vote before a replica has heard that it is a member. */
+    /** Ratis without {@link VoteHandler}: no vote until a replica learns that it is a member. */
     JOINING_REPLICAS_DO_NOT_VOTE(1),
-    /** Ratis without {@link Votes}: no vote for a candidate outside the voter's configuration. */
+    /**
+     * Ratis without {@link VoteHandler}: no vote for a candidate outside the voter's configuration.
+     */
     UNKNOWN_CANDIDATES_GET_NO_VOTE(56),
-    /** Ratis as it is, unlike the model: see "Known gaps" in docs/reliability.md. */
+    /**
+     * Actual Ratis behavior, which differs from the model: see "Known gaps" in docs/reliability.md.
+     */
     LEAVING_MEMBERS_DO_NOT_STAND(17);
 
-    /** The first cluster in which it has consequences, when this was written. */
+    /** The first seed that exposed this fault at the time of writing. */
     final long seed;
 
     Fault(long seed) {
@@ -73,15 +77,15 @@ final class ClusterSimulation {
     }
   }
 
-  /** What a data directory has. */
+  /** The contents of a data directory. */
   private static final class Disk {
-    private Identity identity;
+    private DiskIdentity identity;
     private final Map<Integer, SimulatedReplica> replicas = new TreeMap<>(); // by group
     private final Set<Integer> quarantined = new TreeSet<>();
     private Set<Integer> store = Set.of(); // messages from its time as a single node
 
     Disk(Endpoint node, Random random) {
-      identity = new Identity(Member.create(node, random), 0, Optional.empty(), false);
+      identity = new DiskIdentity(RaftMember.create(node, random), 0, Optional.empty(), false);
     }
 
     Disk(Disk original) {
@@ -105,7 +109,7 @@ final class ClusterSimulation {
       this.disk = new Disk(address, random);
     }
 
-    Member self() {
+    RaftMember self() {
       return disk.identity.self();
     }
 
@@ -121,11 +125,11 @@ final class ClusterSimulation {
   private final Random random;
   private final Set<Fault> faults;
   private final int zones;
-  private final List<Node> nodes = new ArrayList<>(); // without those that are switched off
+  private final List<Node> nodes = new ArrayList<>(); // excluding nodes that are shut down
   private final Set<Endpoint> removing = new TreeSet<>(Comparator.comparing(Endpoint::toString));
   private final List<Endpoint> replacing = new ArrayList<>();
   private final Set<Integer> acknowledged = new HashSet<>();
-  private final Map<String, Member> leaders = new HashMap<>(); // by cluster, group and term
+  private final Map<String, RaftMember> leaders = new HashMap<>(); // by cluster, group and term
   private final Set<Set<Endpoint>> cut = new HashSet<>(); // pairs of nodes without a link
   private final Map<String, Integer> completed = new TreeMap<>(); // by operation
   private final Map<List<?>, SimulatedReplica> wronglyQuarantined = new HashMap<>();
@@ -241,7 +245,10 @@ final class ClusterSimulation {
     }
   }
 
-  /** Most losses leave the majorities intact, or few clusters would be checked for liveness. */
+  /**
+   * Most losses must leave the majorities intact; otherwise few clusters would be checked for
+   * liveness.
+   */
   private boolean mayLose(List<SimulatedReplica> replicas) {
     List<SimulatedReplica> intact = replicas.stream().filter(own -> !own.isDamaged).toList();
     intact.forEach(own -> own.isDamaged = true);
@@ -272,7 +279,7 @@ final class ClusterSimulation {
     }
   }
 
-  /** Entries that others count on cannot be read any more. */
+  /** Makes entries that other members rely on unreadable. */
   private void damage(Node node, int group) {
     node.replica(group)
         .filter(own -> own.log.size() > own.stored && mayLose(List.of(own)))
@@ -286,7 +293,7 @@ final class ClusterSimulation {
             });
   }
 
-  /** Only while a leader can tell: see "Known gaps" in docs/reliability.md. */
+  /** Only while a leader can detect it: see "Known gaps" in docs/reliability.md. */
   private void restore(Node node) {
     Optional<Disk> backup = node.backup.filter(old -> old.identity.self().equals(node.self()));
     if (backup.isPresent()
@@ -304,7 +311,7 @@ final class ClusterSimulation {
     }
   }
 
-  /** See {@link OwnDisk}. */
+  /** See {@link StartupDiskCheck}. */
   private void start(Node node) {
     node.isUp = true;
     Disk disk = node.disk;
@@ -336,7 +343,7 @@ final class ClusterSimulation {
         disk.quarantined.add(group);
         disk.identity = disk.identity.begun();
         count("quarantine");
-        if (!own.isDamaged) { // by a fault of the rules, so it still counts as intact
+        if (!own.isDamaged) { // caused by a bug in the rules, so it still counts as intact
           wronglyQuarantined.put(List.of(node.self(), group), own);
         }
       }
@@ -350,10 +357,10 @@ final class ClusterSimulation {
     nodes.add(new Node(address, "zone" + random.nextInt(zones), random));
   }
 
-  /** {@code herald cluster remove}, which is repeated until the node can be switched off. */
+  /** {@code herald cluster remove}, which is repeated until the node can be shut down. */
   private void remove(Node node) {
     int staying = nodes.size() - removing.size() - 1;
-    if (staying >= Placement.COPIES
+    if (staying >= Placement.REPLICATION_FACTOR
         && Placement.keepsQuorum(staying, nodes.size())
         && isListed(node.address)) {
       removing.add(node.address);
@@ -376,7 +383,9 @@ final class ClusterSimulation {
     }
   }
 
-  /** {@code herald cluster detach} of a node that is in sync, which then founds a new cluster. */
+  /**
+   * {@code herald cluster detach} of a node that is in sync, which then bootstraps a new cluster.
+   */
   private void detach(Node node) {
     Set<Integer> store = new HashSet<>();
     node.disk.replicas.values().forEach(own -> store.addAll(own.messages()));
@@ -392,7 +401,7 @@ final class ClusterSimulation {
     }
   }
 
-  /** The operator's commands are sent to any node, again and again. See {@link Members}. */
+  /** The operator's commands are retried against arbitrary nodes. See {@link GroupMembership}. */
   private void repeatCommands(Node node) {
     if (node.replica(0).isEmpty()) {
       return;
@@ -427,11 +436,11 @@ final class ClusterSimulation {
     return group -> group.members().stream().anyMatch(member -> member.node().equals(node));
   }
 
-  private static List<Member> without(Endpoint node, List<Member> members) {
+  private static List<RaftMember> without(Endpoint node, List<RaftMember> members) {
     return members.stream().filter(member -> !member.node().equals(node)).toList();
   }
 
-  // What the nodes decide
+  // Node decisions
 
   private NodeStatus status(Node node) {
     List<GroupStatus> parts = new ArrayList<>();
@@ -472,7 +481,7 @@ final class ClusterSimulation {
         .or(() -> Admission.leader(StatusExchange.parts(peers, group)));
   }
 
-  /** See {@code Replicas.discover} and {@link Members#update}. */
+  /** See {@code Replicas.discover} and {@link GroupMembership#update}. */
   private void discover(Node node) {
     Disk disk = node.disk;
     List<Endpoint> seeds = seeds();
@@ -516,7 +525,7 @@ final class ClusterSimulation {
     }
     if (nodes.stream()
         .allMatch(each -> each.disk.store.isEmpty() && status(each).cluster().isEmpty())) {
-      acknowledged.clear(); // all disks are lost, and no node can know that there was something
+      acknowledged.clear(); // all disks are lost, so no node can know that data existed
       removing.clear();
       replacing.clear();
     }
@@ -547,7 +556,7 @@ final class ClusterSimulation {
               .filter(own -> own.hasMember(node.self()))
               .or(() -> leader(node, group, peers))
               .stream()
-              .flatMap(status -> status.members().stream().map(Member::node))
+              .flatMap(status -> status.members().stream().map(RaftMember::node))
               .collect(Collectors.toSet()));
     }
     Map<Endpoint, String> reachable = new HashMap<>(Map.of(node.address, node.zone));
@@ -559,7 +568,7 @@ final class ClusterSimulation {
         reachable);
   }
 
-  /** See {@link Membership#update}. */
+  /** See {@link LocalReplica#update}. */
   private void update(Node node, int group, List<GroupStatus> others, boolean isWanted) {
     Disk disk = node.disk;
     Optional<GroupStatus> own = node.replica(group).map(any -> any.status(group, node.self()));
@@ -584,14 +593,14 @@ final class ClusterSimulation {
     }
   }
 
-  /** See {@link Members#removeSurplus}. */
+  /** See {@link GroupMembership#removeSurplus}. */
   private void removeSurplus(
       Node node, int group, Placement placement, Optional<GroupStatus> leader) {
     Optional<Endpoint> surplus = placement.surplus(group);
     if (surplus.isEmpty() || leader.isEmpty() || !has(node.address).test(leader.get())) {
       return;
     }
-    List<Member> staying = without(surplus.get(), leader.get().members());
+    List<RaftMember> staying = without(surplus.get(), leader.get().members());
     if (!staying.stream()
         .allMatch(
             member ->
@@ -611,18 +620,18 @@ final class ClusterSimulation {
     }
   }
 
-  private void change(Node from, GroupStatus leader, List<Member> members) {
+  private void change(Node from, GroupStatus leader, List<RaftMember> members) {
     find(from, leader.self(), leader.number()).ifPresent(own -> own.propose(members));
   }
 
   // Raft
 
   /** The replica of a member, if it can be reached. */
-  private Optional<SimulatedReplica> find(Node from, Member member, int group) {
+  private Optional<SimulatedReplica> find(Node from, RaftMember member, int group) {
     return host(from, member).flatMap(node -> node.replica(group));
   }
 
-  private Optional<Node> host(Node from, Member member) {
+  private Optional<Node> host(Node from, RaftMember member) {
     return Stream.concat(Stream.of(from), others(from))
         .filter(node -> node.self().equals(member))
         .filter(node -> node.disk.identity.cluster().equals(from.disk.identity.cluster()))
@@ -637,16 +646,16 @@ final class ClusterSimulation {
         && !own.members().contains(node.self())) {
       return;
     } else if (!own.isRunning && own.members().contains(node.self())) {
-      return; // it has not heard that it is a member, and starts when it is asked to vote
+      return; // it does not know that it is a member, and starts when it is asked to vote
     }
-    Map<Member, SimulatedReplica> voters = new LinkedHashMap<>();
-    for (Member member : own.all()) {
+    Map<RaftMember, SimulatedReplica> voters = new LinkedHashMap<>();
+    for (RaftMember member : own.all()) {
       find(node, member, group)
           .filter(voter -> voter != own && random.nextInt(8) > 0 && mayVote(voter, node.self()))
           .ifPresent(voter -> voters.put(member, voter));
     }
     voters.forEach((member, voter) -> voter.isRunning |= voter.members().contains(member));
-    Set<Member> votes = new HashSet<>(Set.of(node.self()));
+    Set<RaftMember> votes = new HashSet<>(Set.of(node.self()));
     voters.entrySet().stream()
         .filter(voter -> !own.isBehind(voter.getValue()))
         .forEach(voter -> votes.add(voter.getKey()));
@@ -661,13 +670,13 @@ final class ClusterSimulation {
             votes.remove(member);
           }
         });
-    if (own.vote.isPresent() && own.agree(votes)) { // unless it has heard of a later term
+    if (own.vote.isPresent() && own.agree(votes)) { // unless it has seen a later term
       onElected(node, group, own);
     }
   }
 
-  /** See {@link Votes}. */
-  private boolean mayVote(SimulatedReplica voter, Member candidate) {
+  /** See {@link VoteHandler}. */
+  private boolean mayVote(SimulatedReplica voter, RaftMember candidate) {
     boolean hasData = !voter.log.isEmpty();
     return (voter.isRunning || (hasData && !faults.contains(Fault.JOINING_REPLICAS_DO_NOT_VOTE)))
         && (voter.all().contains(candidate)
@@ -697,9 +706,9 @@ final class ClusterSimulation {
       } while (Placement.groupOf(messages, groups(node)) != group);
       own.addMessage(messages);
     }
-    List<Member> followers = own.followers(node.self());
+    List<RaftMember> followers = own.followers(node.self());
     if (!followers.isEmpty()) {
-      Member follower = followers.get(random.nextInt(followers.size()));
+      RaftMember follower = followers.get(random.nextInt(followers.size()));
       Optional<SimulatedReplica> reached = find(node, follower, group);
       if (reached.isEmpty()) {
         own.onSilence(follower);
@@ -710,7 +719,7 @@ final class ClusterSimulation {
         own.send(follower, reached.get(), random);
       }
     }
-    Set<Member> reachable = new HashSet<>(own.all());
+    Set<RaftMember> reachable = new HashSet<>(own.all());
     reachable.removeIf(member -> find(node, member, group).isEmpty());
     if (own.leads && !own.agree(reachable) && random.nextInt(4) == 0) {
       own.stepDown();
@@ -739,7 +748,7 @@ final class ClusterSimulation {
   private boolean hasRecovered(Node leader, int group, int firstMessage) {
     SimulatedReplica own = leader.disk.replicas.get(group);
     return own.isStable()
-        && own.members().size() == (group == 0 ? nodes.size() : Placement.COPIES)
+        && own.members().size() == (group == 0 ? nodes.size() : Placement.REPLICATION_FACTOR)
         && own.members().stream()
             .allMatch(
                 member ->
@@ -758,7 +767,7 @@ final class ClusterSimulation {
   private boolean hasIntactMajorities() {
     for (int number = 0; number <= NODES_MAX; number++) {
       int group = number;
-      Map<Member, SimulatedReplica> intact = new LinkedHashMap<>();
+      Map<RaftMember, SimulatedReplica> intact = new LinkedHashMap<>();
       boolean exists = false;
       for (Node node : nodes) {
         Optional<Cluster> cluster = status(node).cluster().filter(any -> group < any.parts());
@@ -783,7 +792,7 @@ final class ClusterSimulation {
     return true;
   }
 
-  /** The cluster that has a node among its founders, although the node does not know it yet. */
+  /** The cluster that lists a node as an initial member, although the node does not know it yet. */
   private Optional<Cluster> foundedWith(Node node) {
     return nodes.stream()
         .flatMap(any -> status(any).cluster().stream())
@@ -792,7 +801,7 @@ final class ClusterSimulation {
   }
 
   private static boolean isAboutToFound(Node node, Cluster cluster, int group) {
-    Identity own = node.disk.identity;
+    DiskIdentity own = node.disk.identity;
     return (own.begins() || own.cluster().isEmpty())
         && cluster.founders(group).contains(own.self());
   }

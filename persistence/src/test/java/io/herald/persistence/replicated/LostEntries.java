@@ -8,7 +8,7 @@ import java.util.function.BiPredicate;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.util.CodeInjectionForTesting;
 
-/** Makes certain AppendEntries requests fail until it is closed, by Ratis's hook for tests. */
+/** Makes certain AppendEntries requests fail until it is closed, using a Ratis test hook. */
 final class LostEntries implements AutoCloseable {
   private static final List<LostEntries> ACTIVE = new CopyOnWriteArrayList<>();
 
@@ -26,7 +26,7 @@ final class LostEntries implements AutoCloseable {
   private final BiPredicate<String, AppendEntriesRequestProto> isLost;
   private final AtomicInteger count = new AtomicInteger();
 
-  /** The receivers are named by {@link Member#disk}, because other tests share the JVM. */
+  /** The receivers are named by {@link RaftMember#disk}, because other tests share the JVM. */
   LostEntries(Collection<String> receivers, BiPredicate<String, AppendEntriesRequestProto> isLost) {
     this.receivers = receivers;
     this.isLost = isLost;

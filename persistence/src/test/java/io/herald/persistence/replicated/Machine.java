@@ -31,7 +31,7 @@ import java.util.function.Consumer;
 
 /** A node of the replicated store without a broker. */
 final class Machine implements AutoCloseable {
-  /** Less than the tests write, so that a machine that was away has to copy. */
+  /** Less than the tests write, so that a machine that was offline needs a catch-up. */
   static final int LOG_BYTES = 100_000;
 
   private static final AtomicLong EPOCHS = new AtomicLong();
@@ -63,7 +63,7 @@ final class Machine implements AutoCloseable {
     this(directory, self, members, changeBytesMax, logBytes, failureAfter, disk -> {});
   }
 
-  /** One whose store cannot be written until {@link FaultyStorage#answer}. */
+  /** A machine whose store is stalled until {@link FaultyStorage#resume}. */
   static Machine stalled(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
       throws IOException {
     return new Machine(
@@ -104,7 +104,7 @@ final class Machine implements AutoCloseable {
     replicas.start(opened);
   }
 
-  /** One that does not know the others. */
+  /** A standalone machine. */
   static Machine alone(Path directory) throws IOException {
     return new Machine(directory, null);
   }
@@ -147,7 +147,7 @@ herald.embedded-store.durability = process
     return replicas.fence(lease, EPOCHS.incrementAndGet());
   }
 
-  /** Becomes the owner if it is none. */
+  /** Acquires ownership first if necessary. */
   CompletableFuture<?> write(String id, long sequenceNr, String event) {
     return writer
         .write(id, sequenceNr, event)
@@ -164,7 +164,7 @@ herald.embedded-store.durability = process
     return writer.write(id, sequenceNr, event);
   }
 
-  /** Completes when most machines have it. */
+  /** Completes when a majority has the snapshot. */
   CompletableFuture<?> saveSnapshot(String id, long sequenceNr, String state) {
     return Patterns.ask(
             Persistence.get(system).snapshotStoreFor("", ConfigFactory.empty()),
@@ -186,7 +186,7 @@ herald.embedded-store.durability = process
 
   @Override
   public void close() throws IOException {
-    disk.answer(); // a test may have failed while it was stalled
+    disk.resume(); // a test may have failed while it was stalled
     if (replicas != null) {
       replicas.close();
     }

@@ -19,11 +19,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Who may write to a partition, with the real rules of leases and writers over a model of Raft's
- * log. Nodes stand still, often together with their clocks, so that a former owner believes that it
- * still is one; entries arrive late or twice. Whatever was acknowledged must be in the log that the
- * next owner reads, and in the end somebody must be able to publish. A failure names its seed;
- * {@code -Dseed=N} repeats it.
+ * Tests write fencing with the real lease and writer rules on a model of the Raft log. Nodes pause,
+ * often along with their clocks, so a former owner still considers itself the owner; entries arrive
+ * late or twice. Whatever was acknowledged must be in the log that the next owner reads, and in the
+ * end some node must be able to publish. A failure prints its seed; {@code -Dseed=N} repeats it.
  */
 @Tag("fast")
 class OwnerSimulationTest {
@@ -34,11 +33,11 @@ class OwnerSimulationTest {
   private static final int SEEDS = Volume.of(200, 5000);
 
   /**
-   * A committed entry of Raft's log.
+   * A committed Raft log entry.
    *
-   * @param number of the proposal of its sender
-   * @param change of leases; null for a message
-   * @param event the number that its sender gives to the message
+   * @param number the sender's proposal number
+   * @param change a lease operation; null for a message
+   * @param event the number that the sender assigns to the message
    */
   private record Entry(
       Node sender,
@@ -56,7 +55,7 @@ class OwnerSimulationTest {
   private int acknowledged;
   private final List<String> lost = new ArrayList<>();
 
-  /** A node and what it has made of the log. */
+  /** A node and the state it has built from the log. */
   private final class Node {
     private final long run = nodes.size() + 1L;
     private final LeaseRows rows = new LeaseRows();
@@ -66,9 +65,8 @@ class OwnerSimulationTest {
             world,
             new LeaseRows.Table(
                 change -> propose(change, 0, ""),
-                question -> catchUp().thenApply(done -> rows.run(question.position(1), 0, 0)),
-                question ->
-                    CompletableFuture.completedFuture(rows.run(question.position(1), 0, 0))),
+                query -> catchUp().thenApply(done -> rows.run(query.position(1), 0, 0)),
+                query -> CompletableFuture.completedFuture(rows.run(query.position(1), 0, 0))),
             "node" + run,
             LEASE,
             () -> "session" + sessions++);
@@ -87,7 +85,7 @@ class OwnerSimulationTest {
       boolean isLate = world.now() < TROUBLED && world.random().nextInt(20) == 0;
       long delay = world.span(isLate ? 40_000 : 20);
       world.at(world.now() + delay, () -> commit(entry));
-      if (world.random().nextInt(20) == 0) { // its answer was lost
+      if (world.random().nextInt(20) == 0) { // its response was lost
         world.at(world.now() + delay + world.span(5_000), () -> commit(entry));
       }
       return entry.made();
@@ -115,7 +113,7 @@ class OwnerSimulationTest {
       }
     }
 
-    /** As {@link Proposal#apply} and the store do. */
+    /** Mirrors {@link Proposal#apply} and the store. */
     private Object apply(Entry entry) {
       if (entry.change() != null) {
         try {
@@ -134,7 +132,7 @@ class OwnerSimulationTest {
       return "made, now or before";
     }
 
-    /** As a {@code LeasedEntity}: only whoever has lost a lease for good acquires it again. */
+    /** Like a {@code LeasedEntity}, reacquires a lease only after losing it permanently. */
     private void acquire() {
       int life = ++lives;
       var unused =
@@ -179,7 +177,7 @@ class OwnerSimulationTest {
             if (world.random().nextBoolean()) {
               process.suspend(world.span(60_000));
             } else {
-              process.standStill(world.span(20_000));
+              process.pause(world.span(20_000));
             }
             if (world.now() < TROUBLED) {
               trouble();
@@ -215,13 +213,13 @@ class OwnerSimulationTest {
     int before = acknowledged;
     world.runTo(TROUBLED + 180 * SECOND, () -> {});
     if (acknowledged == before) {
-      lost.add("nobody can publish any more");
+      lost.add("no node can publish anymore");
     }
     return acknowledged;
   }
 
   @Test
-  void whatIsAcknowledgedIsInTheLogOfTheNextOwner() {
+  void acknowledgedMessagesAreInTheNextOwnersLog() {
     long first = Long.getLong("seed", System.nanoTime());
     long all = 0;
     for (long seed = first; seed < first + SEEDS; seed++) {
@@ -246,7 +244,7 @@ class OwnerSimulationTest {
   }
 
   @Test
-  void aDeletionThatComesTwiceSparesWhatWasCreatedAgainMeanwhile() throws IOException {
+  void aDuplicateDeletionSparesRecreatedData() throws IOException {
     var rows = new LeaseRows();
     long node = 1;
     long deletion = 6;

@@ -37,17 +37,17 @@ class PlacementTest {
     assertFair(new Placement(members, Set.of(), Set.of(), zones));
   }
 
-  /** Founds a cluster with a node for each letter, which is its zone; a hyphen means none. */
+  /** Bootstraps a cluster with a node for each letter, which is its zone; a hyphen means none. */
   private void begin(String letters) {
     zones.clear();
-    Map<Member, String> founders = new HashMap<>();
+    Map<RaftMember, String> founders = new HashMap<>();
     for (int i = 0; i < letters.length(); i++) {
       zones.put(node(i), letters.substring(i, i + 1).replace("-", ""));
-      founders.put(new Member("disk" + i, node(i)), zones.get(node(i)));
+      founders.put(new RaftMember("disk" + i, node(i)), zones.get(node(i)));
     }
     List<Endpoint> ring =
         Placement.ring(List.copyOf(founders.keySet()), founders).stream()
-            .map(Member::node)
+            .map(RaftMember::node)
             .toList();
     members = new ArrayList<>();
     for (int group = 0; group < Placement.groups(ring.size()); group++) {
@@ -55,7 +55,7 @@ class PlacementTest {
     }
   }
 
-  /** Has all nodes do what they should, in any order, until nothing is left to do. */
+  /** Lets all nodes act, in random order, until the placement converges. */
   private Placement settle(Random random, Set<Endpoint> leaving) {
     copied = 0;
     while (true) {
@@ -100,7 +100,7 @@ class PlacementTest {
   }
 
   @Test
-  void copiesAreSharedOutFairlyWhateverComesAndGoes() {
+  void replicasStayBalancedAsNodesJoinAndLeave() {
     long seed = new Random().nextLong();
     System.out.println("seed of the placements: " + seed);
     Random random = new Random(seed);
@@ -123,7 +123,7 @@ class PlacementTest {
     }
   }
 
-  /** With a subnet for each zone, the nodes of a zone have neighbouring addresses. */
+  /** With a subnet for each zone, the nodes of a zone have adjacent addresses. */
   @ParameterizedTest
   @ValueSource(strings = {"aabbcc", "aaabbbccc", "aabbccdd"})
   void aNewClusterHasNoTwoReplicasOfAGroupInOneZone(String letters) {
@@ -133,14 +133,14 @@ class PlacementTest {
   }
 
   @Test
-  void replicasAreInAsManyZonesAsPossibleWhateverComesAndGoes() {
+  void replicasSpanAsManyZonesAsPossibleAsNodesJoinAndLeave() {
     long seed = new Random().nextLong();
     System.out.println("seed of the zones: " + seed);
     Random random = new Random(seed);
     for (int cluster = 0; cluster < CLUSTERS; cluster++) {
       int count = random.nextInt(1, 5);
       begin(random.nextInt(3, NODES_MAX + 1));
-      zones.replaceAll((node, none) -> "zone" + random.nextInt(count)); // set after the founding
+      zones.replaceAll((node, none) -> "zone" + random.nextInt(count)); // set after bootstrap
       settle(random, Set.of());
       for (int change = 0; change < CHANGES; change++) {
         assertSpread();
@@ -176,7 +176,7 @@ class PlacementTest {
   }
 
   @Test
-  void aNodeOfThreeTakesAllPlacesOfTheOneThatIsGone() {
+  void aReplacementInAThreeNodeClusterGetsAllReplicasOfTheLostNode() {
     begin(3);
     members.forEach(group -> group.remove(node(1)));
     Placement now = new Placement(members, Set.of(), Set.of(node(0), node(2), node(7)), zones);
@@ -186,7 +186,7 @@ class PlacementTest {
   }
 
   @Test
-  void nothingMovesWhileItIsUnknownWhereACopyIs() {
+  void nothingMovesWhileAReplicasLocationIsUnknown() {
     begin(5);
     members.get(0).add(node(9));
     members.get(3).clear();

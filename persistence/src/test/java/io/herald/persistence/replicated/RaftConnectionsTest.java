@@ -49,7 +49,7 @@ class RaftConnectionsTest {
   }
 
   @Test
-  void aFailureReachesTheCallerAndSpoilsNoLaterCall() throws Exception {
+  void aFailureReachesTheCallerAndDoesNotAffectLaterCalls() throws Exception {
     RaftConnections caller = start(first);
     start(second);
     assertThatThrownBy(() -> call(caller, "")).hasMessageContaining("nothing was said");
@@ -58,7 +58,7 @@ class RaftConnectionsTest {
   }
 
   @Test
-  void theFirstCallAfterARestartIsAnswered() throws Exception {
+  void theFirstCallAfterARestartSucceeds() throws Exception {
     RaftConnections caller = start(first);
     RaftConnections before = start(second);
     assertThat(call(caller, "one")).isEqualTo("one");
@@ -67,9 +67,9 @@ class RaftConnectionsTest {
     assertThat(call(caller, "two")).isEqualTo("two");
   }
 
-  /** A second one could store a message twice. */
+  /** A retry could store a message twice. */
   @Test
-  void aCallOfTheBrokerIsNotRepeatedAndSaysIfItWasNeverSent() throws Exception {
+  void aBrokerCallIsNotRetriedAndReportsIfItWasNeverSent() throws Exception {
     RaftConnections caller = start(first);
     assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
     assertThatThrownBy(() -> call(caller, "one")).isInstanceOf(ConnectException.class);
@@ -87,7 +87,7 @@ class RaftConnectionsTest {
         .join();
   }
 
-  /** The node at the second address calls itself differently, as after a swap of IP addresses. */
+  /** The node at the second address has a different identity, as after an IP address swap. */
   @Test
   void aCallThatReachesTheWrongNodeIsNotHandledAndTheNextOneReconnects() throws Exception {
     RaftConnections caller = start(first);
@@ -97,7 +97,7 @@ class RaftConnectionsTest {
     other.listen(
         second, 0, (kind, request) -> StringValue.of("" + handled.incrementAndGet()), ended::add);
 
-    String reason = second + " resolves to 127.0.0.1, where the node pod-2:4550 answers";
+    String reason = second + " resolves to 127.0.0.1, but the node at that address is pod-2:4550";
     assertThatThrownBy(() -> call(caller, "x".repeat(3 << 20))).hasMessage(reason);
     assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
     assertThat(new StatusExchange(caller).ask(List.of(second))).isEmpty();
@@ -111,7 +111,7 @@ class RaftConnectionsTest {
   }
 
   @Test
-  void aNodeLearnsThatItsCallerHasEnded() throws Exception {
+  void aNodeDetectsThatItsCallerHasExited() throws Exception {
     RaftConnections caller = start(first);
     RaftConnections called = start(second);
     assertThat(call(caller, "one")).isEqualTo("one");
@@ -121,16 +121,16 @@ class RaftConnectionsTest {
     assertThat(called.isRefusing(first)).isTrue();
   }
 
-  /** The request is larger than what the system buffers, so the caller hangs in a write. */
+  /** The request exceeds the socket buffers, so the caller blocks in a write. */
   @Test
-  void aNodeThatReadsNothingHoldsNoCallerForEver() throws Exception {
+  void aNodeThatReadsNothingDoesNotBlockACallerForever() throws Exception {
     RaftConnections caller = start(first);
     opened.add(new ServerSocket(second.port() + 1));
     StringValue large = StringValue.of("x".repeat(32 << 20));
     assertThatThrownBy(() -> caller.call(second, STATUS, large, Duration.ofMillis(50)))
-        .hasMessageContaining("does not answer");
+        .hasMessageContaining("is not responding");
     assertThatThrownBy(() -> caller.call(second, STATUS, large, FOR_EVER, () -> false))
-        .isInstanceOf(IOException.class); // perhaps while it still connects
+        .isInstanceOf(IOException.class); // possibly while still connecting
     var interrupted = new CompletableFuture<Thread>();
     CompletableFuture<byte[]> call =
         caller.async(
@@ -150,9 +150,9 @@ class RaftConnectionsTest {
     Await.until("the call ends", call::isCompletedExceptionally);
   }
 
-  /** A suspended leader accepts connections. Leases would expire within the handshake's limit. */
+  /** A suspended leader accepts connections. Leases would expire before the handshake times out. */
   @Test
-  void aCallIsGivenUpDuringItsHandshake() throws Exception {
+  void aCallCanBeAbortedDuringItsHandshake() throws Exception {
     RaftConnections caller = start(first, Optional.of(tls(new AtomicInteger())));
     opened.add(new ServerSocket(second.port() + 1));
     var asked = new AtomicInteger();
@@ -163,9 +163,9 @@ class RaftConnectionsTest {
     assertThat(asked).hasPositiveValue();
   }
 
-  /** A resumed session would let a node in whose certificate is no longer accepted. */
+  /** A resumed session would admit a node whose certificate is no longer trusted. */
   @Test
-  void eachConnectionShowsItsCertificate() throws Exception {
+  void eachConnectionPresentsItsCertificate() throws Exception {
     var checks = new AtomicInteger();
     start(second, Optional.of(tls(checks)));
     Optional<RaftTls> same = Optional.of(tls(new AtomicInteger()));
@@ -177,7 +177,7 @@ class RaftConnectionsTest {
     }
   }
 
-  /** Accepts everybody, and counts the callers' certificates. */
+  /** Trusts every peer and counts the client certificates. */
   private static RaftTls tls(AtomicInteger checks) throws Exception {
     TestIdentity own = TestCertificates.create("ca").issue("127.0.0.1", KeyKind.EC_P256);
     KeyStore store = KeyStore.getInstance("JKS");
@@ -205,18 +205,18 @@ class RaftConnectionsTest {
   }
 
   @Test
-  void silentStrangersMakeRoomForOthers() throws Exception {
+  void stalledHandshakesAreEvicted() throws Exception {
     RaftConnections caller = start(first);
     start(second);
-    List<Socket> strangers = new ArrayList<>();
-    while (strangers.size() < 2 * HANDSHAKES_MAX) {
-      strangers.add(new Socket(second.host(), second.port() + 1));
+    List<Socket> idleSockets = new ArrayList<>();
+    while (idleSockets.size() < 2 * HANDSHAKES_MAX) {
+      idleSockets.add(new Socket(second.host(), second.port() + 1));
     }
-    opened.addAll(strangers);
+    opened.addAll(idleSockets);
     assertThat(call(caller, "one")).isEqualTo("one");
-    // The end is sent when its reader has woken up, long before the handshake's limit of 10 s.
-    strangers.get(0).setSoTimeout(5000);
-    assertThat(strangers.get(0).getInputStream().read()).isNegative();
+    // The connection closes once its reader wakes up, long before the 10 s handshake timeout.
+    idleSockets.get(0).setSoTimeout(5000);
+    assertThat(idleSockets.get(0).getInputStream().read()).isNegative();
   }
 
   private static Endpoint address() {
@@ -227,7 +227,7 @@ class RaftConnectionsTest {
     return start(self, Optional.empty());
   }
 
-  /** A node that repeats what it is told. */
+  /** An echo server. */
   private RaftConnections start(Endpoint self, Optional<RaftTls> tls) throws IOException {
     var node = new RaftConnections(self, tls, TICK);
     opened.add(node);

@@ -30,7 +30,7 @@ class RaftFilesTest {
   }
 
   @Test
-  void theNameOfANewSegmentIsDurableBeforeItsEntriesCount() throws Exception {
+  void aNewSegmentsNameIsDurableBeforeItsEntriesCount() throws Exception {
     Path first = Files.createFile(directory.resolve("log_inprogress_0"));
     flush(7);
     flush(8);
@@ -57,7 +57,7 @@ class RaftFilesTest {
   }
 
   @Test
-  void whatACrashHasLeftStaysAsItIsAndItsNamesAreDurable() throws Exception {
+  void filesLeftByACrashAreUnchangedAndTheirNamesAreDurable() throws Exception {
     byte[] entries = new byte[3_000_000];
     entries[2_999_999] = 1;
     Path open = Files.write(directory.resolve("log_inprogress_9"), entries);
@@ -67,7 +67,7 @@ class RaftFilesTest {
   }
 
   @Test
-  void theLastVoteThatHasCountedSurvivesAFullDisk() throws Exception {
+  void theLastDurableVoteSurvivesAFullDisk() throws Exception {
     String first = "#\nvotedFor=a\nterm=3\n";
     Path vote = Files.writeString(directory.resolve("raft-meta"), first);
     files.syncVote();
@@ -81,9 +81,9 @@ class RaftFilesTest {
   }
 
   @Test
-  void aCrashWhileOldEntriesAreDeletedIsNoDamage() throws Exception {
+  void aCrashWhileOldEntriesAreDeletedIsNotDamage() throws Exception {
     Path oldest = segment("log_0-4", 5);
-    segment("log_10-12", 3); // 5 to 9 are gone already
+    segment("log_10-12", 3); // 5 to 9 are already deleted
     segment("log_inprogress_13", 1);
     assertThatThrownBy(() -> read(8)).hasMessageContaining("damaged");
     assertThat(read(9)).containsExactly(10L, 11L, 12L, 13L);
@@ -115,7 +115,7 @@ class RaftFilesTest {
   }
 
   private Path segment(String name, int entries) throws IOException {
-    byte[] entry = {1, 'x'}; // behind its length
+    byte[] entry = {1, 'x'}; // prefixed with its length
     var checksum = new CRC32C();
     checksum.update(entry);
     ByteBuffer file = ByteBuffer.allocate(8 + entries * 6).position(8);

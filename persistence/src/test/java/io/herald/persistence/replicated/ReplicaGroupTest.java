@@ -34,9 +34,9 @@ class ReplicaGroupTest {
   private final ReplicaGroup group =
       new ReplicaGroup(0, RaftGroupId.randomId(), 1000, Duration.ofSeconds(1), () -> {});
 
-  /** It waits when this node learns that another one takes less. */
+  /** The change is queued when this node learns that another node has a lower limit. */
   @Test
-  void aChangeThatHasBecomeTooLargeHoldsUpNoOther() {
+  void aChangeThatHasBecomeTooLargeDoesNotBlockOthers() {
     CompletableFuture<Object> large = group.replicate("a", ByteBuffer.allocate(500));
     CompletableFuture<Object> small = group.replicate("b", ByteBuffer.allocate(50));
     group.limitEntryBytes(100);
@@ -54,10 +54,10 @@ class ReplicaGroupTest {
     assertThat(change).isCompletedExceptionally();
   }
 
-  /** Ratis would wait for it, and take no changes meanwhile. */
+  /** Ratis would wait for it and reject changes in the meantime. */
   @Test
-  void aNodeThatIsBehindDoesNotGetTheLeadership() {
-    Member behind = Member.parse("a@10.0.0.1:4550");
+  void aLaggingNodeDoesNotGetLeadership() {
+    RaftMember behind = RaftMember.parse("a@10.0.0.1:4550");
     var follower = ServerRpcProto.newBuilder().setId(behind.toPeer().getRaftPeerProto());
     var leader = LeaderInfoProto.newBuilder().addFollowerInfo(follower);
     Map<String, Object> info =
@@ -77,16 +77,21 @@ class ReplicaGroupTest {
     assertThat(group.transferLeadershipTo(behind)).isFalse();
   }
 
-  /** After an exception, Ratis would never end the transfer, and take no more changes. */
+  /**
+   * After an exception, Ratis would never finish the transfer and would reject all further changes.
+   */
   @Test
-  void aSuccessorThatCannotBeReachedHasRefused() {
+  void anUnreachableSuccessorCountsAsARejection() {
     var to = RaftRpcRequestProto.newBuilder().setReplyId(RaftPeerId.valueOf("gone").toByteString());
     var request = StartLeaderElectionRequestProto.newBuilder().setServerRequest(to).build();
     var reply = new RaftTransport(null, null, null, null).startLeaderElection(request);
     assertThat(reply.getServerReply().getSuccess()).isFalse();
   }
 
-  /** A slow disk holds up no removal of another node; one that hangs or fails is no copy. */
+  /**
+   * A slow disk does not block the removal of another node; a stalled or failing disk does not
+   * count as a replica.
+   */
   @ParameterizedTest
   @CsvSource({
     "false, false, false, true, true",
@@ -95,7 +100,7 @@ class ReplicaGroupTest {
     "false, true, true, false, false",
     "true, true, false, false, false"
   })
-  void whatANodeIsGoodFor(
+  void fitnessReflectsTheStateOfTheNode(
       boolean isFailing, boolean isSlow, boolean stops, boolean keepsTopics, boolean isCopy)
       throws IOException {
     startWithEntry(7, new long[] {7, 7});
@@ -104,7 +109,7 @@ class ReplicaGroupTest {
       group.retire();
     }
     assertThat(group.fitness().mayKeepTopics()).isEqualTo(keepsTopics);
-    assertThat(group.fitness().countsAsCopy()).isEqualTo(isCopy);
+    assertThat(group.fitness().countsAsReplica()).isEqualTo(isCopy);
   }
 
   /** Otherwise the leases of all nodes would expire. Without this disk there must be a quorum. */
@@ -121,7 +126,7 @@ class ReplicaGroupTest {
     assertThat(group.hasBadDisk()).isFalse();
   }
 
-  /** As the leader, whose last entry is the seventh. */
+  /** Starts as the leader, with entry 7 as the last entry. */
   private void startWithEntry(long flushed, long[] confirmed) {
     Map<String, Object> log =
         Map.of("getLastEntryTermIndex", TermIndex.valueOf(1, 7), "getFlushIndex", flushed);
@@ -133,9 +138,9 @@ class ReplicaGroupTest {
         null);
   }
 
-  /** Raft has ended here before this node could apply it. */
+  /** Raft stopped on this node before the change could be applied. */
   @Test
-  void whoeverWaitsHearsThatThisNodeKeepsNoCopiesAnyMore() {
+  void pendingChangesFailWhenTheNodeStopsReplicating() {
     var own = stub(DivisionInfo.class, Map.of("isLeaderReady", true));
     Map<String, Object> division =
         Map.of("getInfo", own, "submitClientRequestAsync", new CompletableFuture<>());

@@ -13,7 +13,7 @@ class ReplicaLagTest {
   private final ReplicaLag lag = new ReplicaLag();
   private long second = 100;
 
-  /** One second of a busy leader, and a replica that is so many seconds behind it. */
+  /** Simulates one second of a busy leader and a replica that lags by {@code secondsBehind}. */
   private boolean tick(long secondsBehind) {
     long now = TimeUnit.SECONDS.toNanos(++second);
     lag.onCommitted(second * ENTRIES_PER_SECOND, true, now);
@@ -41,7 +41,7 @@ class ReplicaLagTest {
   }
 
   @Test
-  void aReplicaThatFetchesASnapshotIsLaggingAtOnce() {
+  void aReplicaThatFetchesASnapshotIsLaggingImmediately() {
     assertThat(tick(0)).isTrue();
     lag.onCopying();
     assertThat(lag.isCaughtUp()).isFalse();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** Machines and disks come and go. */
+/** Adding and removing machines and disks. */
 @Tag("long")
 class ReplicaMembersTest extends ThreeMachines {
 
@@ -38,7 +38,7 @@ class ReplicaMembersTest extends ThreeMachines {
       }
       var unused = last.get(60, TimeUnit.SECONDS);
       for (Machine machine : machines) {
-        machine.replicas().makeDurable(); // and cuts Raft's log
+        machine.replicas().makeDurable(); // also purges the Raft log
       }
     }
     stop(1);
@@ -53,7 +53,7 @@ class ReplicaMembersTest extends ThreeMachines {
   }
 
   @Test
-  void aStoreWithoutCopiesIsCopiedToTwoNewMachines() throws Exception {
+  void aStandaloneStoreIsReplicatedToTwoNewMachines() throws Exception {
     store(0, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -80,7 +80,7 @@ class ReplicaMembersTest extends ThreeMachines {
     assertThat(
             machines[1]
                 .replicas()
-                .free(gone)
+                .removeMember(gone)
                 .toCompletableFuture()
                 .get(LIMIT_SECONDS, TimeUnit.SECONDS))
         .isTrue();
@@ -111,7 +111,7 @@ class ReplicaMembersTest extends ThreeMachines {
     lead(1);
     members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
     machines = Arrays.copyOf(machines, 4);
-    List<Endpoint> seeds = List.of(members.get(0), members.get(3)); // and not the one that leads
+    List<Endpoint> seeds = List.of(members.get(0), members.get(3)); // excludes the leader
     machines[3] = new Machine(directory.resolve("node3"), members.get(3), seeds, changeBytesMax);
     machines[3].replicas().whenComplete().toCompletableFuture().get(60, TimeUnit.SECONDS);
     Await.until("two copies have moved", LIMIT, this::copies, all -> all == 4 + 2 * 3);
@@ -135,7 +135,7 @@ class ReplicaMembersTest extends ThreeMachines {
         LIMIT,
         () -> machines[0].replicas().staleSeeds().orElseThrow(),
         warning -> !warning.contains(leaving.toString()));
-    stop(0); // two of three are left
+    stop(0); // two of three remain
     for (String id : ids) {
       store(3, id, 2, "two");
       assertThat(machines[3].read(id)).containsExactly("one", "two");
@@ -144,7 +144,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   @Test
   @EnabledIf("io.herald.testkit.Volume#isLong")
-  void fiveMachinesComeBackInAnyOrderAfterAllHaveStopped() throws Exception {
+  void fiveMachinesRestartInAnyOrderAfterAllHaveStopped() throws Exception {
     for (int i = 0; i < machines.length; i++) {
       stop(i);
       delete("node" + i);
@@ -165,7 +165,8 @@ class ReplicaMembersTest extends ThreeMachines {
     for (int i : new int[] {3, 1, 4}) {
       start(i);
     }
-    for (int i : new int[] {3, 1, 4}) { // although two of three with some of the data are away
+    for (int i :
+        new int[] {3, 1, 4}) { // although two of the three replicas of some data are offline
       machines[i].replicas().whenComplete().toCompletableFuture().get(90, TimeUnit.SECONDS);
     }
     start(0);
@@ -180,7 +181,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   /** The first one has everything, the second one lags, and the third one has copied half. */
   @Test
-  void aDiskThatHasNotCopiedEverythingElectsNobody() throws Exception {
+  void aDiskWithAnIncompleteCopyDoesNotVote() throws Exception {
     store(0, 1, "one");
     awaitEvents(machines[1], "one");
     stop(1);
@@ -195,7 +196,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
     delete("node2");
     copy("half", "node2");
-    Path identity = directory.resolve("node2/raft/identity.json"); // it is another disk
+    Path identity = directory.resolve("node2/raft/identity.json"); // it is a different disk
     Files.writeString(identity, Files.readString(identity).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     start(2);
@@ -208,7 +209,7 @@ class ReplicaMembersTest extends ThreeMachines {
   }
 
   @Test
-  void twoEmptyDisksBeginNoClusterBesideTheThirdOne() throws Exception {
+  void twoEmptyDisksDoNotBootstrapAClusterWithoutTheThird() throws Exception {
     store(2, 1, "one");
     awaitEvents(machines[2], "one");
     for (int i = 0; i < machines.length; i++) {
@@ -230,9 +231,9 @@ class ReplicaMembersTest extends ThreeMachines {
     assertAlone(2, "one");
   }
 
-  /** Two of three are there, so somebody might delete the directory of the third. */
+  /** Two of three nodes are up, so an operator might delete the third node's directory. */
   @Test
-  void aNewDiskAndAnOldOneSayThatTheyNeedTheThird() throws Exception {
+  void aNewDiskAndAnOldOneReportThatTheyNeedTheThird() throws Exception {
     store(2, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -247,7 +248,7 @@ class ReplicaMembersTest extends ThreeMachines {
     }
   }
 
-  /** The others count on what it had confirmed since. */
+  /** The others rely on the entries it acknowledged after the backup. */
   @Test
   void aDiskThatWasRestoredFromABackupRejoinsItsGroups() throws Exception {
     store(0, 1, "one");
@@ -275,9 +276,9 @@ class ReplicaMembersTest extends ThreeMachines {
     return Files.readString(directory.resolve("node" + machine + "/raft/identity.json"));
   }
 
-  /** Ratis would keep what a full disk has left of a group, and fail again and again. */
+  /** Ratis would keep the partial files left by a full disk and fail repeatedly. */
   @Test
-  void aGroupThatCouldNotStartIsTriedAgain() throws Exception {
+  void aGroupThatCouldNotStartIsRetried() throws Exception {
     store(0, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -297,40 +298,40 @@ class ReplicaMembersTest extends ThreeMachines {
     awaitEvents(machines[1], "one");
   }
 
-  /** Otherwise it would have to copy the store again, and for ever if much is published. */
+  /** Otherwise it would have to copy the store again, endlessly under heavy publishing. */
   @Test
-  void aMachineThatCopiesSlowlyFindsTheRestInRaftsLog() throws Exception {
+  void aMachineThatCopiesSlowlyFindsTheRestInTheRaftLog() throws Exception {
     stop(1);
     fill(1, 400);
     startAndStall(1);
-    Path log = groups(0).get(machines[0].replicas().partOf(ID)).resolve("current");
+    Path log = groups(0).get(machines[0].replicas().groupOf(ID)).resolve("current");
     List<Path> before = segments(log);
     fill(401, 600);
     List<Path> after = segments(log);
-    machines[1].disk().answer();
+    machines[1].disk().resume();
     assertThat(after).startsWith(before.get(0));
     Await.until("all is there", LIMIT, () -> machines[1].read(ID).size(), all -> all == 600);
   }
 
-  /** Ratis would refuse all that the next leader sends. */
+  /** Ratis would reject everything that the next leader sends. */
   @Test
-  void aMachineThatHasCopiedFollowsWhoeverLeadsByThen() throws Exception {
+  void aMachineFollowsTheCurrentLeaderAfterACatchUp() throws Exception {
     stop(1);
-    stop(2); // whose log is longer, so that it never asks for a copy
+    stop(2); // its log is longer, so it never requests a snapshot
     machines[2] =
         new Machine(directory.resolve("node2"), members.get(2), members, changeBytesMax, 1 << 30);
     fill(1, 400);
     startAndStall(1);
     lead(2);
-    machines[1].disk().answer();
+    machines[1].disk().resume();
     Await.until("all is there", LIMIT, () -> machines[1].read(ID).size(), all -> all == 400);
     stop(0);
     store(2, 401, "last");
   }
 
-  /** Somebody has put it there while the node waited for the others. */
+  /** An operator added the data while the node was waiting for the others. */
   @Test
-  void whatANodeBringsIntoItsFirstClusterStays() throws Exception {
+  void dataThatANodeBringsIntoItsFirstClusterIsRetained() throws Exception {
     store(0, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -352,12 +353,12 @@ class ReplicaMembersTest extends ThreeMachines {
     }
   }
 
-  /** More than the leader's log keeps. */
+  /** Writes more than the leader's log retains. */
   private void fill(int from, int to) throws Exception {
     lead(0);
     for (int i = from; i <= to; i++) {
       store(0, i, "x".repeat(1000));
-      if (i % 20 == 0) { // cuts Raft's log
+      if (i % 20 == 0) { // purges the Raft log
         machines[0].replicas().makeDurable();
       }
     }
@@ -376,26 +377,26 @@ class ReplicaMembersTest extends ThreeMachines {
     }
   }
 
-  /** Nobody knows then who may have a better copy. */
+  /** Until then, it is unknown which node may have a better replica. */
   @Test
-  void aDamagedCopyIsNotAcceptedBeforeTheOthersAreKnown() throws Exception {
+  void aDamagedReplicaIsNotAcceptedBeforeTheOthersAreKnown() throws Exception {
     store(0, 1, "one");
     awaitEvents(machines[1], "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
-    Path identity = directory.resolve("node1/raft/identity.json"); // it is no member any more
+    Path identity = directory.resolve("node1/raft/identity.json"); // it is no longer a member
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     machines[1].store().lacks(ID, 2);
     // Runs after the repair, on the same thread.
     assertThat(machines[1].replicas().remove(members.get(0))).failsWithin(LIMIT);
-    assertThat(machines[1].replicas().free(members.get(0)))
+    assertThat(machines[1].replicas().removeMember(members.get(0)))
         .failsWithin(LIMIT)
         .withThrowableThat()
         .withMessageContaining("has no leader");
     assertThatThrownBy(() -> machines[1].replicas().allIds(List.of(ID)))
-        .hasMessageContaining("no node answers");
+        .hasMessageContaining("no replica of one of the Raft groups is responding");
     assertThat(machines[1].store().damaged()).containsKey(ID);
   }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy.Position;
-import io.herald.persistence.replicated.Comparison.BehindException;
+import io.herald.persistence.replicated.ReplicaComparison.BehindException;
 import io.herald.testkit.Await;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,13 +20,13 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A group serves again as long as a majority of its members have intact data. */
+/** A group recovers as long as a majority of its members have intact data. */
 @Tag("long")
 class ReplicaRecoveryTest extends ThreeMachines {
   private static final String MISSED = "segment|orders|1|0|2";
   private static final int MISSED_EVENTS = 400;
 
-  /** Stores more than the Raft logs of the running machines keep. */
+  /** Stores more than the Raft logs of the running machines retain. */
   private void outrunRaftLogs(int writer, String id) {
     for (int i = 1; i <= MISSED_EVENTS; i++) {
       store(writer, id, i, "x".repeat(1000));
@@ -46,7 +46,9 @@ class ReplicaRecoveryTest extends ThreeMachines {
         highest -> highest == count);
   }
 
-  /** Stops a machine whose disk has stalled, and restores its files as they were before that. */
+  /**
+   * Stops a machine whose disk has stalled, and restores its files to their state before the stall.
+   */
   private void crash(int machine) throws Exception {
     copy("node" + machine, "crashed");
     stop(machine);
@@ -55,7 +57,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
   }
 
   @Test
-  void aCatchUpKeepsWhatIsThereAndSurvivesARestartAndTheLossOfTheLeader() throws Exception {
+  void aCatchUpKeepsExistingDataAndSurvivesARestartAndTheLossOfTheLeader() throws Exception {
     store(0, 1, "one");
     awaitEvents(machines[2], "one");
     stop(2);
@@ -102,10 +104,10 @@ class ReplicaRecoveryTest extends ThreeMachines {
   @Test
   void aReplicaServesNoPageBeforeItHasAppliedWhatItsSnapshotPromised() throws Exception {
     store(0, 1, "one");
-    ReplicaMachine source =
-        ((DiskWatch) machines[0].replicas().otherDisks())
+    ReplicaStateMachine source =
+        ((DiskMonitor) machines[0].replicas().peerDisks())
             .machines()
-            .get(machines[0].replicas().partOf(ID));
+            .get(machines[0].replicas().groupOf(ID));
     long index = source.snapshot().index();
     List<Position> all = List.of(Position.empty(ID));
     assertThat(source.page(all, index).changes()).hasSize(1);
@@ -137,7 +139,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     lead(0);
     outrunRaftLogs(0, MISSED);
     awaitCount(1, MISSED, MISSED_EVENTS);
-    Path group = groups(1).get(machines[1].replicas().partOf(ID));
+    Path group = groups(1).get(machines[1].replicas().groupOf(ID));
     AppliedState before =
         Await.until(
             "the log is durable",
@@ -207,7 +209,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
   }
 
   @Test
-  void aSecondNodeVotesAlthoughItNeverHeardThatItIsAMember() throws Exception {
+  void aSecondNodeVotesWithoutKnowingThatItIsAMember() throws Exception {
     store(0, 1, "one");
     stopAll();
     delete("node1");
@@ -257,7 +259,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     assertThat(machines[2].read(id)).startsWith("one", "two");
   }
 
-  /** Three groups on five nodes: a group without a leader concerns only its own topics. */
+  /** Three groups on five nodes: a group without a leader affects only its own topics. */
   @Test
   void aRemovalIsNotCompleteWhileAGroupHasNoLeader() throws Exception {
     for (int group = 0; group < 3; group++) {
@@ -277,15 +279,16 @@ class ReplicaRecoveryTest extends ThreeMachines {
       stop(holder);
     }
     Replicas replicas = machines[asked].replicas();
-    Await.until(() -> "the group has no leader", LIMIT, () -> replicas.home(1).isEmpty());
-    Await.until("the node is healthy", LIMIT, replicas::trouble, trouble -> trouble.isEmpty());
+    Await.until(() -> "the group has no leader", LIMIT, () -> replicas.leaderOf(1).isEmpty());
+    Await.until(
+        "the node is healthy", LIMIT, replicas::unavailableReason, trouble -> trouble.isEmpty());
     store(asked, idIn(0), 2, "two");
 
     assertThat(replicas.remove(members.get(leaving))).succeedsWithin(LIMIT).isNotEqualTo(0);
   }
 
   @Test
-  void removedNodesCanBeSwitchedOffTogetherWithoutLosingTheQuorum() throws Exception {
+  void removedNodesCanBeShutDownTogetherWithoutLosingTheQuorum() throws Exception {
     addMachine();
     addMachine();
     addMachine();

@@ -9,8 +9,8 @@ import ch.qos.logback.core.AppenderBase;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.OtherDisks;
 import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.lease.PeerDisks;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
@@ -42,12 +42,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** What is stored on one machine is on all of them, whatever happens to one. */
+/** Data stored on one machine reaches all of them and survives the failure of any one. */
 @Order(1)
 class ReplicasTest extends ThreeMachines {
 
   @Test
-  void everyMachineHasWhatOneHasStored() throws Exception {
+  void writesAreReplicatedToEveryMachine() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     machines[1].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
     for (Machine machine : machines) {
@@ -61,9 +61,9 @@ class ReplicasTest extends ThreeMachines {
     awaitEvents(machines[0], "one", "two", "three");
   }
 
-  /** Two machines are gone for good, and a power cut has taken the store of the third one. */
+  /** Two machines are permanently lost, and a power failure has destroyed the third one's store. */
   @Test
-  void aMachineGoesOnAloneWithAllThatIsInRaftsLog() throws Exception {
+  void aDetachedMachineRecoversEverythingInTheRaftLog() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     machines[0].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
     awaitEvents(machines[1], "one", "two");
@@ -86,7 +86,7 @@ class ReplicasTest extends ThreeMachines {
 
   @Test
   @Tag("long")
-  void whatIsDamagedOnOneMachineIsCopiedBeforeAnybodyReadsIt() throws Exception {
+  void aDamagedLogIsRepairedBeforeItIsRead() throws Exception {
     String[] all =
         IntStream.rangeClosed(1, 50).mapToObj(i -> i + "x".repeat(100)).toArray(String[]::new);
     for (int i = 0; i < all.length; i++) {
@@ -116,7 +116,7 @@ class ReplicasTest extends ThreeMachines {
     try (Stream<Path> files = Files.walk(directory.resolve("node1").resolve("raft"))) {
       Path log =
           files.filter(file -> file.toString().contains("inprogress")).findAny().orElseThrow();
-      byte[] halfWritten = {0, 0, 0, 0, 1, 2, 3, 4}; // as a power cut leaves it
+      byte[] halfWritten = {0, 0, 0, 0, 1, 2, 3, 4}; // a torn write after a power failure
       Files.write(log, halfWritten, StandardOpenOption.APPEND);
     }
     start(1);
@@ -130,7 +130,7 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  /** As after a crash, the record of what is durable is older than the deletion. */
+  /** As after a crash, the recorded durable state predates the deletion. */
   @Test
   void aLogThatWasDeletedIsNotReportedAsLostButOneThatHasDisappearedIs() throws Exception {
     String deleted = "segment|orders|1|0|77";
@@ -177,7 +177,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aMachineThatCannotWriteGivesUpTheLeadershipUntilItHasWhatItMissed() throws Exception {
+  void aMachineThatCannotWriteYieldsLeadershipUntilItHasCaughtUp() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     lead(0);
 
@@ -187,7 +187,7 @@ class ReplicasTest extends ThreeMachines {
     Replicas full = machines[0].replicas();
     Await.until(
         "another machine leads",
-        () -> full.home(full.partOf(ID)),
+        () -> full.leaderOf(full.groupOf(ID)),
         home -> home.isPresent() && !home.get().equals(members.get(0).toString()));
     assertThat(trouble(full)).get().asString().contains("damaged");
     assertThat(isFit(1, 0)).isFalse();
@@ -198,36 +198,38 @@ class ReplicasTest extends ThreeMachines {
       Await.until(
           "group " + part + " has left it",
           () ->
-              full.home(each).filter(home -> !home.equals(node)).isPresent()
+              full.leaderOf(each).filter(home -> !home.equals(node)).isPresent()
                   && !full.isFit(node, each).toCompletableFuture().join());
     }
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
-    Await.until("it has no trouble any more", full::trouble, Optional::isEmpty);
+    Await.until("it has no trouble any more", full::unavailableReason, Optional::isEmpty);
     Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
   }
 
   @Test
-  void aFullMachineLeavesItsTopicsToTheOthersOnlyIfAllOfThemHaveRoom() throws Exception {
+  void aFullMachineFailsOverOnlyIfAllOthersHaveSpace() throws Exception {
     store(0, 1, "one");
     lead(0);
-    OtherDisks full = machines[0].replicas().otherDisks();
-    Await.until("it knows of their room", () -> full.takeOverIf(true, 1));
+    PeerDisks full = machines[0].replicas().peerDisks();
+    Await.until("it knows of their room", () -> full.failOverIf(true, 1));
     Await.until("another machine leads", () -> home(ID) != 0 && !isFit(1, 0));
 
-    assertThat(full.takeOverIf(true, 1L << 50)).as("it stays so").isTrue();
-    assertThat(full.takeOverIf(false, 1)).isFalse();
-    assertThat(full.takeOverIf(true, 1L << 50)).isFalse();
+    assertThat(full.failOverIf(true, 1L << 50)).as("it stays so").isTrue();
+    assertThat(full.failOverIf(false, 1)).isFalse();
+    assertThat(full.failOverIf(true, 1L << 50)).isFalse();
     Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0));
 
     stop(2);
     Await.until(
         "the last one is no majority",
-        () -> !full.takeOverIf(false, 1) && !full.takeOverIf(true, 1));
+        () -> !full.failOverIf(false, 1) && !full.failOverIf(true, 1));
   }
 
-  /** Otherwise the others would move its topics and partitions at once, instead of in turn. */
+  /**
+   * Otherwise the others would move its topics and partitions all at once instead of one at a time.
+   */
   @Test
   void aMachineThatStopsIsFitUntilItHasMovedItsTopicsItself() {
     store(0, 1, "one");
@@ -236,9 +238,11 @@ class ReplicasTest extends ThreeMachines {
     Await.until(() -> "it is fit", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
   }
 
-  /** One of the followers rests most of the time then, and lacks the newest entries. */
+  /**
+   * Replication to one follower is then paused most of the time, so it lacks the newest entries.
+   */
   @Test
-  void leadersChangeAndAllGetEverythingWhileAWriterNeverPauses() throws Exception {
+  void leadersChangeAndAllReplicasConvergeUnderContinuousWrites() throws Exception {
     var isWriting = new AtomicBoolean(true);
     store(0, 1, "first");
     CompletableFuture<Long> written =
@@ -262,47 +266,50 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  private boolean isFit(int asker, int machine) {
-    Replicas replicas = machines[asker].replicas();
+  private boolean isFit(int replyTo, int machine) {
+    Replicas replicas = machines[replyTo].replicas();
     String node = members.get(machine).toString();
-    return replicas.isFit(node, replicas.partOf(ID)).toCompletableFuture().join();
+    return replicas.isFit(node, replicas.groupOf(ID)).toCompletableFuture().join();
   }
 
-  /** Its trouble apart from elections, which a busy machine may cause at any time. */
+  /** Its problem, ignoring elections, which a busy machine can trigger at any time. */
   private static Optional<String> trouble(Replicas replicas) {
     return Await.until(
         "all groups have leaders",
-        replicas::trouble,
-        trouble -> !trouble.orElse("").contains("knows no leader"));
+        replicas::unavailableReason,
+        trouble -> !trouble.orElse("").contains("has no Raft leader"));
   }
 
   @Test
-  void aMachineThatHasGivenUpStillSeesWhoHasWhat() throws Exception {
+  void aMachineThatStoppedReplicatingStillSeesThePlacement() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     lead(0);
     Replicas broken = machines[0].replicas();
     broken.diskHasFailed(new IOException("Log already failed", new IOException("no disk")));
-    assertThat(broken.trouble()).get().asString().contains("its disk fails (no disk)");
+    assertThat(broken.unavailableReason())
+        .get()
+        .asString()
+        .contains("its disk is failing (no disk)");
 
-    int part = broken.partOf(ID);
+    int part = broken.groupOf(ID);
     String self = members.get(0).toString();
     Await.until(
         "another machine leads",
         LIMIT,
-        () -> broken.home(part),
+        () -> broken.leaderOf(part),
         home -> home.isPresent() && !home.get().equals(self));
     Await.until(
         "only the others can use it",
-        () -> broken.users(part),
+        () -> broken.eligibleNodes(part),
         users -> users.size() == 2 && !users.contains(self));
     store(1, 2, "two");
     assertThat(isFit(1, 0)).isFalse();
     assertThat(isFit(0, 0)).isFalse();
   }
 
-  /** Ratis empties the file with the vote on a full disk. */
+  /** On a full disk, Ratis leaves the vote file empty. */
   @Test
-  void machinesVoteAgainWhenTheirDisksHaveRoomAgain() throws Exception {
+  void machinesVoteAgainOnceTheirDisksHaveSpace() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     lead(0);
     for (Path vote :
@@ -316,7 +323,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aComparisonNamesWhatOneMachineLacksAndHasItCopied() throws Exception {
+  void aComparisonReportsAndRepairsMissingData() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     machines[0].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
     for (Machine machine : machines) {
@@ -328,17 +335,17 @@ class ReplicasTest extends ThreeMachines {
       lead(0);
       machines[lacking].store().purgeHere(ID).join();
       String copy = members.get(lacking) + " " + ID;
-      assertThat(differences()) // its successor as the leader may report the same copy again
+      assertThat(differences()) // the next leader may report the same replica again
           .contains(copy + " 1 to 2: missing")
           .allMatch(any -> any.startsWith(copy));
       awaitAllOrNothing(machines[lacking], "one", "two");
     }
   }
 
-  /** Silence would have to last for hours. */
+  /** The election timeout is set to hours. */
   @Test
-  void aLeaderThatHasEndedIsReplacedWithoutWaitingForSilence() throws Exception {
-    Await.until(() -> "all have started", LIMIT, this::restartsWithPatience);
+  void aLeaderThatExitsIsReplacedBeforeTheElectionTimeout() throws Exception {
+    Await.until(() -> "all have started", LIMIT, this::restartsWithLongTimeout);
     int leader = home(ID);
     store(leader, 1, "one");
     for (Machine machine : machines) {
@@ -352,7 +359,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   /** False after a split vote, because the next election would come after hours. */
-  private boolean restartsWithPatience() throws Exception {
+  private boolean restartsWithLongTimeout() throws Exception {
     stopAll();
     for (int i = 0; i < machines.length; i++) {
       Path data = directory.resolve("node" + i);
@@ -368,7 +375,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aChangeThatCannotBeReadStopsNobody() throws Exception {
+  void anUnreadableChangeStopsNoNode() throws Exception {
     List<byte[]> malformed =
         List.of(
             new byte[0],
@@ -388,7 +395,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aWriteThatAllMachinesRefuseIsNoDamage() throws Exception {
+  void aWriteThatAllMachinesRejectIsNotDamage() throws Exception {
     machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
     assertThat(machines[1].write(ID, 1, "another one")).failsWithin(60, TimeUnit.SECONDS);
     machines[2].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
@@ -398,7 +405,7 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  /** Whoever has been away copies what there is. */
+  /** A node that was offline can simply copy the store. */
   @Test
   void aStoreThatHasBecomeSmallNeedsNoLongLog() throws Exception {
     String consumed = "segment|orders|1|0|2";
@@ -410,10 +417,10 @@ class ReplicasTest extends ThreeMachines {
     }
     machines[0].store().purge(consumed).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
     Await.until(
-        "most of Raft's log is gone",
+        "most of the Raft log is gone",
         LIMIT,
         () -> {
-          for (int i = 0; i < 60; i++) { // the size of the store is looked up now and then
+          for (int i = 0; i < 60; i++) { // the store's size is measured only periodically
             machines[1].replicas().makeDurable();
           }
           return LiveFiles.below(directory.resolve("node1/raft")).mapToLong(LiveFiles::bytes).sum();
@@ -438,7 +445,7 @@ class ReplicasTest extends ThreeMachines {
     Path damaged = log(0);
     for (int i = 1; i <= 400; i++) {
       store(0, rest, i, "x".repeat(1000));
-      if (i % 20 == 0) { // cuts Raft's log on this machine
+      if (i % 20 == 0) { // purges the Raft log on this machine
         machines[0].replicas().makeDurable();
       }
     }
@@ -462,10 +469,10 @@ class ReplicasTest extends ThreeMachines {
 
     awaitAllOrNothing(machines[0], "one");
     stop(0);
-    assertAlone(0, "one"); // although the first part of Raft's log is gone
+    assertAlone(0, "one"); // although the start of the Raft log has been purged
   }
 
-  /** Its clock may have stood still, so that it does not know that others have taken over. */
+  /** Its clock may have been paused, leaving it unaware of the failover. */
   @Test
   void aFormerOwnerStoresNothing() throws Exception {
     String lease = "partition|orders/0";
@@ -495,7 +502,7 @@ class ReplicasTest extends ThreeMachines {
 
   @Test
   @Tag("long")
-  void nobodyKnowsWithoutALeaderWhetherACopyIsComplete() throws Exception {
+  void aReplicaIsNotConsideredCompleteWithoutALeader() throws Exception {
     store(0, 1, "one");
     Await.until("all is there", () -> isInSync(2));
     stop(0);
@@ -509,25 +516,26 @@ class ReplicasTest extends ThreeMachines {
     int leader = home(ID);
     int follower = (leader + 1) % machines.length;
     Replicas replicas = machines[follower].replicas();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.laggingBecause().isEmpty());
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
 
-    awaitEvents(machines[follower], "one"); // or the next write would be queued, and not block
+    awaitEvents(
+        machines[follower], "one"); // otherwise the next write would be queued instead of blocking
     machines[follower].disk().stall();
     store(leader, 2, "two");
-    Await.until("it lags", LIMIT, replicas::laggingBecause, Optional::isPresent);
+    Await.until("it lags", LIMIT, replicas::lagReason, Optional::isPresent);
     ReplicaStatus stalled =
         Await.until(
             "it is stalled",
             LIMIT,
-            () -> replicas.replicaStatuses().get(replicas.partOf(ID)),
+            () -> replicas.replicaStatuses().get(replicas.groupOf(ID)),
             status -> status.stalledSeconds() > 0);
     assertThat(stalled.inSync()).isFalse();
     assertThat(stalled.lag()).isPositive();
     assertThat(stalled.term()).isPositive();
     assertThat(stalled.elections()).isPositive();
 
-    machines[follower].disk().answer();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.laggingBecause().isEmpty());
+    machines[follower].disk().resume();
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
   }
 
   private boolean isInSync(int machine) {
@@ -535,13 +543,13 @@ class ReplicasTest extends ThreeMachines {
     return !replicas.isEmpty() && replicas.stream().allMatch(ReplicaStatus::inSync);
   }
 
-  /** That thread needs the log's lock, so nobody may wait for it while holding the lock. */
+  /** That thread needs the log's lock, so it must not be joined while holding the lock. */
   @Test
-  void evictionEndsBeforeRaftsLogIsLockedForClosing() throws Exception {
+  void evictionStopsBeforeTheRaftLogIsLockedForClosing() throws Exception {
     stopAll();
     start(0); // alone, so nothing else wants the lock
     RaftServer.Division group =
-        ((DiskWatch) machines[0].replicas().otherDisks()).machines().get(0).division();
+        ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(0).division();
     Thread eviction =
         Thread.getAllStackTraces().keySet().stream()
             .filter(thread -> thread.getName().startsWith(group.getMemberId() + "-cacheEviction"))
@@ -561,17 +569,17 @@ class ReplicasTest extends ThreeMachines {
     assertThat(closing).succeedsWithin(LIMIT);
   }
 
-  /** Otherwise it could begin with an old snapshot, and without the events since. */
+  /** Otherwise it could start from an old snapshot and miss the later events. */
   @Test
-  void anOwnerWaitsUntilItsDiskHasWhatWasStoredBefore() throws Exception {
+  void anOwnerWaitsUntilItsDiskHasAllEarlierWrites() throws Exception {
     machines[0].fence("partition|orders/0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
     machines[1].disk().stall();
     machines[0].saveSnapshot(ID, 1, "one").get(LIMIT_SECONDS, TimeUnit.SECONDS);
     CompletableFuture<?> owned = machines[1].fence("partition|orders/0");
     assertThat(machines[1].replicas().replicate(ID, ByteBuffer.wrap(new byte[] {42, 0, 0})))
-        .failsWithin(LIMIT); // and so the machine has made all that came before
+        .failsWithin(LIMIT); // so the machine has applied all earlier changes
     boolean isEarly = owned.isDone();
-    machines[1].disk().answer();
+    machines[1].disk().resume();
     assertThat(isEarly).isFalse();
     assertThat(owned).succeedsWithin(LIMIT);
   }
@@ -608,7 +616,7 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  /** The network was cut just when it had got the lease. */
+  /** The network was partitioned just after it acquired the lease. */
   @Test
   void aMachineWhoseLeaseHasExpiredStopsNoOwner() throws Exception {
     String key = "partition|orders/0";
@@ -646,10 +654,10 @@ class ReplicasTest extends ThreeMachines {
     store(1, all.length + 1, "last");
   }
 
-  /** Raft could not read them, and cut them off. */
+  /** Ratis would fail to read them and truncate the log. */
   @Test
   @Tag("long")
-  void largeEventsStayWhenTheLimitIsSmallerAfterARestart() throws Exception {
+  void largeEventsSurviveARestartWithALowerLimit() throws Exception {
     for (int limit : new int[] {12 << 20, 1 << 20}) {
       for (int i = 0; i < machines.length; i++) {
         stop(i);
@@ -669,17 +677,20 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  /** The follower still answers heartbeats, so the leader stays, and Raft would wait for ever. */
+  /**
+   * The follower still responds to heartbeats, so the leader stays in place and Raft would wait
+   * forever.
+   */
   @Test
   @Tag("long")
-  void changesFailIfTheOnlyFollowerTakesNoEntries() throws Exception {
+  void changesFailIfTheOnlyFollowerAcceptsNoEntries() throws Exception {
     store(0, 1, "a");
     awaitEvents(machines[2], "a");
     stop(1);
     lead(0);
     var turns = (Map<?, ?>) field(field(machines[2].replicas(), "transport"), "turns");
     List<Semaphore> held = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
-    held.forEach(Semaphore::acquireUninterruptibly); // as a disk does that hangs
+    held.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
     CompletableFuture<?> sameNumber;
     try {
       var sent = machines[0].writeLate(ID, 2, "b");

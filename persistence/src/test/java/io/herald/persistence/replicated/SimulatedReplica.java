@@ -29,8 +29,8 @@ final class SimulatedReplica {
   record Entry(
       long term,
       Set<Integer> messages,
-      List<Member> before,
-      List<Member> members,
+      List<RaftMember> before,
+      List<RaftMember> members,
       int since,
       Set<Endpoint> leaving) {}
 
@@ -39,22 +39,22 @@ final class SimulatedReplica {
   int stored; // the number of entries that are in the store alone, because the log is purged
   int committed; // a number of entries
   long term;
-  Optional<Member> vote = Optional.empty();
-  boolean isDamaged; // the truth
-  boolean looksDamaged; // what its node finds at the next start
+  Optional<RaftMember> vote = Optional.empty();
+  boolean isDamaged; // ground truth
+  boolean looksDamaged; // what its node detects at the next startup
 
   // Lost when the process stops.
   boolean isRunning; // false until it knows that it is a member
   boolean leads;
   private int firstOfTerm;
-  private final Map<Member, Integer> matching = new HashMap<>();
-  private List<Member> staged = List.of(); // the next members, while a new one catches up
+  private final Map<RaftMember, Integer> matching = new HashMap<>();
+  private List<RaftMember> staged = List.of(); // the next members, while a new one catches up
 
-  SimulatedReplica(List<Member> founders) {
+  SimulatedReplica(List<RaftMember> founders) {
     initial = new Entry(0, Set.of(), List.of(), founders, -1, Set.of());
   }
 
-  /** What a backup has of a replica. */
+  /** Creates a backup of a replica. */
   SimulatedReplica(SimulatedReplica original) {
     initial = original.initial;
     log.addAll(original.log);
@@ -65,7 +65,7 @@ final class SimulatedReplica {
     looksDamaged = original.looksDamaged;
   }
 
-  void start(Member self) {
+  void start(RaftMember self) {
     committed = Math.min(committed, stored);
     isRunning = members().contains(self) && (before().isEmpty() || before().contains(self));
   }
@@ -82,16 +82,16 @@ final class SimulatedReplica {
     return last().since();
   }
 
-  List<Member> members() {
+  List<RaftMember> members() {
     return last().members();
   }
 
-  private List<Member> before() {
+  private List<RaftMember> before() {
     return last().before();
   }
 
   /** The old and the new members. */
-  List<Member> all() {
+  List<RaftMember> all() {
     return Stream.concat(members().stream(), before().stream()).distinct().toList();
   }
 
@@ -109,20 +109,20 @@ final class SimulatedReplica {
     return before().isEmpty() && committed > since();
   }
 
-  boolean agree(Collection<Member> some) {
+  boolean agree(Collection<RaftMember> some) {
     return isMajority(some, members()) && (before().isEmpty() || isMajority(some, before()));
   }
 
-  private static boolean isMajority(Collection<Member> some, List<Member> all) {
+  private static boolean isMajority(Collection<RaftMember> some, List<RaftMember> all) {
     return 2 * all.stream().filter(some::contains).count() > all.size();
   }
 
-  GroupStatus status(int group, Member self) {
+  GroupStatus status(int group, RaftMember self) {
     Map<String, Long> confirmed = new HashMap<>();
-    for (Member follower : leads ? followers(self) : List.<Member>of()) {
+    for (RaftMember follower : leads ? followers(self) : List.<RaftMember>of()) {
       confirmed.put(follower.disk(), matching.getOrDefault(follower, 0) - 1L);
     }
-    List<Member> joining =
+    List<RaftMember> joining =
         members().stream().filter(any -> !before().isEmpty() && !before().contains(any)).toList();
     return new GroupStatus(
         group,
@@ -155,7 +155,7 @@ final class SimulatedReplica {
     return RECENCY.compare(this, other) < 0;
   }
 
-  boolean grants(SimulatedReplica candidate, Member name) {
+  boolean grants(SimulatedReplica candidate, RaftMember name) {
     isRunning |= candidate.term > term;
     enterTerm(candidate.term);
     candidate.enterTerm(term);
@@ -177,7 +177,7 @@ final class SimulatedReplica {
 
   // As the leader
 
-  /** A single node's store is where the log begins. */
+  /** The log starts with a single node's store. */
   void addStore(Set<Integer> messages) {
     log.add(new Entry(0, messages, List.of(), members(), -1, Set.of()));
     stored = 1;
@@ -195,12 +195,12 @@ final class SimulatedReplica {
     }
   }
 
-  private void configure(List<Member> before, List<Member> members) {
+  private void configure(List<RaftMember> before, List<RaftMember> members) {
     log.add(new Entry(term, Set.of(), before, members, log.size(), last().leaving()));
   }
 
-  /** Begins a membership change, unless another one is in progress. */
-  void propose(List<Member> members) {
+  /** Starts a membership change, unless another one is in progress. */
+  void propose(List<RaftMember> members) {
     if (leads
         && isStable()
         && staged.isEmpty()
@@ -209,14 +209,14 @@ final class SimulatedReplica {
     }
   }
 
-  List<Member> followers(Member self) {
+  List<RaftMember> followers(RaftMember self) {
     return Stream.concat(all().stream(), staged.stream())
         .distinct()
         .filter(member -> !member.equals(self))
         .toList();
   }
 
-  void onSilence(Member follower) {
+  void onSilence(RaftMember follower) {
     if (!all().contains(follower)) {
       staged = List.of();
       matching.remove(follower);
@@ -232,11 +232,11 @@ final class SimulatedReplica {
   }
 
   /** A new replica always catches up from the store first. */
-  boolean mustCatchUp(Member follower, SimulatedReplica other) {
+  boolean mustCatchUp(RaftMember follower, SimulatedReplica other) {
     return common(other) < stored || (!all().contains(follower) && other.log.isEmpty());
   }
 
-  void send(Member follower, SimulatedReplica other, Random random) {
+  void send(RaftMember follower, SimulatedReplica other, Random random) {
     enterTerm(other.term);
     if (!leads) {
       return;
@@ -256,11 +256,11 @@ final class SimulatedReplica {
   }
 
   /** Advances the commit index and a membership change; returns the entries that it commits. */
-  List<Entry> commit(Member self, int keptEntries) {
+  List<Entry> commit(RaftMember self, int keptEntries) {
     int before = committed;
     for (int end = log.size(); leads && end > Math.max(committed, firstOfTerm); end--) {
       int entries = end;
-      List<Member> having = new ArrayList<>(all());
+      List<RaftMember> having = new ArrayList<>(all());
       having.removeIf(any -> !any.equals(self) && matching.getOrDefault(any, 0) < entries);
       if (agree(having)) {
         committed = end;

@@ -3,8 +3,8 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.lease.StoreParts;
-import io.herald.persistence.lease.StoreParts.CopyComparison;
+import io.herald.persistence.lease.RaftGroups;
+import io.herald.persistence.lease.RaftGroups.ComparisonResult;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Stores of three machines without brokers, for each test anew. */
+/** The stores of three machines without brokers, re-created for each test. */
 @Execution(ExecutionMode.CONCURRENT)
 abstract class ThreeMachines {
   static final String ID = "segment|orders|1|0|1";
@@ -36,7 +36,7 @@ abstract class ThreeMachines {
   static final int LIMIT_SECONDS = 60;
   static final Duration LIMIT = Duration.ofSeconds(LIMIT_SECONDS);
 
-  /** A real disk that pauses for 2 s counts as slow for a minute ({@link DiskPace}). */
+  /** A real disk that pauses for 2 s counts as slow for a minute ({@link SlowDiskDetector}). */
   static final Duration UNTIL_FIT = LIMIT.multipliedBy(3);
 
   @TempDir Path directory;
@@ -102,7 +102,7 @@ abstract class ThreeMachines {
 
   static void awaitAllOrNothing(Machine machine, String... expected) {
     Await.until(
-        "the copy is mended",
+        "the replica is repaired",
         () -> {
           try {
             assertThat(machine.read(ID)).containsExactly(expected);
@@ -123,7 +123,7 @@ abstract class ThreeMachines {
         UNTIL_FIT,
         () -> {
           Optional<String> home =
-              machines[leader].replicas().home(machines[leader].replicas().partOf(id));
+              machines[leader].replicas().leaderOf(machines[leader].replicas().groupOf(id));
           for (int i = 0; i < machines.length; i++) {
             if (i != leader
                 && machines[i] != null
@@ -139,14 +139,14 @@ abstract class ThreeMachines {
   List<String> differences() {
     List<String> all = new ArrayList<>();
     for (Machine machine : machines) {
-      var unused = machine.replicas().compareCopies(true);
-      CopyComparison found =
+      var unused = machine.replicas().compareReplicas(true);
+      ComparisonResult found =
           Await.until(
               "all is compared",
-              () -> machine.replicas().compareCopies(false),
-              StoreParts.CopyComparison::isComplete);
+              () -> machine.replicas().compareReplicas(false),
+              RaftGroups.ComparisonResult::isComplete);
       assertThat(found.silent()).isEmpty();
-      for (StoreParts.CopyDifference each : found.differences()) {
+      for (RaftGroups.ReplicaDifference each : found.differences()) {
         all.add(
             "%s %s %d to %d: %s"
                 .formatted(
@@ -160,7 +160,7 @@ abstract class ThreeMachines {
     return all;
   }
 
-  /** Whether a machine's files say that a catch-up has begun and is not complete. */
+  /** Whether a machine's files show an incomplete catch-up. */
   boolean isCatchingUp(int machine) throws IOException {
     for (Path group : groups(machine)) {
       if (AppliedState.read(group).isCatchingUp()) {
@@ -170,34 +170,34 @@ abstract class ThreeMachines {
     return false;
   }
 
-  /** The directories of all Raft groups on a machine, in their order. */
+  /** The directories of all Raft groups on a machine, in group order. */
   List<Path> groups(int machine) throws IOException {
     Path raft = directory.resolve("node" + machine).resolve("raft");
-    return Identity.read(raft).cluster().map(all -> all.directories(raft)).orElse(List.of());
+    return DiskIdentity.read(raft).cluster().map(all -> all.directories(raft)).orElse(List.of());
   }
 
-  /** A machine's id in Raft. */
+  /** A machine's Raft member ID. */
   String disk(int machine) throws IOException {
-    return Identity.read(directory.resolve("node" + machine).resolve("raft")).self().disk();
+    return DiskIdentity.read(directory.resolve("node" + machine).resolve("raft")).self().disk();
   }
 
-  /** Adds a machine with an empty disk; it knows all others as seeds. */
+  /** Adds a machine with an empty disk and all other machines as seeds. */
   void addMachine() throws IOException {
     members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
     machines = Arrays.copyOf(machines, members.size());
     start(members.size() - 1);
   }
 
-  /** A persistence id in a Raft group. */
+  /** A persistence ID in a Raft group. */
   String idIn(int group) {
     return IntStream.range(0, 10)
         .mapToObj("segment|orders|1|%d|1"::formatted)
-        .filter(id -> TopicOrPartition.of(id).group(Placement.COPIES) == group)
+        .filter(id -> TopicOrPartition.of(id).group(Placement.REPLICATION_FACTOR) == group)
         .findFirst()
         .orElseThrow();
   }
 
-  /** Goes on with one machine, which must have all. */
+  /** Runs one machine standalone and checks that it has all expected events. */
   void assertAlone(int machine, String... expected) throws IOException {
     Path data = directory.resolve("node" + machine);
     try (Machine alone = Machine.alone(data)) {
@@ -214,7 +214,7 @@ abstract class ThreeMachines {
     }
   }
 
-  /** Tries again while the machines cannot agree: what is there is not stored twice. */
+  /** Retries while there is no quorum. Existing events are not stored twice. */
   void store(int machine, long sequenceNr, String event) {
     store(machine, ID, sequenceNr, event);
   }
@@ -243,18 +243,20 @@ abstract class ThreeMachines {
     }
   }
 
-  /** The machine that leads the group of a persistence id; only three of five have a copy. */
+  /** The machine that leads the group of a persistence ID; only three of five have a replica. */
   int home(String id) {
     Replicas any = machines[0].replicas();
     return Await.until(
         "a machine leads",
         LIMIT,
         () ->
-            any.home(any.partOf(id)).map(home -> members.indexOf(Endpoint.parse(home))).orElse(-1),
+            any.leaderOf(any.groupOf(id))
+                .map(home -> members.indexOf(Endpoint.parse(home)))
+                .orElse(-1),
         home -> home >= 0);
   }
 
-  /** How many groups all machines have something of, each with one persistence id. */
+  /** The total number of replicas with data on all machines, given one persistence ID per group. */
   int copies() throws IOException {
     int all = 0;
     for (Machine machine : machines) {

@@ -16,13 +16,16 @@ import java.util.HexFormat;
 import java.util.Random;
 
 /**
- * Bytes that a release has written and every later one must read, in hex. The file {@code
- * topic/TopicPaused.hex} belongs to the manifest {@code TopicPaused}.
+ * Hex-encoded bytes that one release wrote and every later release must be able to read. The file
+ * {@code topic/TopicPaused.hex} belongs to the manifest {@code TopicPaused}.
  */
 public final class GoldenFile {
   private GoldenFile() {}
 
-  /** Checks that the file is what the serializer writes and that it reads the file as sample. */
+  /**
+   * Checks that the serializer writes the sample as the file's bytes and reads them back as the
+   * sample.
+   */
   public static void check(
       SerializerWithStringManifest serializer, String directory, String manifest, Object sample)
       throws IOException {
@@ -33,7 +36,7 @@ public final class GoldenFile {
     assertThat(serializer.fromBinary(golden, manifest)).isEqualTo(sample);
   }
 
-  /** Checks that anything but the whole file is refused, or read as something of its manifest. */
+  /** Checks that damaged bytes are either rejected or read as an object of the same manifest. */
   public static void checkDamage(
       SerializerWithStringManifest serializer, String directory, String manifest)
       throws IOException {
@@ -58,7 +61,7 @@ public final class GoldenFile {
     }
   }
 
-  /** Checks that Akka takes this serializer for all samples and none of Java's. */
+  /** Checks that Akka binds all samples to this serializer rather than to Java serialization. */
   public static void checkBinding(
       SerializerWithStringManifest serializer, Collection<Object> samples) {
     ActorTestKit kit = ActorTestKit.create();

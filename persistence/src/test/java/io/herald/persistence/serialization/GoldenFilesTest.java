@@ -10,10 +10,10 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What holds for every family of stored events and states. */
+/** Tests that apply to every family of stored events and states. */
 @TestInstance(Lifecycle.PER_CLASS)
 public abstract class GoldenFilesTest {
-  /** What stores them. */
+  /** The serializer under test. */
   protected final RecordSerializer serializer = new RecordSerializer();
 
   private final String directory;
@@ -22,7 +22,7 @@ public abstract class GoldenFilesTest {
   /**
    * The golden files of one family.
    *
-   * @param directory that the files are in
+   * @param directory contains the files
    * @param samples for each manifest, the object that its file holds
    */
   protected GoldenFilesTest(String directory, Map<String, Object> samples) {
@@ -37,13 +37,13 @@ public abstract class GoldenFilesTest {
 
   @ParameterizedTest
   @MethodSource("files")
-  protected void whatAReleaseHasWrittenIsWrittenAndReadForEver(String file) throws IOException {
+  protected void theEncodingMatchesTheGoldenFiles(String file) throws IOException {
     GoldenFile.check(serializer, directory, file, samples.get(file));
   }
 
   @ParameterizedTest
   @MethodSource("files")
-  protected void damagedBytesAreReadOrRefusedAndNothingElse(String file) throws IOException {
+  protected void damagedBytesAreEitherReadOrRejected(String file) throws IOException {
     GoldenFile.checkDamage(serializer, directory, file);
   }
 

@@ -21,7 +21,7 @@ class VarintTest {
   }
 
   @Test
-  void everyNumberAndTextComesBack() {
+  void everyNumberAndStringRoundTrips() {
     VarintWriter out = new VarintWriter();
     Random random = new Random(1);
     String text = "name-\u00e4\u20ac".repeat(40);
@@ -52,7 +52,7 @@ class VarintTest {
   }
 
   @Test
-  void whatNoWriterWroteIsRefused() {
+  void invalidInputIsRejected() {
     assertThatThrownBy(() -> new VarintWriter().unsigned(-1))
         .isInstanceOf(IllegalArgumentException.class);
     for (Runnable broken :

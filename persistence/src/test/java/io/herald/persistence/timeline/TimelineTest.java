@@ -31,7 +31,7 @@ class TimelineTest extends GoldenFilesTest {
   }
 
   @Test
-  void everyMessageEventHasACodeOfItsOwn() {
+  void everyMessageEventHasAUniqueCode() {
     assertThat(Arrays.stream(MessageEvent.values()).map(MessageEvent::code).distinct())
         .hasSameSizeAs(MessageEvent.values());
     assertThat(Stream.of(MessageEvent.values()).map(each -> MessageEvent.of(each.code())))
@@ -39,7 +39,7 @@ class TimelineTest extends GoldenFilesTest {
   }
 
   @Test
-  void theOldestGoFirst() {
+  void theOldestEntriesAreEvictedFirst() {
     Timeline timeline = Timeline.EMPTY;
     for (int offset = 0; offset < 100; offset += 10) {
       int first = offset;

@@ -60,16 +60,16 @@ class TopicRecordsTest extends GoldenFilesTest {
   }
 
   @Test
-  void whatIsNotStoredOrOfALaterReleaseIsRefused() {
+  void unknownTypesAndRecordsFromLaterReleasesAreRejected() {
     assertThatThrownBy(() -> serializer.manifest("text"))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> serializer.fromBinary(new byte[] {1}, "TopicSold"))
         .isInstanceOf(NotSerializableException.class)
-        .hasMessage("cannot read TopicSold: this release does not know it");
+        .hasMessage("cannot read TopicSold: this release does not support the record type");
   }
 
   @Test
-  void aTopicIsWhatItsEventsMade() {
+  void topicStateIsBuiltFromItsEvents() {
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(3)));
     assertThat(created)
         .isEqualTo(
@@ -95,7 +95,7 @@ class TopicRecordsTest extends GoldenFilesTest {
   }
 
   @Test
-  void aTopicThatComesBackHasNothingOfItsEarlierLife() {
+  void aRecreatedTopicInheritsNothing() {
     TopicState deleted =
         new TopicState(Phase.LIVE, 7, Set.of(A), true, TopicSpec.of(3), TopicConfig.NONE, 3)
             .apply(TopicDeleted.INSTANCE);
@@ -110,7 +110,7 @@ class TopicRecordsTest extends GoldenFilesTest {
   }
 
   @Test
-  void whatIsSetForAChannelGoesWithIt() {
+  void channelSettingsAreDeletedWithTheChannel() {
     TopicState set =
         live(Set.of(A, B), false, TopicSpec.of(1))
             .apply(new TopicConfigured(VALUES))

@@ -4,8 +4,8 @@ import io.herald.protocol.command.CommandDecoder.InputBuffer;
 import io.herald.protocol.command.CommandDecoder.Limits;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.ByteBuffer;
@@ -36,15 +36,15 @@ public sealed interface ClientCommand {
   record Sub(TopicName topic, ChannelName channel) implements ClientCommand {}
 
   /**
-   * Publishes {@code count} messages, all or none. From {@code from}, each is an int32 size and its
-   * bytes.
+   * Publishes {@code count} messages atomically. Starting at {@code from}, each is an int32 size
+   * followed by its bytes.
    *
-   * @param headers of the messages, by their number from 0
-   * @param traceId if there is one, the client wants to know where the first message is stored, and
-   *     gets this number back with that (Youzan's NSQ)
-   * @param prefix what the bytes of each begin with
-   * @param delayMillis delay of the delivery (DPUB)
-   * @param bodyBytes sum of the sizes
+   * @param headers the messages' headers, by zero-based index
+   * @param traceId if present, the reply includes this ID and the location of the first message
+   *     (Youzan's NSQ)
+   * @param prefix the prefix before each message body
+   * @param delayMillis the delivery delay (DPUB)
+   * @param bodyBytes the sum of the sizes
    */
   record Publish(
       Kind kind,
@@ -59,7 +59,7 @@ public sealed interface ClientCommand {
       int from,
       int bodyBytes)
       implements ClientCommand {
-    /** The command, whatever its prefix. */
+    /** The command, regardless of its prefix. */
     public enum Kind {
       PUB(ErrorCode.E_PUB_FAILED),
       MPUB(ErrorCode.E_MPUB_FAILED),
@@ -81,7 +81,10 @@ public sealed interface ClientCommand {
       return kind.name();
     }
 
-    /** The same command with a copy of its body, to be kept beyond the decoder's next input. */
+    /**
+     * Returns this command with a copy of its body, which stays valid after the decoder's next
+     * input.
+     */
     public Publish copied() {
       byte[] copy = Arrays.copyOfRange(array, from, from + 4 * count + bodyBytes);
       return new Publish(
@@ -106,67 +109,69 @@ public sealed interface ClientCommand {
     void body(byte[] array, int from, int length);
   }
 
-  /** Sets the ready count: how many messages the client takes at once. */
+  /** Sets the ready count: the maximum number of messages in flight to the client. */
   record Rdy(int count) implements ClientCommand {}
 
-  /** Finishes a message. {@code id} as in {@link io.herald.protocol.message.MessageId}. */
+  /**
+   * Finishes a message. See {@link io.herald.protocol.message.MessageId} for the format of
+   * {@code id}.
+   */
   record Fin(long id) implements ClientCommand {}
 
   /**
-   * Requeues a message, to be delivered again after {@code delayMillis}. Herald's options, which
-   * nsqd ignores, say why consumers failed on it, with URL encoding. With {@code dead}, it becomes
-   * a dead letter instead.
+   * Requeues a message, to be redelivered after {@code delayMillis}. Herald's options, which nsqd
+   * ignores, carry a URL-encoded failure reason. With {@code dead}, the message is dead-lettered
+   * instead.
    *
    * <pre>
    *   REQ 000015c579c3f000 90000 why=no+such+customer
    *   REQ 000015c579c3f000 0 dead=no+such+customer
    * </pre>
    *
-   * @param why empty = the client does not say
+   * @param why the failure reason; empty = none given
    */
   record Req(long id, long delayMillis, String why, boolean isDead) implements ClientCommand {}
 
-  /** Restarts a message's timeout. */
+  /** Resets a message's timeout. */
   record Touch(long id) implements ClientCommand {}
 
-  /** The client wants no more messages. */
+  /** Stops delivery to the client. */
   record Cls() implements ClientCommand {}
 
-  /** Does nothing; answers a heartbeat. */
+  /** Does nothing. Clients send it in response to a heartbeat. */
   record Nop() implements ClientCommand {}
 
   /**
-   * Herald's options of PUB, MPUB and DPUB. They follow the topic in any order, where nsqd ignores
-   * them. Clients that do not validate topic names, such as go-nsq, can send them as part of the
-   * name.
+   * Herald's options for PUB, MPUB and DPUB. They follow the topic name, in any order, and nsqd
+   * ignores them. Clients that do not validate topic names, such as go-nsq, can send them as
+   * part of the name.
    *
    * <pre>
    *   PUB topic once=order-17 key=customer-5
    * </pre>
    *
-   * @param partitionKey messages with the same one go to the same partition; empty = none
-   * @param once a repeat with the same key is not stored; empty = none
+   * @param partitionKey the partition key, or empty for none. Messages with the same key go to
+   * the same partition
+   * @param once the deduplication key, if any. A later publish with the same key is not stored
    */
-  record PublishOptions(String partitionKey, Optional<PublishKey> once) {
+  record PublishOptions(String partitionKey, Optional<DedupKey> once) {
     /** No options, as in nearly every command. */
     public static final PublishOptions NONE = new PublishOptions("", Optional.empty());
   }
 
-  /**
-   * What a command has in front of the body of each message; its size counts as part of the body.
-   */
+  /** The data that precedes each message body in a command. It counts toward the body size. */
   enum BodyPrefix {
     NOTHING,
 
     /**
-     * The headers: their length in two bytes, and a JSON object (Youzan's NSQ, PUB_EXT and
-     * MPUB_EXT; Herald's DPUB_EXT).
+     * The headers: a two-byte length and a JSON object (PUB_EXT and MPUB_EXT in Youzan's NSQ;
+     * DPUB_EXT in Herald).
      */
     HEADERS,
 
     /**
-     * The number of a trace in eight bytes (Youzan's NSQ, PUB_TRACE and MPUB_TRACE). It becomes the
-     * header that Youzan's clients send with PUB_EXT.
+     * An eight-byte trace ID (Youzan's NSQ, PUB_TRACE and MPUB_TRACE). It becomes the header that
+     * Youzan's clients send with PUB_EXT.
      */
     TRACE_ID;
 
@@ -181,7 +186,7 @@ public sealed interface ClientCommand {
       };
     }
 
-    /** The largest number of bytes before the body. */
+    /** The maximum number of bytes before the body. */
     int bytesMax(Limits limits) {
       return switch (this) {
         case NOTHING -> 0;
@@ -193,7 +198,7 @@ public sealed interface ClientCommand {
     /**
      * The headers of one message as JSON; empty if there are none.
      *
-     * @param size of prefix and body together
+     * @param size the combined size of the prefix and body
      */
     String json(String command, byte[] array, int at, int size, Limits limits)
         throws ProtocolException {
@@ -204,7 +209,7 @@ public sealed interface ClientCommand {
       if (bytes >= size) {
         String what = this == HEADERS ? "headers" : "trace id";
         throw new ProtocolException(
-            ErrorCode.E_BAD_BODY, command + " has no body behind its " + what);
+            ErrorCode.E_BAD_BODY, command + " has no body after its " + what);
       }
       if (this == HEADERS && bytes > bytesMax(limits)) {
         throw new ProtocolException(
@@ -232,9 +237,9 @@ public sealed interface ClientCommand {
       }
     }
 
-    /** The number of the trace in a message's headers; empty if there is none. */
+    /** The trace ID in a message's headers; empty if there is none. */
     static OptionalLong traceId(String json) {
-      if (!json.contains(TRACE_ID_HEADER)) { // as nearly always
+      if (!json.contains(TRACE_ID_HEADER)) { // the common case
         return OptionalLong.empty();
       }
       try {

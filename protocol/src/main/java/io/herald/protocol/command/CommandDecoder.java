@@ -15,9 +15,9 @@ import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.command.ClientCommand.Touch;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
@@ -30,21 +30,22 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
- * Parses the commands of one connection, behind the magic. Checks everything in NSQ protocol V2
- * that needs no broker, in nsqd's order: state, number of parameters, names, ranges, sizes. To use
- * it, {@link #feed} a chunk, call {@link #next} until it returns null, then {@link #retain} the
- * incomplete rest before the chunk's array is reused.
+ * Parses the commands that follow the magic on one connection. Performs all NSQ protocol V2
+ * validation that needs no broker state, in nsqd's order: state, number of parameters, names,
+ * ranges, sizes. To use it, {@link #feed} a chunk, call {@link #next} until it returns null, then
+ * {@link #retain} the incomplete remainder before the chunk's array is reused.
  */
 public final class CommandDecoder {
   /**
-   * How large a client's input may be.
+   * Limits on client input.
    *
    * @param lineBytesMax longest command line in bytes, LF included; nsqd's is 16 KiB
    * @param messageBytesMax largest message body in bytes (nsqd {@code --max-msg-size})
    * @param bodyBytesMax largest command body in bytes (nsqd {@code --max-body-size})
-   * @param headerBytesMax largest headers of a message in bytes (Herald {@code --max-header-size})
+   * @param headerBytesMax largest header size per message in bytes (Herald {@code
+   *     --max-header-size})
    * @param readyCountMax largest RDY (nsqd {@code --max-rdy-count})
-   * @param deferMillisMax longest delay of DPUB in milliseconds (nsqd {@code --max-req-timeout})
+   * @param deferMillisMax longest DPUB delay in milliseconds (nsqd {@code --max-req-timeout})
    */
   public record Limits(
       int lineBytesMax,
@@ -61,22 +62,25 @@ public final class CommandDecoder {
   }
 
   /**
-   * A publish of which a part has arrived.
+   * A partially received publish.
    *
-   * @param kind says with which code it can be refused
-   * @param bodyBytes the size of its body, as far as it is known
+   * @param kind determines the error code if it is rejected
+   * @param bodyBytes the body size known so far
    */
   public record Unfinished(
       String command, Kind kind, TopicName topic, BodyPrefix prefix, int bodyBytes, int messages) {}
 
-  /** Largest body of IDENTIFY and AUTH, which strangers may send. In nsqd it is that of PUB. */
+  /**
+   * Maximum body size of IDENTIFY and AUTH, which unauthenticated clients can send. nsqd applies
+   * the PUB limit.
+   */
   public static final int INTRODUCTION_BYTES_MAX = 64 << 10;
 
   private static final int FIN_AND_SPACE = 'F' << 24 | 'I' << 16 | 'N' << 8 | ' ';
   private static final int FIN_LINE_BYTES = Integer.BYTES + MessageId.LENGTH + 1;
   private static final String PUB = "PUB ";
 
-  /** The first words of command lines. They are compared in this order. */
+  /** The command names, in the order in which they are matched. */
   private enum Word {
     FIN,
     PUB(Kind.PUB, BodyPrefix.NOTHING),
@@ -98,7 +102,7 @@ public final class CommandDecoder {
 
     private static final Word[] ALL = values();
 
-    @SuppressWarnings("ImmutableEnumChecker") // nobody changes it
+    @SuppressWarnings("ImmutableEnumChecker") // never modified
     final byte[] bytes = name().getBytes(StandardCharsets.US_ASCII);
 
     final Kind kind; // null = does not publish
@@ -114,7 +118,7 @@ public final class CommandDecoder {
     }
   }
 
-  /** The options of {@link PublishOptions}, which come behind the command and the topic. */
+  /** The options of {@link PublishOptions}, which follow the command and the topic. */
   private static final byte[] ONCE = ascii("once=");
 
   private static final byte[] KEY = ascii("key=");
@@ -139,7 +143,7 @@ public final class CommandDecoder {
     this.limits = limits;
   }
 
-  /** Adds the bytes {@code [from, to)} of {@code chunk} behind what was retained. */
+  /** Appends the bytes {@code [from, to)} of {@code chunk} to the retained input. */
   public void feed(byte[] chunk, int from, int to) {
     input.feed(chunk, from, to);
   }
@@ -161,7 +165,10 @@ public final class CommandDecoder {
     retain();
   }
 
-  /** The publish that {@link #next} waits for; null if its size is not known, or there is none. */
+  /**
+   * The publish that {@link #next} is waiting for; null if there is none or its size is not known
+   * yet.
+   */
   public Unfinished unfinished() {
     return unfinished;
   }
@@ -172,9 +179,10 @@ public final class CommandDecoder {
   }
 
   /**
-   * The next whole command, or null if more input is needed.
+   * The next complete command, or null if more input is needed.
    *
-   * @throws ProtocolException if the client broke a rule; the decoder must not be used again
+   * @throws ProtocolException if the client violated the protocol; the decoder must not be used
+   *     again
    */
   public ClientCommand next(SessionPhase phase) throws ProtocolException {
     unfinished = null;
@@ -201,9 +209,9 @@ public final class CommandDecoder {
   }
 
   /**
-   * Parses a FIN in the form that all clients send; null for anything else, which the general path
-   * then parses. Consumers send little else, and splitting lines took a third of the time of
-   * draining a backlog.
+   * A fast path for FIN in the form that all clients send. Returns null for anything else, which
+   * the general path then parses. Consumers send little else, and splitting lines took a third of
+   * the time needed to drain a backlog.
    */
   private Fin plainFin() {
     byte[] array = input.array;
@@ -221,7 +229,7 @@ public final class CommandDecoder {
     return new Fin(id);
   }
 
-  /** The same for a whole PUB without options, to the topic that the client has named last. */
+  /** A fast path for a complete PUB without options to the client's most recent topic. */
   private Publish plainPub() throws ProtocolException {
     int bodyAt = input.at + lastPubLine.length;
     if (!input.has(input.at, lastPubLine.length)
@@ -278,7 +286,7 @@ public final class CommandDecoder {
 
   private ClientCommand rdy(SessionPhase phase) throws ProtocolException {
     if (phase == SessionPhase.CLOSING) {
-      return new Nop(); // nsqd ignores RDY behind CLS
+      return new Nop(); // nsqd ignores RDY after CLS
     }
     require(phase == SessionPhase.SUBSCRIBED, Word.RDY);
     long count = line.count > 1 ? line.number(1) : 1;
@@ -306,7 +314,7 @@ public final class CommandDecoder {
         why = decoded(option.substring(option.indexOf('=') + 1));
       }
     }
-    return new Req(id, delayMillis, why, isDead); // the channel reduces it to --max-req-timeout
+    return new Req(id, delayMillis, why, isDead); // the channel caps it at --max-req-timeout
   }
 
   private static String decoded(String text) {
@@ -339,7 +347,7 @@ public final class CommandDecoder {
     if (isMpub ? !hasAllMessages(word, bodyAt) : !hasMessage(word, bodyAt)) {
       return null;
     }
-    int from = isMpub ? bodyAt + 8 : bodyAt; // behind the size of the body and the count
+    int from = isMpub ? bodyAt + 8 : bodyAt; // after the body size and the count
     int count = isMpub ? mpubScan.count : 1;
     int bytes = isMpub ? mpubScan.bodyBytes : input.int32(bodyAt);
     input.consumeTo(from + 4 * count + bytes);
@@ -359,7 +367,7 @@ public final class CommandDecoder {
   }
 
   private long delayMillis(Word word) throws ProtocolException {
-    int delayAt = firstNoOption();
+    int delayAt = firstNonOption();
     long delayMillis = line.number(delayAt);
     if (delayMillis < 0) {
       throw invalid(word + " could not parse timeout " + printable(line.text(delayAt)));
@@ -405,7 +413,7 @@ public final class CommandDecoder {
     return isWhole;
   }
 
-  /** The headers of the messages from {@code firstAt} on, which have all arrived. */
+  /** The headers of the messages starting at {@code firstAt}, all of which have arrived. */
   private Headers headers(Word word, int count, int firstAt) throws ProtocolException {
     NavigableMap<Long, String> headers = new TreeMap<>();
     int at = firstAt;
@@ -489,7 +497,7 @@ public final class CommandDecoder {
     return lastTopic;
   }
 
-  /** Reads the options and ignores any other surplus token. */
+  /** Reads the options and ignores any other extra tokens. */
   private PublishOptions options(Word word, int plainCount) throws ProtocolException {
     PublishOptions options = PublishOptions.NONE;
     if (line.count == plainCount) {
@@ -497,7 +505,7 @@ public final class CommandDecoder {
     }
     for (int token = FIRST_OPTION; token < line.count; token++) {
       if (line.startsWith(token, ONCE)) {
-        PublishKey once = PublishKey.of(option(word, token, ONCE));
+        DedupKey once = DedupKey.of(option(word, token, ONCE));
         options = new PublishOptions(options.partitionKey(), Optional.of(once));
       } else if (line.startsWith(token, KEY)) {
         options = new PublishOptions(option(word, token, KEY), options.once());
@@ -508,18 +516,19 @@ public final class CommandDecoder {
 
   private String option(Word word, int token, byte[] name) throws ProtocolException {
     String key = line.text(token).substring(name.length);
-    if (!PublishKey.isValid(key)) {
+    if (!DedupKey.isValid(key)) {
       String what = new String(name, StandardCharsets.US_ASCII);
       throw new ProtocolException(
-          ErrorCode.E_BAD_KEY, word + " " + what + " takes " + PublishKey.RULE);
+          ErrorCode.E_BAD_KEY, word + " " + what + " must be " + DedupKey.RULE);
     }
     return key;
   }
 
   /**
-   * The index of the first token after the topic that is not an option; if all are, of the first.
+   * The index of the first non-option token after the topic or, if all are options, of the first
+   * token after it.
    */
-  private int firstNoOption() {
+  private int firstNonOption() {
     for (int token = FIRST_OPTION; token < line.count; token++) {
       if (!line.startsWith(token, ONCE) && !line.startsWith(token, KEY)) {
         return token;
@@ -538,7 +547,7 @@ public final class CommandDecoder {
     return new ProtocolException(ErrorCode.E_INVALID, text);
   }
 
-  /** Client input in an error frame. */
+  /** Sanitizes client input for an error frame. */
   private static String printable(String text) {
     return Printable.of(text, 80);
   }
@@ -548,11 +557,11 @@ public final class CommandDecoder {
   }
 
   /**
-   * Walks through the messages of an MPUB as they arrive, so that a body in many chunks is walked
-   * once. As in nsqd the messages decide where the body ends, not the size declared in front of it.
+   * Scans the messages of an MPUB incrementally, so that a body split across many chunks is scanned
+   * only once. As in nsqd, the messages determine where the body ends, not the declared size.
    */
   static final class MpubScan {
-    /** Distance from the command's first byte to the next unseen message size; 0 = not begun. */
+    /** Distance from the command's first byte to the next unseen message size; 0 = not started. */
     private int position;
 
     private int count;
@@ -568,7 +577,7 @@ public final class CommandDecoder {
       bodyBytes = 0;
     }
 
-    /** Continues as far as the input reaches; returns whether all messages have arrived. */
+    /** Scans the available input and returns whether all messages have arrived. */
     boolean advance(InputBuffer input, int countAt, Limits limits, BodyPrefix prefix)
         throws ProtocolException {
       if (position == 0) {
@@ -622,7 +631,7 @@ public final class CommandDecoder {
 
   /**
    * One command line, split at each single space; tokens are ranges of the input, not copies.
-   * Tokens past the fifth are surplus and ignored (NSQ protocol, commands).
+   * Tokens after the fifth are ignored (NSQ protocol, commands).
    */
   static final class CommandLine {
     private static final int TOKENS_MAX = 5;
@@ -632,7 +641,7 @@ public final class CommandDecoder {
     private byte[] array = new byte[0];
     private int count;
 
-    /** Splits the line in {@code [from, to)}, which holds neither LF nor the CR in front of it. */
+    /** Splits the line in {@code [from, to)}, which excludes the trailing LF or CRLF. */
     void split(byte[] source, int from, int to) {
       array = source;
       count = 0;
@@ -647,7 +656,7 @@ public final class CommandDecoder {
       }
     }
 
-    /** Releases the input, which may have been a long publish. */
+    /** Releases the input, which may have been a large publish. */
     void forget() {
       array = InputBuffer.EMPTY;
     }
@@ -675,10 +684,10 @@ public final class CommandDecoder {
     }
 
     /**
-     * The token as a decimal number of digits only; an empty one is 0, as in nsqd. Numbers beyond a
-     * long stay at its largest value.
+     * Parses the token as an unsigned decimal number. An empty token is 0, as in nsqd. Values
+     * saturate at {@code Long.MAX_VALUE}.
      *
-     * @return −1 if the token holds anything but digits
+     * @return −1 if the token contains anything but digits
      */
     long number(int token) {
       long value = 0;
@@ -705,7 +714,7 @@ public final class CommandDecoder {
     private int end;
     private boolean owned;
 
-    /** How many of the available bytes are known to hold no LF. */
+    /** The number of available bytes known to contain no LF. */
     private int searched;
 
     void feed(byte[] chunk, int from, int to) {
@@ -759,9 +768,9 @@ public final class CommandDecoder {
     }
 
     /**
-     * Where the first line's LF is, or −1 if it has not arrived.
+     * The position of the first line's LF, or −1 if it has not arrived.
      *
-     * @throws ProtocolException silently, if the line is longer than {@code lineBytesMax}
+     * @throws ProtocolException a silent error if the line is longer than {@code lineBytesMax}
      */
     int lineEnd(int lineBytesMax) throws ProtocolException {
       int stop = Math.min(end, at + lineBytesMax);

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Encodes commands as a client sends them (NSQ protocol V2). Checks nothing, because tests also
+ * Encodes commands as a client sends them (NSQ protocol V2). Does no validation, because tests also
  * send invalid commands.
  */
 public final class CommandEncoder {

@@ -8,7 +8,9 @@ package io.herald.protocol.command;
  * </pre>
  */
 public enum SessionPhase {
-  /** No SUB yet; producers stay here. */
+  /**
+   * Has not sent SUB yet. Producers remain in this state.
+   */
   CONNECTED(0),
   /** Has one subscription. */
   SUBSCRIBED(3),
@@ -21,7 +23,7 @@ public enum SessionPhase {
     this.statsCode = statsCode;
   }
 
-  /** What nsqd shows in /stats as {@code state}. */
+  /** The {@code state} value that nsqd shows in /stats. */
   public int statsCode() {
     return statsCode;
   }

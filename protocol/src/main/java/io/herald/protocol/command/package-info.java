@@ -1,2 +1,2 @@
-/** The commands of clients (NSQ protocol V2) as records, with their decoder and encoder. */
+/** Client commands (NSQ protocol V2) as records, with their decoder and encoder. */
 package io.herald.protocol.command;

@@ -17,8 +17,8 @@ import java.util.Base64;
 import java.util.Optional;
 
 /**
- * A message that could not be processed, with the reason. In the dead-letter topic it is the body
- * of a message, as one line of JSON.
+ * A message that could not be processed, with the reason. It is stored in the dead-letter topic
+ * as a message whose body is one line of JSON.
  *
  * <pre>
  *   {"topic":"orders","channel":"billing","id":"0d6…","partition":0,"offset":123,
@@ -30,24 +30,24 @@ import java.util.Optional;
  * letters are not subject to max-msg-size; they are at most a third larger than the original
  * message.
  *
- * <p>If consumers of dead letters fail as well, the letter that {@link #of} makes of a dead letter
- * has the body of the original message, and says in {@code first} where that failed. So letters do
- * not grow, however often they fail:
+ * <p>If a dead letter fails too, {@link #of} creates a new one with the original body and
+ * records the original failure in {@code first}. Dead letters therefore do not grow, no matter
+ * how often they fail:
  *
  * <pre>
  *   {"topic":"orders.billing.dead","channel":"mail", …,"rounds":2,
  *    "first":{"topic":"orders","channel":"billing", …},"body":"…"}
  * </pre>
  *
- * @param channel whose consumers did not finish it
- * @param id of the original message; see {@link MessageId}
- * @param timestampNanos when it was published, in nanoseconds since 1970
- * @param attempts 1 to 65,535
- * @param reason of the last failure, for people
+ * @param channel the channel whose consumers did not finish it
+ * @param id the ID of the original message; see {@link MessageId}
+ * @param timestampNanos when it was published, in nanoseconds since the epoch
+ * @param attempts the number of deliveries, from 1 to 65,535
+ * @param reason a human-readable description of the last failure
  * @param at time of the last failure, in milliseconds
- * @param body of the original message, at least one byte
- * @param rounds how often the message has become a dead letter, from 1
- * @param first where it failed first, if that was elsewhere; with the same body
+ * @param body the original body, at least one byte
+ * @param rounds the number of times the message has been dead-lettered, starting at 1
+ * @param first the first failure of the same body, if it happened elsewhere
  */
 public record DeadLetter(
     String topic,
@@ -60,10 +60,16 @@ public record DeadLetter(
     byte[] body,
     int rounds,
     Optional<DeadLetter> first) {
-  /** A letter that has failed so often stays where it is, because it may be going round. */
+  /**
+   * The maximum number of times that a message is dead-lettered. After that, it stays where it
+   * is, because it may be in a loop.
+   */
   public static final int ROUNDS_MAX = 5;
 
-  /** A dead letter has about 50 tokens; the tree of arbitrary JSON can be 30 times its size. */
+  /**
+   * Limits the number of JSON tokens. A dead letter has about 50, whereas arbitrary JSON can be
+   * 30 times as large once parsed.
+   */
   private static final StreamReadConstraints FEW_TOKENS =
       StreamReadConstraints.builder().maxTokenCount(1000).build();
 
@@ -71,11 +77,11 @@ public record DeadLetter(
       new ObjectMapper(UntrustedJson.factory().setStreamReadConstraints(FEW_TOKENS));
 
   /**
-   * The dead letter of a message that may be a dead letter itself.
+   * Creates the dead letter for a message, which may itself be a dead letter.
    *
-   * @param failed the body of the message
-   * @param isDeadLetter whether the message is known to be one. Anybody can imitate the format, so
-   *     any other body is kept as it is
+   * @param failed the message body
+   * @param isDeadLetter whether the message is known to be a dead letter. Any client can imitate
+   *     the format, so other bodies are stored unchanged
    */
   public static DeadLetter of(
       String topic,
@@ -184,7 +190,7 @@ public record DeadLetter(
     byte[] digits = read.path("id").asText().getBytes(StandardCharsets.UTF_8);
     long id = digits.length == MessageId.LENGTH ? MessageId.decode(digits, 0) : MessageId.NONE;
     if (id == MessageId.NONE) {
-      throw new IllegalArgumentException("no message id");
+      throw new IllegalArgumentException("no message ID");
     }
     return new DeadLetter(
         read.path("topic").asText(),

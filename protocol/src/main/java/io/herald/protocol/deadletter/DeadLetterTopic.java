@@ -22,7 +22,8 @@ public final class DeadLetterTopic {
   /**
    * Returns the topic for a channel's dead letters, which is always durable.
    *
-   * @param configured its name; empty = TOPIC.CHANNEL.dead, shortened with a hash if too long
+   * @param configured the configured topic name. If empty, the name is TOPIC.CHANNEL.dead,
+   * shortened with a hash if it is too long
    */
   public static TopicName of(TopicName topic, ChannelName channel, String configured) {
     if (!configured.isEmpty()) {
@@ -37,7 +38,7 @@ public final class DeadLetterTopic {
     return new TopicName(source.substring(0, kept) + hash + SUFFIX);
   }
 
-  /** Whether a topic is named like the default dead-letter topic of a channel. */
+  /** Whether the topic's name matches the default naming scheme for dead-letter topics. */
   public static boolean isDefault(TopicName topic) {
     return topic.value().endsWith(SUFFIX);
   }
@@ -52,7 +53,7 @@ public final class DeadLetterTopic {
           MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
       return HexFormat.of().formatHex(all, 0, HASH_BYTES);
     } catch (NoSuchAlgorithmException impossible) {
-      throw new AssertionError(impossible); // every Java has it
+      throw new AssertionError(impossible); // every JVM supports it
     }
   }
 }

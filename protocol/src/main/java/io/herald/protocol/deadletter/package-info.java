@@ -1,2 +1,2 @@
-/** Messages that could not be processed, as the broker and tools keep them. */
+/** The dead-letter format shared by the broker and the tools. */
 package io.herald.protocol.deadletter;

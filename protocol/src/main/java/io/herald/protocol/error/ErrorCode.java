@@ -1,55 +1,58 @@
 package io.herald.protocol.error;
 
 /**
- * The codes at the start of error frames (NSQ protocol, errors). All but those of FIN, REQ and
- * TOUCH close the connection.
+ * The codes at the start of error frames (NSQ protocol, errors). All except the FIN, REQ and TOUCH
+ * errors close the connection.
  */
 public enum ErrorCode {
-  /** The first four bytes were not a protocol's magic. */
+  /** The first four bytes were not a known protocol magic. */
   E_BAD_PROTOCOL,
   /** Unknown command, wrong state, or a parameter out of range. */
   E_INVALID,
-  /** A body of a wrong size or content. */
+  /** A body with an invalid size or content. */
   E_BAD_BODY,
-  /** A topic name that breaks the rules. */
+  /** An invalid topic name. */
   E_BAD_TOPIC,
-  /** A channel name that breaks the rules. */
+  /** An invalid channel name. */
   E_BAD_CHANNEL,
   /** A message that is empty or too large. */
   E_BAD_MESSAGE,
-  /** Headers that are too large or no JSON object (Youzan's NSQ). */
+  /** Headers that are too large or not a JSON object (Youzan's NSQ). */
   E_INVALID_JSON_HEADER,
-  /** A publish key or partition key that breaks the rules (Herald only). */
+  /** An invalid deduplication key or partition key (Herald only). */
   E_BAD_KEY,
+  /** IDENTIFY failed, for example because it requested both deflate and snappy. */
   E_IDENTIFY_FAILED,
-  /** SUB was refused, such as for too many consumers. */
+  /** SUB was rejected, for example because there are too many consumers. */
   E_SUB_FAILED,
+  /** PUB failed. */
   E_PUB_FAILED,
-  /** MPUB could not be stored; none of its messages is. */
+  /** MPUB failed. It stores either all of its messages or none. */
   E_MPUB_FAILED,
+  /** DPUB failed. */
   E_DPUB_FAILED,
-  /** FIN of a message that this connection does not hold. */
+  /** FIN for a message that is not in flight on this connection. */
   E_FIN_FAILED,
-  /** REQ of a message that this connection does not hold. */
+  /** REQ for a message that is not in flight on this connection. */
   E_REQ_FAILED,
-  /** TOUCH of a message that this connection does not hold. */
+  /** TOUCH for a message that is not in flight on this connection. */
   E_TOUCH_FAILED,
-  /** AUTH where no auth server is set. */
+  /** AUTH was sent, but no auth server is configured. */
   E_AUTH_DISABLED,
-  /** A command that needs AUTH before it. */
+  /** The command requires AUTH first. */
   E_AUTH_FIRST,
-  /** No auth server has given a valid answer. */
+  /** No auth server returned a valid response. */
   E_AUTH_FAILED,
-  /** The auth servers do not allow it. */
+  /** The client is not authorized. */
   E_UNAUTHORIZED,
-  /** More connections than the node takes, in all or from one address (Herald only). */
+  /** The total or per-address connection limit was reached (Herald only). */
   E_TOO_MANY_CONNECTIONS;
 
   /**
-   * The beginning of the text after {@link #E_PUB_FAILED}, {@link #E_MPUB_FAILED} and {@link
-   * #E_DPUB_FAILED} if the messages may be stored nevertheless. Then only a publish key makes it
-   * safe to repeat them. With any other text, nothing is stored. HTTP answers with the same text
-   * and status 504.
+   * The start of the error text after {@link #E_PUB_FAILED}, {@link #E_MPUB_FAILED} and {@link
+   * #E_DPUB_FAILED} if the messages may have been stored anyway. A retry is then safe only with a
+   * deduplication key. Any other text means that nothing was stored. HTTP returns the same text
+   * with status 504.
    */
   public static final String OUTCOME_UNKNOWN = "it is unknown whether this is stored";
 }

@@ -9,7 +9,7 @@ public final class ProtocolException extends Exception {
   /**
    * An error that the client receives as a frame.
    *
-   * @param text a description for people; empty if the code says it all
+   * @param text a human-readable description; empty if the code is sufficient
    */
   public ProtocolException(ErrorCode code, String text) {
     super(text.isEmpty() ? code.name() : code.name() + " " + text, null, false, false);

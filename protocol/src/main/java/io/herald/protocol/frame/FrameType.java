@@ -1,8 +1,8 @@
 package io.herald.protocol.frame;
 
-/** The second number of a frame (NSQ protocol, data format). */
+/** The frame type, which is the second field of a frame (NSQ protocol, data format). */
 public enum FrameType {
-  /** An answer to a command, or a heartbeat. */
+  /** A response to a command, or a heartbeat. */
   RESPONSE(0),
   ERROR(1),
   MESSAGE(2),

@@ -1,2 +1,2 @@
-/** What a server sends: responses, errors and messages, each in a frame. */
+/** The frames that a server sends: responses, errors and messages. */
 package io.herald.protocol.frame;

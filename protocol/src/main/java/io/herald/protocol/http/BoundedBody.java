@@ -11,11 +11,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 
 /**
- * Reads the body of an HTTP response up to a limit, and closes the connection if it is longer. The
- * JDK's handlers collect whatever a server sends.
+ * Reads the body of an HTTP response up to a limit, and closes the connection if it is larger. The
+ * JDK handlers buffer whatever a server sends.
  */
 public final class BoundedBody implements BodySubscriber<byte[]> {
-  /** Parts have a fixed size, whether a server sends single bytes or megabytes. */
+  /**
+   * The size of the buffered parts, which is fixed whether a server sends single bytes or
+   * megabytes.
+   */
   private static final int PART_BYTES = 16 << 10;
 
   private final CompletableFuture<byte[]> body = new CompletableFuture<>();
@@ -28,9 +31,9 @@ public final class BoundedBody implements BodySubscriber<byte[]> {
   @FunctionalInterface
   public interface Limit {
     /**
-     * Called with 0 before the body, and with its new size in bytes before each part is kept.
+     * Called with 0 before the body, and with its new size in bytes before each part is buffered.
      *
-     * @throws Exception to refuse the body; the response then fails with it
+     * @throws Exception to reject the body; the response then fails with this exception
      */
     void check(long bodyBytes) throws Exception;
   }
@@ -39,15 +42,15 @@ public final class BoundedBody implements BodySubscriber<byte[]> {
     this.limit = limit;
   }
 
-  /** Fails a response with an {@link IOException} if its body is longer than {@code bytesMax}. */
+  /** Fails a response with an {@link IOException} if its body is larger than {@code bytesMax}. */
   public static BodyHandler<byte[]> upTo(long bytesMax) {
     return response -> new BoundedBody(bodyBytes -> require(bodyBytes, bytesMax));
   }
 
-  /** Throws an {@link IOException} if a body is too long. */
+  /** Throws an {@link IOException} if a body is too large. */
   public static void require(long bodyBytes, long bytesMax) throws IOException {
     if (bodyBytes > bytesMax) {
-      throw new IOException("its answer is longer than " + bytesMax + " bytes");
+      throw new IOException("the response is larger than " + bytesMax + " bytes");
     }
   }
 

@@ -14,22 +14,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The URL of a web server. It may have a host name that Java's HTTP client refuses: Docker, for
- * example, names containers {@code my_nsqd_1} and {@code nsqd.1}, and for Java's {@link URI}, such
- * a URL has no host.
+ * The URL of a web server. It supports hostnames that the JDK HTTP client rejects. For example,
+ * Docker names containers {@code my_nsqd_1} and {@code nsqd.1}, and {@link URI} treats such a URL
+ * as having no host.
  */
 public final class HttpUrl {
   private static final Pattern AUTHORITY =
       Pattern.compile("(?<user>[^@]*@)?(?<host>[\\w.-]+)(?<port>:\\d*)?");
 
-  /** Never exists (RFC 2606). */
+  /**
+   * A placeholder host name that never resolves (RFC 2606).
+   */
   private static final String NOWHERE = "host.invalid";
 
   private static final String NO_URL = "is not a URL such as http://host:port";
 
   private static final int PORT_MAX = 65_535;
 
-  private final URI uri; // with another host if Java refuses the real one
+  private final URI uri; // with a placeholder host if the JDK rejects the real one
   private final String host;
 
   private HttpUrl(URI uri, String host) {
@@ -38,10 +40,10 @@ public final class HttpUrl {
   }
 
   /**
-   * Reads a URL.
+   * Parses a URL.
    *
-   * @throws IllegalArgumentException if it is not a usable URL. The message continues a sentence
-   *     that begins with the URL, and does not repeat it, because it may contain a password
+   * @throws IllegalArgumentException if it is not a usable URL. The message is a sentence
+   * without a subject, which the caller prepends. It omits the URL, which may contain a password
    */
   public static HttpUrl of(String url) {
     HttpUrl read;
@@ -67,15 +69,15 @@ public final class HttpUrl {
     }
     if (uri.getScheme().equals("https")) {
       throw new IllegalArgumentException(
-          "has a host name that Java cannot use with https, because it contains _ or its last part"
-              + " begins with a digit; give the host another name");
+          "has a host name that Java cannot use with https because it contains _ or"
+              + " its last part starts with a digit; use a different host name");
     }
     String authority = server.replaceFirst("${user}" + NOWHERE + "${port}");
     URI plain = new URI(uri.toString().replace("//" + uri.getRawAuthority(), "//" + authority));
     return new HttpUrl(plain, server.group("host"));
   }
 
-  /** Begins a request to a URL, as {@link #request()} does. */
+  /** Starts building a request to a URL, like {@link #request()}. */
   public static HttpRequest.Builder request(String url) {
     return of(url).request();
   }
@@ -86,8 +88,8 @@ public final class HttpUrl {
   }
 
   /**
-   * Begins a request, with the user and password of the URL. A name that Java refuses is looked up
-   * on the caller's thread.
+   * Starts building a request with the URL's credentials. A hostname that the JDK rejects is
+   * resolved on the caller's thread.
    */
   public HttpRequest.Builder request() {
     HttpRequest.Builder request =
@@ -118,12 +120,12 @@ public final class HttpUrl {
     }
   }
 
-  /** Sends the original host name, because a server may have several. */
+  /** Sends the original hostname, because the server may use virtual hosts. */
   private void nameHost(HttpRequest.Builder request) {
     try {
       request.setHeader("Host", server());
     } catch (IllegalArgumentException restricted) {
-      // Java allows it only to programs that say so when they start, as Herald's do
+      // the JDK allows this only if enabled at startup, which Herald does
     }
   }
 }

@@ -19,13 +19,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The headers of messages: names and texts beside the body. The headers of one message are a JSON
- * object, which is stored and delivered exactly as its publisher has written it. Most messages have
- * none. Offsets are those of the partition, or count from 0 until the messages have their offsets.
- * Immutable.
+ * Message headers: key-value pairs that accompany the body. A message's headers are a JSON
+ * object, which is stored and delivered exactly as published. Most messages have none. Offsets
+ * are partition offsets, or zero-based indexes until offsets have been assigned. Immutable.
  *
- * @param jsonByOffset without messages that have no headers
- * @param sizeBytes approximate memory that they take
+ * @param jsonByOffset the headers by offset, omitting messages that have none
+ * @param sizeBytes approximate memory usage
  */
 public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   public static final Headers NONE = new Headers(Collections.emptyNavigableMap());
@@ -33,7 +32,10 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   /** The form in which a consumer receives headers. */
   public enum Layout {
     NONE,
-    /** Only in messages that have headers (Herald, {@code headers} in IDENTIFY). */
+    /**
+     * Only messages that have headers include a header field (Herald, {@code headers} in
+     * IDENTIFY).
+     */
     IF_ANY,
     /**
      * Every message has a field for headers, which may be empty (Youzan's NSQ, {@code
@@ -42,7 +44,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
     ALWAYS
   }
 
-  /** Largest size of a message's headers: Youzan's clients read a length of two bytes. */
+  /** Maximum size of a message's headers, because Youzan's clients read a two-byte length. */
   public static final int BYTES_MAX = 0xffff;
 
   /** Approximate memory for the headers of one message in addition to their text. */
@@ -69,7 +71,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   }
 
   public boolean isEmpty() {
-    return sizeBytes == 0; // asked for every message
+    return sizeBytes == 0; // called for every message
   }
 
   /** The headers of a message as JSON; empty if it has none. */
@@ -110,7 +112,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
       return sizeBytes;
     }
 
-    /** The collected headers; the builder must not be used afterwards. */
+    /** The collected headers; the builder must not be used afterward. */
     public Headers build() {
       return sizeBytes == 0 ? NONE : new Headers(jsonByOffset, sizeBytes);
     }
@@ -119,7 +121,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   /**
    * Whether a message's JSON contains any headers. Faster than {@link #parse}.
    *
-   * @throws IllegalArgumentException if this is no JSON object
+   * @throws IllegalArgumentException if this is not a JSON object
    */
   public static boolean isAny(String json) {
     try (JsonParser parser = JSON.createParser(json)) {
@@ -139,9 +141,9 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   }
 
   /**
-   * The names and texts in the JSON of a message's headers. Values of other types become texts.
+   * Parses a message's headers into key-value pairs. Non-string values are converted to strings.
    *
-   * @throws IllegalArgumentException if this is no JSON object
+   * @throws IllegalArgumentException if this is not a JSON object
    */
   public static Map<String, String> parse(String json) {
     Map<String, String> byName = new LinkedHashMap<>();
@@ -163,13 +165,13 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
     }
   }
 
-  /** The id of the trace that a message belongs to (W3C Trace Context); empty = none. */
+  /** The ID of the trace that a message belongs to (W3C Trace Context); empty = none. */
   public static String traceId(Map<String, String> byName) {
     Matcher parent = TRACEPARENT.matcher(byName.getOrDefault("traceparent", ""));
     return parent.lookingAt() ? parent.group(1) : "";
   }
 
-  /** The JSON of names and texts; empty if there are none. */
+  /** Serializes key-value pairs as JSON; empty if there are none. */
   public static String toJson(Map<String, String> byName) {
     return new String(encode(byName), StandardCharsets.UTF_8);
   }

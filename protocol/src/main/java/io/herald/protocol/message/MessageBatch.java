@@ -7,12 +7,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Consecutive messages of one partition as complete wire frames in one array. The same bytes go to
- * disk and, as slices, to all consumers, so they never change after {@link #stamped}.
+ * Consecutive messages of one partition as complete wire frames in one array. The same bytes go
+ * to disk and, as slices, to all consumers, so they never change after {@link #stamped}.
  *
  * @param baseOffset offset of the first message
- * @param count at least 1
- * @param bytes has the frames from {@code from} to {@code to}
+ * @param count the number of messages, at least 1
+ * @param bytes holds the frames from {@code from} to {@code to}
  */
 public record MessageBatch(
     long baseOffset,
@@ -23,12 +23,12 @@ public record MessageBatch(
     Deferrals deferrals,
     BatchMetadata metadata) {
 
-  /** Heap of a batch with its metadata, without the parts that grow. */
+  /** Fixed heap overhead of a batch and its metadata. */
   private static final int OVERHEAD_BYTES = 256;
 
   private static final int DEFERRAL_BYTES = 16;
 
-  /** Heap of a deduplication key, or of a publisher's address. */
+  /** Heap usage of a deduplication key or a publisher address. */
   private static final int ENTRY_BYTES = 64;
 
   public MessageBatch(
@@ -37,10 +37,10 @@ public record MessageBatch(
   }
 
   /**
-   * Stamps {@code count} frames with their ids and timestamps, which makes them a batch without
-   * metadata.
+   * Stamps {@code count} frames with their IDs and timestamps, and returns them as a batch
+   * without metadata.
    *
-   * @param deferrals counted from 0
+   * @param deferrals the deferred messages, by zero-based index
    */
   public static MessageBatch stamped(
       int partition,
@@ -68,29 +68,29 @@ public record MessageBatch(
   }
 
   /**
-   * Whether a broker itself has stored the message as a dead letter. Only those have neither a
-   * publisher, as everything from clients has, nor an audience, as redriven messages have.
+   * Whether the broker itself stored the message as a dead letter. Only dead letters have neither a
+   * publisher (unlike messages from clients) nor an audience (unlike redriven messages).
    */
   public boolean isDeadLetter(long offset) {
     return metadata.audience().isEmpty() && publisher(offset).isEmpty();
   }
 
-  /** When the first message was published, in milliseconds since 1970. */
+  /** When the first message was published, in milliseconds since the epoch. */
   public long publishedMillis() {
     return MessageFrame.timestampNanos(bytes, from) / 1_000_000;
   }
 
-  /** The offset behind the last message. */
+  /** The offset after the last message. */
   public long endOffset() {
     return baseOffset + count;
   }
 
-  /** How many bytes the frames and their headers take. */
+  /** The size of the frames and their headers, in bytes. */
   public int sizeBytes() {
     return to - from + metadata.headers().sizeBytes();
   }
 
-  /** Estimates the bytes of heap that this batch keeps alive, with all of its array. */
+  /** Estimates the heap retained by this batch, including its entire array. */
   public long heapBytes() {
     long entries = (long) metadata.keys().entries().size() + metadata.publishers().runCount();
     return (long) OVERHEAD_BYTES
@@ -100,7 +100,7 @@ public record MessageBatch(
         + ENTRY_BYTES * entries;
   }
 
-  /** The same messages in an array of their own, without what {@link #from(long)} has skipped. */
+  /** Copies the messages to a new array, omitting any that {@link #from(long)} skipped. */
   public MessageBatch compacted() {
     return new MessageBatch(
         baseOffset,
@@ -117,10 +117,10 @@ public record MessageBatch(
   }
 
   /**
-   * When a message became deliverable: when it was published or, if it was deferred, when it was
-   * due; in milliseconds since 1970.
+   * When a message became deliverable, in milliseconds since the epoch: its publish time or, if it
+   * was deferred, its due time.
    */
-  public long bornMillis(long offset) {
+  public long deliverableMillis(long offset) {
     return Math.max(publishedMillis(), deferrals.dueMillisOf(offset));
   }
 
@@ -128,7 +128,7 @@ public record MessageBatch(
     return offset >= baseOffset && offset < endOffset();
   }
 
-  /** Where the frame of {@code offset} begins; {@code offset} may be {@link #endOffset}. */
+  /** The position of the frame for {@code offset}, which may be {@link #endOffset}. */
   public int position(long offset) {
     if (offset == endOffset()) {
       return to;
@@ -145,7 +145,7 @@ public record MessageBatch(
     return at;
   }
 
-  /** The messages from {@code offset} on, which must be in this batch. */
+  /** The messages starting at {@code offset}, which must be in this batch. */
   public MessageBatch from(long offset) {
     if (offset == baseOffset) {
       return this;
@@ -163,8 +163,8 @@ public record MessageBatch(
 
   /**
    * The deferred messages of a batch and when each is due (NSQ protocol, DPUB). Sparse, because
-   * most batches have none. Offsets are those of the partition, or count from 0 until the batch has
-   * its offsets.
+   * most batches have none. Offsets are partition offsets, or zero-based indexes until offsets have
+   * been assigned.
    */
   public static final class Deferrals {
     public static final Deferrals NONE = new Deferrals(new long[0], new long[0]);
@@ -173,10 +173,10 @@ public record MessageBatch(
     private final long[] dueMillis;
 
     /**
-     * Takes the arrays as they are.
+     * Uses the arrays without copying them.
      *
-     * @param offsets of the deferred messages, strictly rising
-     * @param dueMillis for each, when it is due, in milliseconds since 1970
+     * @param offsets the offsets of the deferred messages, strictly increasing
+     * @param dueMillis their due times, in milliseconds since the epoch
      */
     public Deferrals(long[] offsets, long[] dueMillis) {
       if (offsets.length != dueMillis.length) {
@@ -195,13 +195,13 @@ public record MessageBatch(
       return offsets[n];
     }
 
-    /** When the {@code n}th deferred message is due, in milliseconds since 1970. */
+    /** When the {@code n}th deferred message is due, in milliseconds since the epoch. */
     public long dueMillis(int n) {
       return dueMillis[n];
     }
 
     /**
-     * When the message at {@code offset} is due, in milliseconds since 1970; 0 if it is not
+     * When the message at {@code offset} is due, in milliseconds since the epoch; 0 if it is not
      * deferred.
      */
     public long dueMillisOf(long offset) {
@@ -209,7 +209,7 @@ public record MessageBatch(
       return found < 0 ? 0 : dueMillis[found];
     }
 
-    /** When the last of them is due, in milliseconds since 1970; 0 if no message is deferred. */
+    /** The latest due time, in milliseconds since the epoch; 0 if no message is deferred. */
     public long latestDueMillis() {
       return Arrays.stream(dueMillis).max().orElse(0);
     }
@@ -241,7 +241,7 @@ public record MessageBatch(
       return new Deferrals(moved, dueMillis);
     }
 
-    /** The same deferrals with {@code millis} added to each time, which makes delays due times. */
+    /** Converts delays to due times by adding {@code millis} to each. */
     public Deferrals startingAt(long millis) {
       if (offsets.length == 0) {
         return this;
@@ -249,7 +249,7 @@ public record MessageBatch(
       return new Deferrals(offsets, Arrays.stream(dueMillis).map(each -> each + millis).toArray());
     }
 
-    /** These deferrals and {@code later} ones, whose offsets are all larger. */
+    /** Concatenates these deferrals with {@code later}, whose offsets must all be larger. */
     public Deferrals and(Deferrals later) {
       if (later.offsets.length == 0) {
         return this;
@@ -265,7 +265,7 @@ public record MessageBatch(
     }
 
     /**
-     * The first entry at or behind {@code n} whose offset is at least {@code fromOffset} and which
+     * The first entry at or after {@code n} whose offset is at least {@code fromOffset} and which
      * is not due yet; {@link #size} if there is none.
      */
     public int nextWaiting(int n, long fromOffset, long nowMillis) {
@@ -295,13 +295,13 @@ public record MessageBatch(
   /**
    * The {@link PublishMetadata} of all appends in a batch.
    *
-   * @param audience the one channel that the batch is for; empty = for all
+   * @param audience the only channel that receives the batch; empty = all channels
    */
   public record BatchMetadata(
-      Publishers publishers, PublishKeys keys, Optional<ChannelName> audience, Headers headers) {
+      Publishers publishers, DedupKeys keys, Optional<ChannelName> audience, Headers headers) {
 
     public static final BatchMetadata UNKNOWN =
-        new BatchMetadata(Publishers.UNKNOWN, PublishKeys.NONE, Optional.empty(), Headers.NONE);
+        new BatchMetadata(Publishers.UNKNOWN, DedupKeys.NONE, Optional.empty(), Headers.NONE);
 
     public boolean isUnknown() {
       return publishers.runCount() == 0
@@ -315,8 +315,8 @@ public record MessageBatch(
     }
 
     /**
-     * The metadata of the messages from {@code offset} on, which are all but the first {@code
-     * passed}.
+     * The metadata for the messages starting at {@code offset}, which skips the first {@code
+     * passed} messages.
      */
     BatchMetadata from(int passed, long offset) {
       return isUnknown()
@@ -329,29 +329,29 @@ public record MessageBatch(
     }
 
     /**
-     * The publish keys of a batch, each with the offset of its first message. Immutable; most
-     * batches have none.
+     * The deduplication keys of a batch, each with the offset of its first message. Immutable;
+     * most batches have none.
      *
-     * @param entries by rising offset
-     * @param keptFrom keys of messages below this offset were forgotten when the batch was written;
-     *     0 if there are no entries
+     * @param entries the keys, in ascending offset order
+     * @param keptFrom the offset below which keys had been evicted when the batch was written; 0
+     * if there are no entries
      */
-    public record PublishKeys(List<Entry> entries, long keptFrom) {
-      public static final PublishKeys NONE = new PublishKeys(List.of(), 0);
+    public record DedupKeys(List<Entry> entries, long keptFrom) {
+      public static final DedupKeys NONE = new DedupKeys(List.of(), 0);
 
-      public record Entry(long offset, PublishKey key) {}
+      public record Entry(long offset, DedupKey key) {}
 
       public boolean isEmpty() {
         return entries.isEmpty();
       }
 
-      PublishKeys from(long offset) {
+      DedupKeys from(long offset) {
         if (isEmpty()) {
           return this;
         }
         List<Entry> rest = new ArrayList<>(entries);
         rest.removeIf(entry -> entry.offset() < offset);
-        return rest.isEmpty() ? NONE : new PublishKeys(List.copyOf(rest), keptFrom);
+        return rest.isEmpty() ? NONE : new DedupKeys(List.copyOf(rest), keptFrom);
       }
     }
 
@@ -360,7 +360,7 @@ public record MessageBatch(
       public static final Publishers UNKNOWN = new Publishers(List.of(), new int[0]);
 
       private final List<String> addresses; // one for each run
-      private final int[] ends; // of the runs, counted from the first message of the batch
+      private final int[] ends; // end of each run, relative to the batch's first message
 
       private Publishers(List<String> addresses, int[] ends) {
         this.addresses = addresses;
@@ -376,8 +376,8 @@ public record MessageBatch(
         /**
          * Adds {@code count} messages from one address.
          *
-         * @param address empty = unknown
-         * @param count at least 1
+         * @param address the publisher's address; empty if unknown
+         * @param count the number of messages, at least 1
          */
         public void add(String address, int count) {
           int runs = addresses.size();
@@ -400,7 +400,7 @@ public record MessageBatch(
         }
       }
 
-      /** How many runs there are; 0 if no address is known. */
+      /** The number of runs; 0 if no address is known. */
       public int runCount() {
         return addresses.size();
       }
@@ -410,7 +410,7 @@ public record MessageBatch(
         return addresses.get(n);
       }
 
-      /** How many messages run {@code n} has. */
+      /** The number of messages in run {@code n}. */
       public int messages(int n) {
         return ends[n] - (n == 0 ? 0 : ends[n - 1]);
       }

@@ -25,7 +25,7 @@ public final class MessageFrame {
   /** Size of a frame without its body, in bytes. */
   public static final int HEADER_BYTES = 34;
 
-  /** The highest number of attempts; the count stays there and does not wrap around. */
+  /** The maximum attempt count. The count saturates instead of wrapping around. */
   public static final int ATTEMPTS_MAX = 0xffff;
 
   private static final int TYPE = FrameType.MESSAGE.code();
@@ -45,14 +45,14 @@ public final class MessageFrame {
 
   private MessageFrame() {}
 
-  /** Writes a frame with attempt 1 and without id and timestamp; returns the position after it. */
+  /** Writes a frame with attempt 1 and no ID or timestamp. Returns the position after it. */
   public static int layOut(byte[] target, int at, byte[] body, int bodyFrom, int bodyBytes) {
     layOutHeader(target, at, bodyBytes);
     System.arraycopy(body, bodyFrom, target, at + HEADER_BYTES, bodyBytes);
     return at + HEADER_BYTES + bodyBytes;
   }
 
-  /** The same with the next {@code bodyBytes} bytes of a buffer. */
+  /** Writes a frame whose body is the next {@code bodyBytes} bytes of a buffer. */
   public static int layOut(byte[] target, int at, ByteBuffer body, int bodyBytes) {
     layOutHeader(target, at, bodyBytes);
     body.get(target, at + HEADER_BYTES, bodyBytes);
@@ -65,7 +65,7 @@ public final class MessageFrame {
     SHORT.set(target, at + ATTEMPTS_AT, (short) 1);
   }
 
-  /** Writes id and timestamp into the frame at {@code at}, once its offset is known. */
+  /** Writes the ID and timestamp into the frame at {@code at}, once its offset is known. */
   public static void stamp(byte[] frames, int at, long id, long timestampNanos) {
     LONG.set(frames, at + TIMESTAMP_AT, timestampNanos);
     MessageId.encode(id, frames, at + ID_AT);
@@ -76,7 +76,7 @@ public final class MessageFrame {
     return at + 4 + (int) INT.get(frames, at);
   }
 
-  /** When the message was published, in nanoseconds since 1970. */
+  /** When the message was published, in nanoseconds since the epoch. */
   public static long timestampNanos(byte[] frames, int at) {
     return (long) LONG.get(frames, at + TIMESTAMP_AT);
   }
@@ -85,13 +85,13 @@ public final class MessageFrame {
     return MessageId.decode(frames, at + ID_AT);
   }
 
-  /** How often the message has been delivered, this delivery included: 1 to 65535. */
+  /** The number of deliveries, including this one: 1 to 65535. */
   public static int attempts(byte[] frames, int at) {
     return (short) SHORT.get(frames, at + ATTEMPTS_AT) & 0xffff;
   }
 
   /**
-   * A copy of frames with the messages' headers in front of their bodies.
+   * Copies frames, inserting each message's headers before its body.
    *
    * <pre>
    *   type 2 │ … │ id │ 0                          │ body …     no headers, ALWAYS
@@ -100,7 +100,7 @@ public final class MessageFrame {
    *   type 3 │ … │ id │ 4 │ length (2) │ headers … │ body …     headers, IF_ANY
    * </pre>
    *
-   * @param firstOffset of the message whose frame is at {@code from}
+   * @param firstOffset the offset of the message whose frame is at {@code from}
    */
   public static byte[] withHeaders(
       byte[] frames, int from, int count, long firstOffset, Headers headers, Layout layout) {
@@ -127,7 +127,7 @@ public final class MessageFrame {
     return all.toByteArray();
   }
 
-  /** A copy of the frame at {@code at} with another attempts count, for a redelivery. */
+  /** A copy of the frame at {@code at} with a new attempt count, for a redelivery. */
   public static byte[] withAttempts(byte[] frames, int at, int attempts) {
     byte[] copy = java.util.Arrays.copyOfRange(frames, at, next(frames, at));
     SHORT.set(copy, ATTEMPTS_AT, (short) Math.min(attempts, ATTEMPTS_MAX));

@@ -3,8 +3,8 @@ package io.herald.protocol.message;
 import java.nio.charset.StandardCharsets;
 
 /**
- * NSQ's message id: 16 ASCII bytes. Herald uses the hex digits of a 64-bit number that contains the
- * partition and offset, so that FIN, REQ and TOUCH find the message by arithmetic.
+ * The NSQ message ID: 16 ASCII bytes. Herald uses the hex digits of a 64-bit number that contains
+ * the partition and offset, so that FIN, REQ and TOUCH can locate the message without a lookup.
  *
  * <pre>
  *  63 62            48 47                                              0
@@ -14,16 +14,16 @@ import java.nio.charset.StandardCharsets;
  * </pre>
  */
 public final class MessageId {
-  /** Bytes of an id on the wire. */
+  /** The length of an ID on the wire, in bytes. */
   public static final int LENGTH = 16;
 
-  /** The largest offset in an id. */
+  /** The largest offset in an ID. */
   public static final long OFFSET_MAX = (1L << 48) - 1;
 
-  /** The largest partition index in an id. */
+  /** The largest partition index in an ID. */
   public static final int PARTITION_MAX = (1 << 15) - 1;
 
-  /** The result of {@link #decode} for an id that is not from Herald. */
+  /** The result of {@link #decode} for an ID that is not in Herald's format. */
   public static final long NONE = -1;
 
   private static final byte[] HEX = "0123456789abcdef".getBytes(StandardCharsets.US_ASCII);
@@ -43,7 +43,7 @@ public final class MessageId {
     return id & OFFSET_MAX;
   }
 
-  /** Writes the 16 hex digits of {@code id} to {@code target} from {@code at}. */
+  /** Writes the 16 hex digits of {@code id} to {@code target} starting at {@code at}. */
   public static void encode(long id, byte[] target, int at) {
     for (int digit = LENGTH - 1; digit >= 0; digit--) {
       target[at + digit] = HEX[(int) id & 15];
@@ -51,7 +51,7 @@ public final class MessageId {
     }
   }
 
-  /** The id written in the 16 bytes from {@code at}, or {@link #NONE}. */
+  /** Parses the ID in the 16 bytes starting at {@code at}, or returns {@link #NONE}. */
   public static long decode(byte[] source, int at) {
     long id = 0;
     for (int digit = 0; digit < LENGTH; digit++) {
@@ -64,7 +64,7 @@ public final class MessageId {
     return id < 0 ? NONE : id;
   }
 
-  /** The id as clients print it. */
+  /** The ID as clients print it. */
   public static String toString(long id) {
     byte[] digits = new byte[LENGTH];
     encode(id, digits, 0);

@@ -1,5 +1,5 @@
 /**
- * A message as bytes: its id, its frame, and batches of frames that go to disk and to consumers
- * alike.
+ * The binary form of messages: IDs, frames, and batches of frames that are written both to disk and
+ * to consumers.
  */
 package io.herald.protocol.message;

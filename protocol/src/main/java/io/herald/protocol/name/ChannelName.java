@@ -3,10 +3,10 @@ package io.herald.protocol.name;
 /**
  * A valid channel name (NSQ protocol, names).
  *
- * @param value 1 to 64 characters
+ * @param value the name, 1 to 64 characters long
  */
 public record ChannelName(String value) implements Comparable<ChannelName> {
-  /** Throws an IllegalArgumentException if the name breaks the rules. */
+  /** Throws an IllegalArgumentException if the name is invalid. */
   public ChannelName {
     if (!NameRule.isValid(value)) {
       throw new IllegalArgumentException("invalid channel name: " + value);

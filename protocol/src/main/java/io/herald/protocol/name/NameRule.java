@@ -2,7 +2,7 @@ package io.herald.protocol.name;
 
 /**
  * The rule for topic and channel names: 1 to 64 characters of {@code [.a-zA-Z0-9_-]}, optionally
- * ending in {@code #ephemeral}, which counts towards the 64 (NSQ protocol, names).
+ * ending in {@code #ephemeral}, which counts toward the limit (NSQ protocol, names).
  */
 final class NameRule {
   static final int LENGTH_MAX = 64;

@@ -3,9 +3,9 @@ package io.herald.protocol.name;
 import java.util.regex.Pattern;
 
 /**
- * The rule for addresses that others name. They are written into URLs and logs, so a host is a host
- * name or an IP address and nothing else: {@code 10.0.0.9/admin?x=} would lead elsewhere. Docker's
- * names, such as {@code my_nsqd_1}, count as host names.
+ * Validates addresses supplied by peers. They end up in URLs and logs, so a host must be a plain
+ * hostname or IP address; {@code 10.0.0.9/admin?x=} would redirect requests. Docker names such as
+ * {@code my_nsqd_1} are accepted.
  */
 public final class ServerAddress {
   public static final int PORT_MAX = 65_535;

@@ -3,10 +3,10 @@ package io.herald.protocol.name;
 /**
  * A valid topic name (NSQ protocol, names).
  *
- * @param value 1 to 64 characters
+ * @param value the name, 1 to 64 characters long
  */
 public record TopicName(String value) implements Comparable<TopicName> {
-  /** Throws an IllegalArgumentException if the name breaks the rules. */
+  /** Throws an IllegalArgumentException if the name is invalid. */
   public TopicName {
     if (!NameRule.isValid(value)) {
       throw new IllegalArgumentException("invalid topic name: " + value);

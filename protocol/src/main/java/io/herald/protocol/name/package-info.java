@@ -1,2 +1,2 @@
-/** Topic and channel names, and the rules that make them valid. */
+/** Topic and channel names, and their validation rules. */
 package io.herald.protocol.name;

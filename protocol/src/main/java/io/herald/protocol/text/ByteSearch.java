@@ -3,16 +3,18 @@ package io.herald.protocol.text;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Finds a text in bytes, in time linear in their number (Knuth-Morris-Pratt). Clients choose both,
- * and {@link String#contains} can take the product of the two lengths. Immutable.
+ * Searches bytes for a string in linear time (Knuth-Morris-Pratt). Clients control both inputs, and
+ * {@link String#contains} can take time proportional to the product of their lengths. Immutable.
  */
 public final class ByteSearch {
   private final byte[] wanted;
 
-  /** For each prefix of the text, the length of its longest proper suffix that is a prefix, too. */
+  /**
+   * For each prefix of the pattern, the length of its longest proper suffix that is also a prefix.
+   */
   private final int[] fallback;
 
-  /** Prepares a search for the UTF-8 bytes of a text. The empty text is found everywhere. */
+  /** Prepares a search for the UTF-8 bytes of a string. The empty string always matches. */
   public ByteSearch(String text) {
     wanted = text.getBytes(StandardCharsets.UTF_8);
     fallback = new int[wanted.length];

@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 
 /**
  * Durations in Go's notation, which nsqd's flags and files use: {@code 250ms}, {@code 30s}, {@code
- * 1h30m}, {@code 1.5h}, {@code 0}. Also takes days, which Go has not: {@code 7d}.
+ * 1h30m}, {@code 1.5h}, {@code 0}. Unlike Go, it also accepts days: {@code 7d}.
  */
 public final class GoDuration {
   private static final Pattern PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ns|us|µs|ms|s|m|h|d)");
@@ -25,7 +25,10 @@ public final class GoDuration {
 
   private GoDuration() {}
 
-  /** Parses one or more numbers with a unit; the sign may only be a plus. */
+  /**
+   * Parses one or more numbers, each with a unit. A leading plus sign is allowed, but a minus
+   * sign is not.
+   */
   public static Duration parse(String text) {
     String rest = text.startsWith("+") ? text.substring(1) : text;
     if (rest.equals("0")) {
@@ -47,7 +50,10 @@ public final class GoDuration {
     return sum;
   }
 
-  /** Writes a duration in the fewest units that {@link #parse} reads back: {@code 1h30m}. */
+  /**
+   * Formats a duration with as few units as possible, in a form that {@link #parse} accepts: {@code
+   * 1h30m}.
+   */
   public static String format(Duration duration) {
     if (duration.isZero()) {
       return "0s";

@@ -7,52 +7,61 @@ import java.util.HexFormat;
 import java.util.Map;
 
 /**
- * The only way to compile regexes that are not constants, each once. They are Go's (RE2), so a
- * match takes at most one step for each instruction of the compiled program and character of the
- * text. RE2/J limits neither the program nor the time to compile it, so this class does, before it
- * compiles:
+ * Compiles and caches regexes; all non-constant regexes must go through this class. They use RE2,
+ * as in Go, so matching takes at most one step per compiled instruction and input character. RE2/J
+ * limits neither program size nor compile time, so this class enforces limits before compiling:
  *
  * <ul>
- *   <li>Nested repetitions such as {@code ((a{1000}){1000}){1000}} would fill any heap, and
- *       matching recurses once for each operator that needs no input.
- *   <li>With {@code (?i)}, RE2/J folds a range one character at a time, and loops forever on those
- *       whose case its tables and the JDK's disagree about (U+1C80 to U+1C88).
+ *   <li>Nested repetitions such as {@code ((a{1000}){1000}){1000}} would exhaust any heap, and
+ *       matching recurses once for each operator that consumes no input.
+ *   <li>With {@code (?i)}, RE2/J folds a range one character at a time, and loops forever on
+ *       characters whose case differs between its tables and the JDK's (U+1C80 to U+1C88).
  * </ul>
  *
- * <p>The estimates may be too large, but never too small. They count characters in a class or
- * behind a backslash as operators, and repetitions in a row as nested.
+ * <p>The estimates may be too large, but never too small. They count characters in a class or after
+ * a backslash as operators, and consecutive repetitions as nested.
  */
 public final class RegexSet {
   /**
    * Limits that depend on who wrote the regexes.
    *
-   * @param charactersMax of all distinct regexes, with repetitions written out
-   * @param instructionsMax of one compiled regex; each takes about 15 ns per character of text
-   * @param caseFoldedMax the highest code point in a regex that ignores case
+   * @param charactersMax total length of all distinct regexes, with repetitions expanded
+   * @param instructionsMax the maximum number of instructions per compiled regex; each
+   * instruction takes about 15 ns per input character
+   * @param caseFoldedMax the highest code point in a case-insensitive regex
    */
   public record Limits(int charactersMax, int instructionsMax, int caseFoldedMax) {}
 
-  /** For regexes from clients and HTTP callers: 1 ms to compile, and 4 µs per character of text. */
-  public static final Limits FROM_ANYBODY = new Limits(1024, 256, 0x7F);
+  /**
+   * The limits for regexes from clients and HTTP callers. Compiling takes at most 1 ms, and
+   * matching 4 µs per character.
+   */
+  public static final Limits FROM_CLIENT = new Limits(1024, 256, 0x7F);
 
-  /** For regexes of the operator or of an auth server: 60 MB and 2 s to compile. */
+  /**
+   * The limits for regexes from the operator or an auth server. Compiling takes at most 60 MB
+   * and 2 s.
+   */
   public static final Limits FROM_OPERATOR = new Limits(1 << 20, Integer.MAX_VALUE, 0xFFF);
 
-  /** Characters of one regex. */
+  /** Maximum length of one regex. */
   public static final int LENGTH_MAX = 16 * 1024;
 
-  /** Opening parentheses of one regex. */
+  /** Maximum number of opening parentheses in one regex. */
   public static final int GROUPS_MAX = 250;
 
-  /** Operators of one regex, repetitions written out. */
+  /** Maximum number of operators in one regex, with repetitions expanded. */
   public static final int OPERATORS_MAX = 4096;
 
-  /** Added for each regex, and for each Unicode class. */
+  /**
+   * The fixed overhead, in characters, that is counted for each regex.
+   */
   private static final int REGEX_CHARACTERS = 64;
 
   private static final int UNICODE_CLASS_CHARACTERS = 256;
 
-  // For heapBytes. Characters count because the ranges of a class are not instructions.
+  // Constants for heapBytes. Characters are counted too, because the ranges of a character class
+  // are not instructions.
   private static final int PATTERN_BYTES = 1 << 10;
   private static final int INSTRUCTION_BYTES = 160;
   private static final int CHARACTER_BYTES = 24;
@@ -68,13 +77,13 @@ public final class RegexSet {
   private final Limits limits;
   private long characters;
 
-  /** Creates an empty set with {@link #FROM_ANYBODY} or {@link #FROM_OPERATOR}. */
+  /** Creates an empty set with {@link #FROM_CLIENT} or {@link #FROM_OPERATOR}. */
   public RegexSet(Limits limits) {
     this.limits = limits;
   }
 
   /**
-   * Compiles a regex, unless this set has it already.
+   * Compiles a regex, unless it is already cached.
    *
    * @throws PatternSyntaxException if it is invalid or exceeds the limits; its description does not
    *     quote the regex
@@ -104,7 +113,7 @@ public final class RegexSet {
     new RegexSet(limits).reserve(regex);
   }
 
-  /** Estimated bytes of heap that a compiled regex keeps, with the state of one matcher. */
+  /** The estimated heap retained by a compiled regex, including the state of one matcher. */
   public static long heapBytes(Pattern pattern) {
     String regex = pattern.pattern();
     long bytes = PATTERN_BYTES + (long) INSTRUCTION_BYTES * pattern.programSize();
@@ -122,7 +131,7 @@ public final class RegexSet {
     }
     if (regex.length() > LENGTH_MAX || !fits(regex)) {
       throw refused(
-          "too large; it may have %d characters and %d operators, with repetitions written out"
+          ("too large; it may have %d characters and %d operators, with repetitions" + " expanded")
               .formatted(limits.charactersMax(), Math.min(limits.charactersMax(), OPERATORS_MAX)));
     }
   }
@@ -131,7 +140,10 @@ public final class RegexSet {
     return new PatternSyntaxException(reason, "");
   }
 
-  /** Includes <code>\x{10FFFF}</code>. Other escapes end at U+01FF, so they are cheap to fold. */
+  /**
+   * The highest code point in a regex, including escapes such as <code>\x{10FFFF}</code>. Other
+   * escapes end at U+01FF, so they are cheap to fold.
+   */
   private static int highestCodePoint(String regex) {
     int highest = regex.codePoints().max().orElse(0);
     for (int open = regex.indexOf("\\x{"); open >= 0; open = regex.indexOf("\\x{", open + 1)) {
@@ -158,13 +170,13 @@ public final class RegexSet {
         case 'p', 'P' -> unicodeClasses += before == '\\' ? 1 : 0;
         case '{' -> {
           long repeats = repeats(regex, at);
-          if (before == ')' || before == 'E') { // a group, or a group with \Q\E behind it
+          if (before == ')' || before == 'E') { // a group, or a group followed by \Q\E
             factor = Math.min(limits.charactersMax(), factor * repeats);
           } else {
             operators += repeats;
           }
         }
-        default -> {} // counts by its length only
+        default -> {} // only its length counts
       }
     }
     characters +=

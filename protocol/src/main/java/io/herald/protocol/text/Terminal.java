@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Detects a terminal, and keeps text from outside from controlling it. */
+/** Detects terminals and prevents untrusted text from controlling them. */
 public final class Terminal {
   private Terminal() {}
 
@@ -17,7 +17,7 @@ public final class Terminal {
   }
 
   private static boolean isTerminal(Console console) {
-    try { // from Java 22 on, there may be a console without a terminal
+    try { // since Java 22, there may be a console without a terminal
       return console != null && (boolean) Console.class.getMethod("isTerminal").invoke(console);
     } catch (NoSuchMethodException olderJava) {
       return true;
@@ -26,7 +26,10 @@ public final class Terminal {
     }
   }
 
-  /** Whether standard output is a terminal; except on Linux, only if standard input is, too. */
+  /**
+   * Whether standard output is a terminal. On systems other than Linux, standard input must also be
+   * one.
+   */
   public static boolean isOutput() {
     try {
       return Files.readSymbolicLink(Path.of("/proc/self/fd/1"))
@@ -43,7 +46,7 @@ public final class Terminal {
    */
   public static PrintStream escaping(PrintStream target) {
     return new PrintStream(target, true, StandardCharsets.UTF_8) {
-      // In a subclass, println, printf and append all end in these.
+      // In a subclass, println, printf and append all call these methods.
       @Override
       public void print(String text) {
         target.print(Printable.escaped(String.valueOf(text)));

@@ -11,9 +11,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Points in time as people write them: {@code now}, {@code 10m} and {@code 2d} (ago), {@code
- * 14:30}, {@code yesterday}, {@code yesterday 14:30}, {@code 2026-12-19}, {@code
- * 2026-12-19T14:30:00Z}, or milliseconds since 1970. A day alone is its beginning.
+ * Parses human-friendly times: {@code now}, {@code 10m} and {@code 2d} (ago), {@code 14:30}, {@code
+ * yesterday}, {@code yesterday 14:30}, {@code 2026-12-19}, {@code 2026-12-19T14:30:00Z}, or
+ * milliseconds since the epoch. A date without a time means the start of that day.
  */
 public final class TimeText {
   /** The accepted forms, for help and error messages. */
@@ -21,14 +21,15 @@ public final class TimeText {
 
   private static final Pattern MILLIS = Pattern.compile("\\d{1,18}");
   private static final Pattern AGO =
-      Pattern.compile("(?=.)(?:(\\d{1,5})d)?((?:[\\d.]+[a-zµ]+){0,9})"); // each takes some stack
+      Pattern.compile(
+          "(?=.)(?:(\\d{1,5})d)?((?:[\\d.]+[a-zµ]+){0,9})"); // each repetition uses stack
   private static final Pattern LOCAL_TIME =
       Pattern.compile("(?:(.+)[ T])?(\\d{1,2}:\\d\\d[:.\\d]*)");
 
   private TimeText() {}
 
   /**
-   * Reads a time.
+   * Parses a time.
    *
    * @param now the time that "ago" refers to; its zone applies to times without one
    * @throws IllegalArgumentException if the text is not a time
@@ -64,7 +65,7 @@ public final class TimeText {
     return day.atTime(time).atZone(now.getZone()).toInstant();
   }
 
-  /** A time without a day is the latest one in the past: at nine, 14:30 means yesterday. */
+  /** A time without a date means its most recent occurrence: at 09:00, 14:30 means yesterday. */
   private static LocalDate date(String day, LocalTime time, ZonedDateTime now) {
     LocalDate today = now.toLocalDate();
     if (day == null) {

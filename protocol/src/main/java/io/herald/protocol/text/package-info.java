@@ -1,2 +1,2 @@
-/** Texts in the notation of Go programs, which NSQ's flags and files use. */
+/** Text handling, including the Go notation that NSQ flags and files use. */
 package io.herald.protocol.text;

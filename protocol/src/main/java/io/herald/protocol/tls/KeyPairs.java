@@ -5,17 +5,17 @@ import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
 
-/** Checks pairs of keys. */
+/** Validates key pairs. */
 public final class KeyPairs {
   private KeyPairs() {}
 
   /**
-   * Whether the keys belong together, which a test signature shows. Java itself would notice a
-   * mismatch only in the first handshake, and not name it as the reason.
+   * Checks with a test signature whether the keys match. The JDK would detect a mismatch only in
+   * the first handshake, and would not report it as the cause.
    *
-   * @throws GeneralSecurityException if this kind of key cannot sign here
+   * @throws GeneralSecurityException if this JVM cannot sign with this key type
    */
-  public static boolean belongTogether(PublicKey publicKey, PrivateKey privateKey)
+  public static boolean keysMatch(PublicKey publicKey, PrivateKey privateKey)
       throws GeneralSecurityException {
     if (!publicKey.getAlgorithm().equals(privateKey.getAlgorithm())) {
       return false;
@@ -34,7 +34,7 @@ public final class KeyPairs {
     return switch (keyAlgorithm) {
       case "RSA" -> "SHA256withRSA";
       case "EC" -> "SHA256withECDSA";
-      default -> keyAlgorithm; // such as Ed25519, whose only signature has the same name
+      default -> keyAlgorithm; // such as Ed25519, whose signature algorithm has the same name
     };
   }
 }

@@ -11,7 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.error.ProtocolException;
-import io.herald.protocol.message.PublishKey;
+import io.herald.protocol.message.DedupKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -44,7 +44,7 @@ class CommandDecoderTest {
     return text.getBytes(US_ASCII);
   }
 
-  /** A line and, behind it, numbers and texts as they lie on the wire. */
+  /** A line followed by numbers and strings in wire format. */
   private static byte[] raw(String line, Object... parts) {
     ByteBuffer buffer = ByteBuffer.allocate(400).put(bytes(line + "\n"));
     for (Object part : parts) {
@@ -58,7 +58,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void everyCommandIsRead() {
+  void everyCommandIsParsed() {
     assertThat(
             decoded(
                 CONNECTED,
@@ -98,7 +98,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void aKindOfCommandIsReadOrIsNoCommand() {
+  void everyCommandTypeIsParsedOrRejected() {
     List<String> words =
         Arrays.stream(ClientCommand.class.getPermittedSubclasses())
             .flatMap(
@@ -150,12 +150,12 @@ class CommandDecoderTest {
           CONNECTED,  pub t,      invalid command pub
           CONNECTED,  ' PUB t',   'invalid command '
           """)
-  void aBrokenRuleIsInvalid(SessionPhase phase, String line, String text) {
+  void aProtocolViolationIsInvalid(SessionPhase phase, String line, String text) {
     assertThat(decoded(phase, bytes(line + "\n"))).containsExactly("E_INVALID " + text);
   }
 
   @Test
-  void namesAreCheckedBehindTheNumberOfParametersAndBeforeAnythingElse() {
+  void namesAreCheckedRightAfterTheParameterCount() {
     assertThat(decoded(CONNECTED, line("SUB", "a b", "c", "!")))
         .containsExactly("Sub[topic=a, channel=b]");
     assertThat(decoded(CONNECTED, line("SUB", "!", "?")))
@@ -172,7 +172,7 @@ class CommandDecoderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"PUB", "DPUB"})
-  void aMessageIsOneToTheLargestNumberOfBytes(String command) {
+  void messageSizeIsBetweenOneAndTheLimit(String command) {
     String line = command.equals("PUB") ? "PUB t" : "DPUB t 0";
     assertThat(decoded(CONNECTED, raw(line, 50, "x".repeat(50)))).hasSize(1);
     assertThat(decoded(CONNECTED, raw(line, 51)))
@@ -185,7 +185,7 @@ class CommandDecoderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"PUB t", "PUB tt", "PUB u", "PUB t key=k", "PUB t\r", "PUB ", "DPUB t 0"})
-  void aPublishIsReadAlikeWhateverTopicWasNamedBefore(String line) {
+  void parsingAPublishDoesNotDependOnThePreviousTopic(String line) {
     for (int size : new int[] {-1, 0, 3, 4, 51}) {
       byte[] command = raw(line, size, "abc");
       List<String> expected = new ArrayList<>(List.of("PUB t x"));
@@ -196,7 +196,7 @@ class CommandDecoderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"IDENTIFY", "AUTH", "MPUB t"})
-  void aBodyIsOneToTheLargestNumberOfBytes(String line) {
+  void bodySizeIsBetweenOneAndTheLimit(String line) {
     String command = line.split(" ", -1)[0];
     assertThat(decoded(CONNECTED, raw(line, 121)))
         .containsExactly("E_BAD_BODY " + command + " body too big 121 > 120");
@@ -207,7 +207,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void theMessagesOfAnMpubDecideWhereItEnds() {
+  void theMessagesOfAnMpubDetermineWhereItEnds() {
     for (int declared : new int[] {1, 14, 15, 16, 120}) {
       assertThat(decoded(CONNECTED, raw("MPUB t", declared, 2, 1, "a", 2, "bc", "NOP\n")))
           .containsExactly("MPUB t 2/3 [a, bc]", "Nop[]");
@@ -215,7 +215,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void anMpubIsRefusedForItsCountItsMessagesAndItsSum() {
+  void anMpubIsRejectedForItsCountMessageSizesOrTotalSize() {
     assertThat(decoded(CONNECTED, raw("MPUB t", 4, 0)))
         .containsExactly("E_BAD_BODY MPUB invalid message count 0");
     assertThat(decoded(CONNECTED, raw("MPUB t", 4, 24))) // (120 - 4) / 5 = 23
@@ -248,7 +248,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void behindClsReadyIsIgnoredAndMessagesCanStillBeSettled() {
+  void afterClsRdyIsIgnoredAndMessagesCanStillBeSettled() {
     assertThat(decoded(CLOSING, line("RDY", "junk"), line("FIN", ID), line("REQ", ID, "0")))
         .containsExactly(
             "Nop[]",
@@ -257,7 +257,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void theLongestDelayOfDpubDoesNotLimitReq() {
+  void theMaximumDpubDelayDoesNotLimitReq() {
     assertThat(decoded(CONNECTED, withBody(bytes("x"), "DPUB", "t", "5001")))
         .containsExactly("E_INVALID DPUB timeout 5001 out of range 0-5000");
     assertThat(decoded(SUBSCRIBED, line("REQ", ID, "5001")))
@@ -265,7 +265,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void reqMaySayWhy() {
+  void reqMayIncludeAReason() {
     String req = "Req[id=" + HELD + ", delayMillis=7, why=";
     assertThat(
             decoded(
@@ -293,7 +293,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void anIdThatNobodyIssuedIsNoBreachButNoneOfOurs() {
+  void aForeignIdIsNotAProtocolViolation() {
     assertThat(decoded(SUBSCRIBED, line("FIN", "ghijklmnopqrstuv"))).containsExactly("Fin[id=-1]");
   }
 
@@ -314,14 +314,14 @@ class CommandDecoderTest {
   }
 
   @Test
-  void whatClientsSendIsShownShortAndWithoutControlCharacters() {
+  void echoedClientInputIsTruncatedAndSanitized() {
     assertThat(decoded(CONNECTED, bytes("a\u0007b\u001b[31m\n")))
         .containsExactly("E_INVALID invalid command a?b?[31m");
   }
 
   @Test
-  void aPublishMaySayWhatItRepeatsAndWhereItGoes() {
-    String once = " once=" + Long.toHexString(PublishKey.of("order-17").high());
+  void aPublishMayHaveADedupKeyAndAPartitionKey() {
+    String once = " once=" + Long.toHexString(DedupKey.of("order-17").high());
     assertThat(
             decoded(
                 CONNECTED,
@@ -344,21 +344,21 @@ class CommandDecoderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"once=", "once=\u00e4", "key=", "key=\u0001", "once=a\tb"})
-  void aKeyThatIsNoneIsRefusedWithItsRange(String option) {
+  void anInvalidKeyIsRejectedWithTheRule(String option) {
     String name = option.substring(0, option.indexOf('=') + 1);
     assertThat(decoded(CONNECTED, withBody(bytes("one"), "PUB", "t", option)))
         .containsExactly(
-            "E_BAD_KEY PUB " + name + " takes 1 to 255 printable ASCII characters, no space");
+            "E_BAD_KEY PUB " + name + " must be 1 to 255 printable ASCII characters, no space");
   }
 
   @Test
-  void aDelayIsStillNeeded() {
+  void aDelayIsStillRequired() {
     assertThat(decoded(CONNECTED, withBody(bytes("one"), "DPUB", "t", "once=a")))
         .containsExactly("E_INVALID DPUB could not parse timeout once=a");
   }
 
   @Test
-  void headersAreInFrontOfBodies() {
+  void headersPrecedeBodies() {
     assertThat(decoded(CONNECTED, withBody(bytes("\0\7{\"a\":1}x"), "PUB_EXT", "t", "0")))
         .containsExactly("PUB t {0={\"a\":1}} x");
     String first = "\0\2{}x";
@@ -378,7 +378,7 @@ class CommandDecoderTest {
   }
 
   @Test
-  void aTraceIdIsAHeaderOrInFrontOfTheBody() {
+  void aTraceIdIsAHeaderOrPrecedesTheBody() {
     String seven = "\0\0\0\0\0\0\0\7";
     assertThat(
             decoded(
@@ -393,16 +393,16 @@ class CommandDecoderTest {
             "PUB t {0={\"##trace_id\":\"7\"}} trace=7 x",
             "MPUB t {0={\"##trace_id\":\"7\"}, 1={\"##trace_id\":\"7\"}} 2/19 [y, zz]");
     assertThat(decoded(CONNECTED, withBody(bytes(seven), "PUB_TRACE", "t", "0")))
-        .containsExactly("E_BAD_BODY PUB_TRACE has no body behind its trace id");
+        .containsExactly("E_BAD_BODY PUB_TRACE has no body after its trace id");
     assertThat(decoded(CONNECTED, raw("MPUB_TRACE t", 11, 1, 3, "abc")))
-        .containsExactly("E_BAD_BODY MPUB_TRACE has no body behind its trace id");
+        .containsExactly("E_BAD_BODY MPUB_TRACE has no body after its trace id");
     assertThat(decoded(CONNECTED, withBody(bytes(seven + "x".repeat(51)), "PUB_TRACE", "t")))
         .containsExactly("E_BAD_MESSAGE PUB_TRACE message too big 59 > 58");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"[1]", "1", "{\"a\":", "{} {}", "{\"a\":}", "x", "{\"\u00ff\":1}"})
-  void whatIsNoJsonObjectIsRefused(String headers) {
+  void headersThatAreNotAJsonObjectAreRejected(String headers) {
     byte[] json = headers.getBytes(ISO_8859_1);
     byte[] body =
         ByteBuffer.allocate(json.length + 3)

@@ -13,18 +13,20 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Streams of commands, cut and damaged at random; the seed is in every message. */
+/**
+ * Command streams that are split and corrupted at random. Every failure message includes the seed.
+ */
 @Tag("fast")
 class CommandStreamTest {
   private static final long SEED = 4150;
   private static final int ROUNDS = 5_000;
   private static final int DAMAGED_INPUTS = 200_000;
 
-  /** A line, then a body of the largest size whose messages are all as large as allowed. */
+  /** A line, plus a maximum-size body of maximum-size messages. */
   private static final int BUFFERED_MAX = 80 + 8 + 23 * 4 + 120 + 50;
 
   @Test
-  void whereAStreamIsCutMakesNoDifference() {
+  void whereAStreamIsSplitMakesNoDifference() {
     for (int round = 0; round < ROUNDS; round++) {
       SplittableRandom random = new SplittableRandom(SEED + round);
       byte[] stream = commands(random, 1 + random.nextInt(12));
@@ -35,7 +37,7 @@ class CommandStreamTest {
   }
 
   @Test
-  void anyInputIsReadOrRefusedInBoundedMemory() {
+  void anyInputIsParsedOrRejectedInBoundedMemory() {
     SplittableRandom random = new SplittableRandom(SEED);
     int refused = 0;
     for (int n = 0; n < DAMAGED_INPUTS; n++) {
@@ -55,7 +57,7 @@ class CommandStreamTest {
     int pieceMax = 1 + random.nextInt(random.nextBoolean() ? 8 : 200);
     for (int at = 0; at < stream.length; ) {
       int length = Math.min(1 + random.nextInt(pieceMax), stream.length - at);
-      int from = random.nextInt(8); // chunks begin anywhere in a buffer that is used again
+      int from = random.nextInt(8); // chunks start anywhere in a reused buffer
       System.arraycopy(stream, at, chunk, from, length);
       decoder.feed(chunk, from, from + length);
       at += length;

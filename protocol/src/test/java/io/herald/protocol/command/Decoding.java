@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** What a decoder makes of bytes, as text that can be compared. */
+/** Renders a decoder's output as text, for comparison. */
 final class Decoding {
   /** Small enough that tests reach every limit. */
   static final Limits SMALL = new Limits(80, 50, 120, 20, 100, 5000);
@@ -29,7 +29,7 @@ final class Decoding {
     return CommandEncoder.withBody(content.array(), "MPUB", topic);
   }
 
-  /** Decodes one whole input; a refusal is the last entry. */
+  /** Decodes a complete input. An error is the last entry. */
   static List<String> all(SessionPhase phase, byte[] input) {
     List<String> seen = new ArrayList<>();
     CommandDecoder decoder = new CommandDecoder(SMALL);
@@ -38,7 +38,7 @@ final class Decoding {
     return seen;
   }
 
-  /** Adds what the decoder has whole; answers whether it may be used again. */
+  /** Adds the decoder's complete commands and returns whether it can still be used. */
   static boolean drain(CommandDecoder decoder, SessionPhase phase, List<String> seen) {
     try {
       for (ClientCommand next = decoder.next(phase); next != null; next = decoder.next(phase)) {

@@ -40,7 +40,7 @@ class DeadLetterTest {
   }
 
   @Test
-  void aDeadLetterIsALineOfJsonThatPeopleCanRead() {
+  void aDeadLetterIsOneHumanReadableLineOfJson() {
     assertThat(new String(letter("{\"order\":7}".getBytes(UTF_8)).toJson(), UTF_8))
         .isEqualTo(
             "{\"topic\":\"orders\",\"channel\":\"billing\",\"id\":\""
@@ -51,7 +51,7 @@ class DeadLetterTest {
   }
 
   @Test
-  void everyBodyComesBackAsItWasAndTakesAThirdMoreAtMost() {
+  void everyBodySurvivesARoundTripAndGrowsByAtMostAThird() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int n = 0; n < 2000; n++) {
@@ -73,7 +73,7 @@ class DeadLetterTest {
   }
 
   @Test
-  void aDeadLetterThatFailsAgainKeepsItsBodyAndStoryAndDoesNotGrow() {
+  void aDeadLetterThatFailsAgainKeepsItsBodyAndOriginAndDoesNotGrow() {
     Instant later = Instant.parse("2026-11-27T13:00:00.123Z");
     byte[] body = "{\"order\":7}".getBytes(UTF_8);
     byte[] first = letter(body).toJson();
@@ -93,7 +93,7 @@ class DeadLetterTest {
   }
 
   @Test
-  void aMessageThatOnlyLooksLikeADeadLetterIsKeptAsItIs() {
+  void aMessageThatOnlyLooksLikeADeadLetterIsUnchanged() {
     String letter = new String(letter(new byte[] {'x'}).toJson(), UTF_8);
     byte[] similar = letter.replace("\"attempts\"", "\"note\":1,\"attempts\"").getBytes(UTF_8);
     assertThat(letter(similar).body()).isEqualTo(similar);
@@ -101,7 +101,7 @@ class DeadLetterTest {
   }
 
   @Test
-  void anExactImitationIsKeptAsItIs() {
+  void anExactImitationIsUnchanged() {
     byte[] imitation =
         letter("failed", "mail", Instant.EPOCH, letter(new byte[] {'x'}).toJson()).toJson();
     DeadLetter letter =
@@ -112,14 +112,14 @@ class DeadLetterTest {
   }
 
   @Test
-  void whatIsNoDeadLetterIsNotTakenForOne() {
+  void otherInputIsNotParsedAsADeadLetter() {
     for (String text : new String[] {"", "hello", "{}", "[1]", "{\"id\":\"x\",\"body\":\"y\"}"}) {
       assertThat(DeadLetter.parse(text.getBytes(UTF_8))).as(text).isEmpty();
     }
   }
 
   @Test
-  void eachChannelHasADurableTopicOfItsOwnUnlessItIsGivenOne() {
+  void eachChannelHasItsOwnDurableTopicUnlessOneIsConfigured() {
     assertThat(topic("orders", "billing", "")).isEqualTo("orders.billing.dead");
     assertThat(topic("orders", "billing", "all.dead")).isEqualTo("all.dead");
     assertThat(topic("orders#ephemeral", "tail#ephemeral", "")).isEqualTo("orders.tail.dead");

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Servers with names that Java's own classes refuse, and those that they do not. */
+/** Servers with hostnames that the JDK accepts or rejects. */
 class HttpUrlTest {
   @ParameterizedTest
   @CsvSource({
@@ -42,13 +42,13 @@ class HttpUrlTest {
         "http://a b/",
         "https://my_nsqd_1/"
       })
-  void othersAreRefused(String url) {
+  void invalidUrlsAreRejected(String url) {
     assertThatThrownBy(() -> HttpUrl.of(url)).isInstanceOf(IllegalArgumentException.class);
   }
 
-  /** 127.1 is a name that Java's URI refuses, and that every machine can look up. */
+  /** {@code URI} rejects the name 127.1, but every machine can resolve it. */
   @Test
-  void aServerWithSuchANameIsAskedWithEverythingThatItsUrlSays() throws Exception {
+  void aRequestToSuchAHostUsesEveryPartOfTheUrl() throws Exception {
     HttpServer server =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext(
@@ -74,7 +74,7 @@ class HttpUrlTest {
   }
 
   @Test
-  void aNameThatNobodyKnowsFailsAsAnyOther() {
+  void anUnresolvableNameFailsLikeAnyOther() {
     assertThatThrownBy(
             () ->
                 HttpClient.newHttpClient()

@@ -34,7 +34,7 @@ class MessageBatchTest {
   }
 
   @Test
-  void aBatchKnowsWhereEachOfItsMessagesLies() {
+  void aBatchLocatesEachOfItsMessages() {
     MessageBatch batch = batch();
     assertThat(batch.endOffset()).isEqualTo(103);
     assertThat(new int[] {batch.position(100), batch.position(101), batch.position(102)})
@@ -62,7 +62,7 @@ class MessageBatchTest {
   }
 
   @Test
-  void deferralsMoveAndJoin() {
+  void deferralsCanBeShiftedAndConcatenated() {
     Deferrals first = new Deferrals(new long[] {0, 3}, new long[] {10, 20});
     assertThat(first.shifted(0)).isSameAs(first);
     assertThat(first.shifted(100))
@@ -79,7 +79,7 @@ class MessageBatchTest {
   }
 
   @Test
-  void theNextThatWaitsIsNotDueAndNotBefore() {
+  void nextWaitingSkipsDueAndEarlierMessages() {
     Deferrals deferrals =
         new Deferrals(new long[] {10, 20, 30, 40}, new long[] {500, 900, 100, 900});
     assertThat(deferrals.nextWaiting(0, 0, 100)).isEqualTo(0);

@@ -21,7 +21,7 @@ class MessageFrameTest {
   }
 
   @Test
-  void aMessageIsLaidOutAsNsqdDoes() {
+  void theFrameLayoutMatchesNsqd() {
     assertThat(HexFormat.of().formatHex(frame("hey")))
         .isEqualTo(
             "00000021" // 4 type + 8 timestamp + 2 attempts + 16 id + 3 body
@@ -33,7 +33,7 @@ class MessageFrameTest {
   }
 
   @Test
-  void framesLieSideBySideAndAreReadBack() {
+  void adjacentFramesCanBeReadBack() {
     byte[] two = new byte[2 * MessageFrame.HEADER_BYTES + 5];
     byte[] bodies = "abcde".getBytes(US_ASCII);
     int second = MessageFrame.layOut(two, 0, bodies, 0, 2);
@@ -47,7 +47,7 @@ class MessageFrameTest {
   }
 
   @Test
-  void aRedeliveryIsACopyWithMoreAttemptsThatStayAtTheirLargest() {
+  void aRedeliveryIsACopyWithASaturatingAttemptCount() {
     byte[] frame = frame("hey");
     byte[] again = MessageFrame.withAttempts(frame, 0, 2);
     assertThat(again).hasSameSizeAs(frame);
@@ -72,10 +72,10 @@ class MessageFrameTest {
   }
 
   @Test
-  void whatNobodyIssuedIsNoId() {
+  void aForeignIdIsNotDecoded() {
     for (String foreign :
         new String[] {
-          "0003000000000ABC", // we issue small letters only
+          "0003000000000ABC", // Herald issues only lowercase IDs
           "ffffffffffffffff",
           "8000000000000000",
           "000000000000000g",

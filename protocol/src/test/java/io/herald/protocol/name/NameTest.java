@@ -14,7 +14,7 @@ class NameTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a", "Z9._-", "...", "a#ephemeral", "x#ephemeral"})
-  void aValidNameIsOneForTopicsAndChannels(String name) {
+  void aValidNameWorksForTopicsAndChannels(String name) {
     assertThat(TopicName.isValid(name)).isTrue();
     assertThat(ChannelName.isValid(name)).isTrue();
     assertThat(new TopicName(name)).hasToString(name);
@@ -37,7 +37,7 @@ class NameTest {
         "a\n",
         "a\u0000"
       })
-  void anythingElseIsRefused(String name) {
+  void anythingElseIsRejected(String name) {
     assertThat(TopicName.isValid(name)).isFalse();
     assertThat(ChannelName.isValid(name)).isFalse();
     assertThatThrownBy(() -> new TopicName(name)).isInstanceOf(IllegalArgumentException.class);
@@ -45,7 +45,7 @@ class NameTest {
   }
 
   @Test
-  void aNameHasUpToSixtyFourCharactersTheSuffixIncluded() {
+  void aNameHasUpToSixtyFourCharactersIncludingTheSuffix() {
     assertThat(TopicName.isValid(LONGEST)).isTrue();
     assertThat(TopicName.isValid(LONGEST + "x")).isFalse();
     assertThat(TopicName.isValid("x".repeat(54) + "#ephemeral")).isTrue();

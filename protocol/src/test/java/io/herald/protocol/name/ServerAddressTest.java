@@ -41,12 +41,12 @@ class ServerAddressTest {
         "\uFF0F",
         "\u2100"
       })
-  void whatWouldChangeAUrlIsNone(String host) {
+  void aHostThatWouldAlterAUrlIsInvalid(String host) {
     assertThat(ServerAddress.isHost(host)).isFalse();
   }
 
   @Test
-  void portsHaveTheirRange() {
+  void portsMustBeInRange() {
     assertThat(ServerAddress.isValid("h", 1)).isTrue();
     assertThat(ServerAddress.isValid("h", 65_535)).isTrue();
     assertThat(ServerAddress.isValid("h", 65_536)).isFalse();

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class ByteSearchTest {
   @Test
-  void agreesWithStringContainsOnAllShortBinaryTexts() {
+  void agreesWithStringContainsOnAllShortBinaryStrings() {
     for (int wanted = 1; wanted < 1 << 7; wanted++) {
       String needle = Integer.toBinaryString(wanted).substring(1);
       var search = new ByteSearch(needle);

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class RegexSetTest {
   private static Pattern fromClient(String regex) {
-    return new RegexSet(RegexSet.FROM_ANYBODY).compile(regex);
+    return new RegexSet(RegexSet.FROM_CLIENT).compile(regex);
   }
 
   @ParameterizedTest
@@ -30,8 +30,8 @@ class RegexSetTest {
         "(?i)[b-\ud83d\ude00]",
         "a|(?P<n>(?mi)\\x{1C84})"
       })
-  void patternsThatRe2jNeverFinishesCompilingAreRefusedFromEverybody(String regex) {
-    for (RegexSet.Limits limits : List.of(RegexSet.FROM_ANYBODY, RegexSet.FROM_OPERATOR)) {
+  void patternsThatHangRe2jAreRejectedFromAnySource(String regex) {
+    for (RegexSet.Limits limits : List.of(RegexSet.FROM_CLIENT, RegexSet.FROM_OPERATOR)) {
       assertThatThrownBy(() -> new RegexSet(limits).compile(regex))
           .isInstanceOf(PatternSyntaxException.class)
           .hasMessageContaining("with (?i)");
@@ -60,7 +60,7 @@ class RegexSetTest {
         "((a{1000}){1000}){1000}",
         "\\pL\\pL\\pL\\pL\\pL"
       })
-  void expensivePatternsAreRefusedFromClients(String regex) {
+  void expensivePatternsFromClientsAreRejected(String regex) {
     assertThatThrownBy(() -> fromClient(regex)).hasMessageContaining("too large");
   }
 

@@ -37,20 +37,20 @@ class TimeTextTest {
     "1795685400250, 2026-11-26T09:30:00.250Z",
     "0, 1970-01-01T00:00:00Z",
   })
-  void aTimeIsReadAsAPersonMeansIt(String text, Instant time) {
+  void humanFriendlyTimesAreParsed(String text, Instant time) {
     assertThat(TimeText.parse(text, NOW)).isEqualTo(time);
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"", " ", "-1", "1x", "10m ago", "25:00", "14:60", "tomorrow", "2026-13-01"})
-  void anythingElseIsRefused(String text) {
+  void anythingElseIsRejected(String text) {
     assertThatThrownBy(() -> TimeText.parse(text, NOW))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void aLongTextIsRefusedAsWell() {
+  void longInputIsAlsoRejected() {
     assertThatThrownBy(() -> TimeText.parse("1s".repeat(100_000), NOW))
         .isInstanceOf(IllegalArgumentException.class);
   }

@@ -22,7 +22,7 @@ public enum KeyFormat {
   SEC1,
 
   /**
-   * The same behind a block {@code EC PARAMETERS}, as {@code openssl ecparam -genkey} writes it.
+   * SEC1 preceded by an {@code EC PARAMETERS} block, as written by {@code openssl ecparam -genkey}.
    */
   SEC1_WITH_PARAMETERS;
 
@@ -49,7 +49,10 @@ public enum KeyFormat {
     }
   }
 
-  /** The JDK leaves curve and public key out of its own encoding; openssl writes both. */
+  /**
+   * Encodes a key in SEC1 format with the curve and the public key, as openssl does. The JDK's
+   * encoding omits both.
+   */
   private static ASN1Encodable sec1(KeyPair pair) {
     return new org.bouncycastle.asn1.sec.ECPrivateKey(
         256,

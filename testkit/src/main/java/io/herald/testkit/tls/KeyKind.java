@@ -9,7 +9,7 @@ public enum KeyKind {
   /** RSA with 2048 bits. */
   RSA_2048("SHA256withRSA"),
 
-  /** The same, but signs with MD5, which Java refuses. */
+  /** RSA with MD5 signatures, which Java rejects. */
   RSA_MD5("MD5withRSA"),
 
   /** Elliptic curve P-256, also called prime256v1 and secp256r1. */

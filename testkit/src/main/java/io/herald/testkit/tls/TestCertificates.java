@@ -58,7 +58,7 @@ public final class TestCertificates {
     certificate = authority();
   }
 
-  /** A new CA of this common name. */
+  /** A new CA with this common name. */
   public static TestCertificates create(String commonName) {
     return create(commonName, KeyKind.EC_P256);
   }
@@ -73,7 +73,7 @@ public final class TestCertificates {
     return issue(commonName, leafKind, Instant.now().minus(Duration.ofDays(1)));
   }
 
-  /** A new key with a certificate that ended yesterday. */
+  /** A new key with a certificate that expired yesterday. */
   public TestIdentity issueExpired(String commonName, KeyKind leafKind) {
     return issue(commonName, leafKind, Instant.now().minus(VALIDITY).minus(Duration.ofDays(1)));
   }
@@ -87,14 +87,16 @@ public final class TestCertificates {
     TestIdentity.writeCertificates(file, List.of(certificate));
   }
 
-  /** For a client that accepts servers of this CA and has no certificate. */
+  /**
+   * A TLS context for a client that trusts this CA and has no certificate.
+   */
   public SSLContext clientContext() {
     return clientContext(null);
   }
 
   /**
-   * For a client that accepts servers of this CA and presents a certificate, which may be of any
-   * CA.
+   * A TLS context for a client that trusts this CA and presents a certificate, which may come
+   * from any CA.
    */
   public SSLContext clientContext(TestIdentity client) {
     try {

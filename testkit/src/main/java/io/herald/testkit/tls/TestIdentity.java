@@ -11,10 +11,10 @@ import java.security.cert.X509Certificate;
 import java.util.List;
 
 /**
- * A key and its certificate, for tests, never for production. Made by {@link
+ * A key and its certificate, for tests, never for production. Created by {@link
  * TestCertificates#issue}.
  *
- * @param chain the certificate, then the one of the CA that signed it
+ * @param chain the certificate, followed by that of the issuing CA
  */
 public record TestIdentity(KeyPair pair, List<X509Certificate> chain) {
 
@@ -27,7 +27,10 @@ public record TestIdentity(KeyPair pair, List<X509Certificate> chain) {
     writeCertificates(file, chain);
   }
 
-  /** Writes the private key as a PEM file. Throws IllegalArgumentException if it cannot be so. */
+  /**
+   * Writes the private key as a PEM file. Throws IllegalArgumentException if the format does not
+   * support the key.
+   */
   public void writeKey(Path file, KeyFormat format) {
     write(file, format.pem(pair));
   }

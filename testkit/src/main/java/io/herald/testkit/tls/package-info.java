@@ -1,2 +1,2 @@
-/** Certificates made on the spot, for tests and trials, never for production. */
+/** Certificates generated on demand for testing, never for production. */
 package io.herald.testkit.tls;

@@ -25,12 +25,12 @@ public abstract class BlockingOutput implements Output {
   /**
    * Stores items, and returns when they are durable.
    *
-   * @return those that were refused; usually none
+   * @return the items that were not stored; usually none
    * @throws IOException if none could be stored
    */
-  protected abstract List<Refusal> store(List<Item> items) throws IOException;
+  protected abstract List<Failure> store(List<Item> items) throws IOException;
 
-  /** Syncs a directory, so that the names of new and renamed files survive a power cut. */
+  /** Syncs a directory, so that the names of new and renamed files survive power loss. */
   protected static void syncDirectory(Path directory) throws IOException {
     try (FileChannel names = FileChannel.open(directory)) {
       names.force(true);
@@ -53,13 +53,13 @@ public abstract class BlockingOutput implements Output {
   }
 
   @Override
-  public final CompletionStage<List<Refusal>> write(List<Item> items) {
-    CompletableFuture<List<Refusal>> result = new CompletableFuture<>();
+  public final CompletionStage<List<Failure>> write(List<Item> items) {
+    CompletableFuture<List<Failure>> result = new CompletableFuture<>();
     thread.execute(
         () -> {
           try {
             result.complete(store(items));
-          } catch (Exception | Error e) { // else a missing native library would go unreported
+          } catch (Exception | Error e) { // otherwise a missing native library would go unreported
             result.completeExceptionally(e);
           }
         });

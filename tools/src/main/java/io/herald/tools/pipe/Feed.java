@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The queue between inputs and steps. Any thread may offer items; the most urgent ones go first.
- * Its size is limited, because inputs limit their items without a receipt.
+ * The queue between inputs and steps. Any thread may offer items; items are emitted in priority
+ * order. Its size is limited, because inputs limit their unacknowledged items.
  */
 public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private final Outlet<List<Item>> out = Outlet.create("items");
@@ -27,19 +27,23 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private Exception failure;
   private AsyncCallback<Feed> callback;
 
-  /** Adds items, which pass before all of a larger {@code rank}. */
+  /**
+   * Adds items, which take priority over all items with a higher {@code rank}.
+   */
   public synchronized void offer(int rank, List<Item> items) {
     waiting.computeIfAbsent(rank, any -> new ArrayDeque<>()).add(items);
     signal();
   }
 
-  /** Sets the number of inputs; the feed completes when all of them have. */
+  /**
+   * Sets the number of inputs. The feed completes when all inputs have completed.
+   */
   synchronized void expect(int count) {
     inputs = count;
   }
 
   /**
-   * Signals the end of an input, which calls this once. The pipe ends when all items are stored.
+   * Called once by each input when it ends. The pipe ends when all items are stored.
    */
   public synchronized void complete() {
     inputs--;
@@ -49,8 +53,8 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   }
 
   /**
-   * Reports that items could not be read or kept. The pipe goes on, but fails with the first such
-   * reason when it ends.
+   * Reports that items could not be read or saved. The pipe keeps running, but fails with the first
+   * reported reason when it ends.
    */
   public synchronized void fail(Exception reason) {
     failure = failure == null ? reason : failure;

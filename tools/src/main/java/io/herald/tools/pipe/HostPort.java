@@ -26,7 +26,7 @@ public record HostPort(String host, int port) {
    * The address to connect to; without a host, this machine. Resolved each time, because it may
    * change.
    *
-   * @throws IOException if the name is unknown now
+   * @throws IOException if the name cannot be resolved
    */
   public InetSocketAddress toConnect() throws IOException {
     return resolved(host.isEmpty() ? "127.0.0.1" : host);
@@ -35,7 +35,7 @@ public record HostPort(String host, int port) {
   /**
    * The address to listen on; without a host, all interfaces.
    *
-   * @throws IOException if the name is unknown
+   * @throws IOException if the name cannot be resolved
    */
   public InetSocketAddress toListen() throws IOException {
     return host.isEmpty() ? new InetSocketAddress(port) : resolved(host);

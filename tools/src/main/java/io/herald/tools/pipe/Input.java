@@ -7,23 +7,22 @@ public interface Input {
   /**
    * Checks the options, without side effects: the input may never start.
    *
-   * @throws Exception if they cannot; the message is shown to the user
+   * @throws Exception if they are invalid; the message is shown to the user
    */
   default void check() throws Exception {}
 
   /**
-   * Starts to offer items, from its own threads. It must limit the number of items without a
-   * receipt, so that memory stays bounded. A finite input calls {@link Feed#complete} after its
-   * last item.
+   * Starts offering items from the input's own threads. The input must limit its unacknowledged
+   * items to keep memory bounded. A finite input calls {@link Feed#complete} after its last item.
    *
    * @throws Exception if it cannot start; the message is shown to the user
    */
   void start(Feed feed) throws Exception;
 
   /**
-   * Stops offering items, and returns when all have their receipts.
+   * Stops offering items and returns when all have been acknowledged.
    *
-   * @param patience how long to wait for them at most; zero if the output has ended
+   * @param timeout the maximum time to wait; zero if the output has ended
    */
-  void close(Duration patience);
+  void close(Duration timeout);
 }

@@ -6,21 +6,21 @@ import java.time.Instant;
 import java.util.Map;
 
 /**
- * A message on its way from an input to an output. Steps make changed copies, which share the
- * receipt. Immutable, except for the body, which must not be changed.
+ * A message in transit from an input to an output. Steps create modified copies, which share the
+ * receipt. Immutable, provided that the body is not modified.
  *
- * @param topic the topic it comes from, or goes to
- * @param id the same for each repeat, and different for each message, so that an output can
- *     recognize repeats: for messages NSQ's id of 16 hex digits, and when they were published
- * @param timestampNanos when it was published or written, in nanoseconds since 1970
- * @param attempts how often it was delivered, this time included
- * @param headers names and texts beside the body
- * @param body the bytes
+ * @param topic the source or destination topic
+ * @param id unique per message and stable across redeliveries, so that an output can deduplicate;
+ *     for broker messages, the 16-digit NSQ ID and the publish time
+ * @param timestampNanos when it was published or written, in nanoseconds since the epoch
+ * @param attempts the number of deliveries, including this one
+ * @param headers key-value pairs that accompany the body
+ * @param body the payload
  * @param receipt receives the outcome
- * @param isWrapped whether a step has put a body that was no JSON object into a field of one; steps
- *     that remove fields cannot see what that text contains
+ * @param isWrapped whether a step has wrapped a non-JSON body in a field of a JSON object; steps
+ *     that remove fields cannot inspect the wrapped text
  */
-@SuppressWarnings("ArrayRecordComponent") // two items are never compared
+@SuppressWarnings("ArrayRecordComponent") // never compared
 public record Item(
     String topic,
     String id,
@@ -51,7 +51,7 @@ public record Item(
     return new Item(topic, id, timestampNanos, attempts, headers, changed, receipt, isWrapped);
   }
 
-  /** A copy whose body is a JSON object around the former body. */
+  /** A copy whose body is a JSON object that wraps the previous body. */
   public Item wrappedIn(byte[] object) {
     return new Item(topic, id, timestampNanos, attempts, headers, object, receipt, true);
   }

@@ -3,14 +3,14 @@ package io.herald.tools.pipe;
 import java.time.Duration;
 
 /**
- * Limits how often a lasting problem is logged: at once, then after 1 s, 2 s, 4 s … up to 10
+ * Limits how often a persistent problem is logged: immediately, then after 1 s, 2 s, 4 s … up to 10
  * minutes. Thread-safe.
  */
 public final class LogThrottle {
   private static final long FIRST_PAUSE = Duration.ofSeconds(1).toNanos();
   private static final long LONGEST_PAUSE = Duration.ofMinutes(10).toNanos();
 
-  /** Time without a problem after which the next one is logged at once. */
+  /** After this long without a problem, the next one is logged immediately. */
   private static final long CALM = Duration.ofMinutes(1).toNanos();
 
   private long lastProblem;

@@ -6,7 +6,7 @@ import java.util.List;
 /** Several inputs that share an output. The pipe ends when all of them have ended. */
 public record MergedInput(List<Input> inputs) implements Input {
 
-  /** One input is itself. */
+  /** A single input is returned unchanged. */
   public static Input of(List<Input> inputs) {
     return inputs.size() == 1 ? inputs.get(0) : new MergedInput(List.copyOf(inputs));
   }
@@ -27,7 +27,7 @@ public record MergedInput(List<Input> inputs) implements Input {
   }
 
   @Override
-  public void close(Duration patience) {
-    inputs.parallelStream().forEach(input -> input.close(patience));
+  public void close(Duration timeout) {
+    inputs.parallelStream().forEach(input -> input.close(timeout));
   }
 }

@@ -5,16 +5,16 @@ import java.nio.channels.UnresolvedAddressException;
 import java.nio.channels.UnsupportedAddressTypeException;
 import java.nio.file.InvalidPathException;
 
-/** Tells failures that one message can cause from those of the pipe's environment. */
+/** Distinguishes failures caused by a single message from failures of the pipe's environment. */
 public final class MessageFault {
   private static final int CAUSES_MAX = 20;
 
   private MessageFault() {}
 
   /**
-   * Whether the message that was being processed is to be rejected for this failure. An unreachable
-   * destination, a file name that the locale cannot express or a missing library is no fault of a
-   * message.
+   * Whether the message being processed should be rejected because of this failure. An
+   * unreachable destination, a file name that the locale cannot encode, or a missing library is
+   * not the message's fault.
    */
   public static boolean is(Throwable failure) {
     Throwable cause = failure;
@@ -31,8 +31,8 @@ public final class MessageFault {
   }
 
   /**
-   * The reason for the log and for dead letters. It leaves out the exception's text, which may
-   * quote a field that a step was to remove.
+   * The reason for the log and for dead letters. It omits the exception message, which may quote a
+   * field that a step was supposed to remove.
    */
   public static String reason(Object part, Throwable failure) {
     return part.getClass().getSimpleName()

@@ -9,13 +9,15 @@ public interface Output {
   /**
    * An item that was not stored.
    *
-   * @param item which one
-   * @param reason why, for people
-   * @param isFinal whether it can never be stored; otherwise, it is retried
+   * @param item the item
+   * @param reason a human-readable explanation
+   * @param isFinal whether the failure is permanent; otherwise, the item is retried
    */
-  record Refusal(Item item, String reason, boolean isFinal) {}
+  record Failure(Item item, String reason, boolean isFinal) {}
 
-  /** The output is gone for good, for example because the reader closed standard output. */
+  /**
+   * The output is permanently unavailable, for example because the reader closed standard output.
+   */
   final class GoneException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -27,34 +29,35 @@ public interface Output {
   /**
    * Checks the options, without side effects: the output may never open.
    *
-   * @throws Exception if they cannot; the message is shown to the user
+   * @throws Exception if they are invalid; the message is shown to the user
    */
   default void check() throws Exception {}
 
   /**
-   * Called once, before the first write and before the input begins.
+   * Called once, before the first write and before the input starts.
    *
-   * @throws Exception if it cannot work as its options say; the message is shown to the user
+   * @throws Exception if it cannot be opened with its options; the message is shown to the user
    */
   default void open() throws Exception {}
 
   /**
-   * Stores items. Does not block: {@link BlockingOutput} is for those that must.
+   * Stores items. Must not block; blocking outputs extend {@link BlockingOutput}.
    *
-   * @param items what has piled up, in order; at least one, at most {@link #batchMax}
-   * @return completes when they are durable (fsynced, acknowledged or indexed), with the refused
-   *     ones. Fails with an {@link IOException} if the destination is unreachable; then all items
-   *     are retried after a growing pause. Any other failure is blamed on an item ({@link
-   *     MessageFault}): the pipe writes smaller batches until it has found it, and rejects it.
+   * @param items the queued items, in order; at least one, at most {@link #batchMax}
+   * @return completes when the items are durable (fsynced, acknowledged or indexed), with those
+   *     that were not stored. Fails with an {@link IOException} if the destination is unreachable,
+   *     and all items are then retried with backoff. Any other failure is blamed on an item ({@link
+   *     MessageFault}): the pipe writes smaller batches until it has isolated the item, and rejects
+   *     it.
    */
-  CompletionStage<List<Refusal>> write(List<Item> items);
+  CompletionStage<List<Failure>> write(List<Item> items);
 
   /** Maximum items per write. */
   default int batchMax() {
     return 1_000;
   }
 
-  /** Maximum concurrent writes; with more than one, the order is lost. */
+  /** Maximum concurrent writes; with more than one, ordering is not preserved. */
   default int parallelism() {
     return 1;
   }
@@ -73,10 +76,11 @@ public interface Output {
   default void close() throws Exception {}
 
   /**
-   * An output whose files may be moved away by others, such as logrotate, which then send SIGHUP.
+   * An output whose files may be moved by an external tool such as logrotate, which then sends
+   * SIGHUP.
    */
   interface Reopening {
-    /** Finishes its files and begins new ones. Called on any thread; does not wait. */
+    /** Closes the current files and opens new ones. May be called on any thread; does not block. */
     void reopen();
   }
 }

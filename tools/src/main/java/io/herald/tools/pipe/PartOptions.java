@@ -13,7 +13,10 @@ import picocli.CommandLine;
 public final class PartOptions {
   private PartOptions() {}
 
-  /** A part as a command line. Durations and regular expressions are Go's, as in NSQ's tools. */
+  /**
+   * Wraps a component in a picocli command line. Durations and regular expressions use Go syntax,
+   * as in the NSQ utilities.
+   */
   public static CommandLine commandLine(Object part) {
     return new CommandLine(part)
         .registerConverter(Duration.class, GoDuration::parse)
@@ -25,8 +28,8 @@ public final class PartOptions {
   }
 
   /**
-   * An option's value or, for {@code @FILE}, the text of that file, which the process list does not
-   * show.
+   * An option's value or, for {@code @FILE}, the contents of that file, which keeps the secret out
+   * of the process list.
    *
    * @throws IllegalArgumentException if the file cannot be read
    */
@@ -45,7 +48,7 @@ public final class PartOptions {
   }
 
   /**
-   * Refuses a combination of options.
+   * Validates a combination of options.
    *
    * @throws IllegalArgumentException with this message for the user, unless {@code condition} holds
    */

@@ -26,33 +26,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves items from an input through steps to an output. An item gets its receipt only when the
- * output has stored it. Refused items are retried later; items that are rejected for good go back
- * to the input, which keeps them. While the output is unreachable, the pipe holds its items and
+ * Moves items from an input through steps to an output. An item is acknowledged only after the
+ * output has stored it. Failed items are retried later; permanently rejected items are returned to
+ * the input, which saves them. While the output is unreachable, the pipe holds its items and
  * retries.
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
-  private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
-  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(30);
+  private static final Duration BACKOFF_MIN = Duration.ofMillis(500);
+  private static final Duration BACKOFF_MAX = Duration.ofSeconds(30);
   private static final Duration GOODBYE = Duration.ofSeconds(30);
 
-  /** Time without an answer of the output after which a warning is logged. */
-  private static final Duration STANDSTILL = Duration.ofSeconds(30);
+  /** A warning is logged if the output does not respond for this long. */
+  private static final Duration STALL_WARNING_AFTER = Duration.ofSeconds(30);
 
-  /** How long a pipe that is closed waits for the output's last answer. */
-  private static final Duration LAST_ANSWER = Duration.ofSeconds(10);
+  /** How long a closing pipe waits for the output's last response. */
+  private static final Duration LAST_RESPONSE_TIMEOUT = Duration.ofSeconds(10);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final Duration LONGEST_DELAY = Duration.ofMinutes(15);
 
-  /** Inputs limit the bytes that they read, but not what decompression makes of them. */
+  /** Inputs limit the bytes they read, but decompression can expand them. */
   private static final long BATCH_BYTES = 8 << 20;
 
-  /** Items that a step delays go on in portions of so much time. */
+  /** Items delayed by a step are released in batches at this interval. */
   private static final long PORTION_NANOS = Duration.ofMillis(50).toNanos();
 
-  /** How soon items that wait notice that the pipe is closing. */
+  /**
+   * The maximum time before delayed items are checked again in case the pipe is closing.
+   */
   private static final long LONGEST_WAIT_NANOS = Duration.ofMillis(250).toNanos();
 
   private final ActorSystem system;
@@ -65,41 +67,41 @@ public final class Pipe implements AutoCloseable {
   private final LongAdder stored = new LongAdder();
   private final LongAdder dropped = new LongAdder();
   private final LongAdder refused = new LongAdder();
-  private final LongAdder impossible = new LongAdder();
+  private final LongAdder rejected = new LongAdder();
   private final LongAdder givenBack = new LongAdder();
   private final AtomicLong newestNanos = new AtomicLong();
-  private final AtomicLong reachedNanos = new AtomicLong(); // goes back in a replay
+  private final AtomicLong reachedNanos = new AtomicLong(); // decreases during a replay
   private final LogThrottle warnings = new LogThrottle();
-  private final Standstill standstill = new Standstill();
+  private final StallDetector stallDetector = new StallDetector();
   private final AtomicBoolean isUnreachable =
       new AtomicBoolean(); // the output's state, as last logged
-  private volatile long refusesSince; // of System.nanoTime(); 0 = the output takes items
-  private volatile boolean isStopping; // nothing new is taken
-  private volatile boolean isClosing; // what is held will not be waited for
+  private volatile long refusesSince; // System.nanoTime(); 0 = the output accepts items
+  private volatile boolean isStopping; // no new items are accepted
+  private volatile boolean isClosing; // pending items are no longer awaited
 
-  /** Items that go on together at a time of {@link System#nanoTime}. */
+  /** Items that are released together at a {@link System#nanoTime} deadline. */
   private record Portion(List<Item> items, long dueNanos) {}
 
   /**
-   * Statistics of a pipe since its start.
+   * Statistics of a pipe since it started.
    *
-   * @param received items
-   * @param stored items
+   * @param received items received from the input
+   * @param stored items stored by the output
    * @param dropped items dropped by steps
    * @param refused failed attempts, which are retried
-   * @param impossible items rejected for good
-   * @param newestNanos when the newest stored item was published, in nanoseconds since 1970; 0 =
-   *     none yet
-   * @param behindNanos the age of what is being stored; 0 if nothing waits
+   * @param rejected items rejected permanently
+   * @param newestNanos when the newest stored item was published, in nanoseconds since the epoch; 0
+   *     = none yet
+   * @param lagNanos the age of the items being stored; 0 if none are waiting
    */
   public record Stats(
       long received,
       long stored,
       long dropped,
       long refused,
-      long impossible,
+      long rejected,
       long newestNanos,
-      long behindNanos) {
+      long lagNanos) {
 
     public static final Stats NONE = new Stats(0, 0, 0, 0, 0, 0, 0);
 
@@ -109,9 +111,9 @@ public final class Pipe implements AutoCloseable {
           stored + other.stored,
           dropped + other.dropped,
           refused + other.refused,
-          impossible + other.impossible,
+          rejected + other.rejected,
           Math.max(newestNanos, other.newestNanos),
-          Math.max(behindNanos, other.behindNanos));
+          Math.max(lagNanos, other.lagNanos));
     }
   }
 
@@ -125,7 +127,7 @@ public final class Pipe implements AutoCloseable {
   /**
    * Starts a pipe.
    *
-   * @throws Exception if the output, a step or the input cannot start; the output is closed then
+   * @throws Exception if the output, a step or the input cannot start; the output is then closed
    */
   public static Pipe start(ActorSystem system, Input input, List<Step> steps, Output output)
       throws Exception {
@@ -162,14 +164,14 @@ public final class Pipe implements AutoCloseable {
         .filter(items -> !items.isEmpty())
         .mapConcat(this::inBatches)
         .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
-        .mapAsyncUnordered(output.parallelism(), items -> write(items, FIRST_PAUSE))
+        .mapAsyncUnordered(output.parallelism(), items -> write(items, BACKOFF_MIN))
         .runWith(Sink.ignore(), system)
         .whenComplete(this::end);
   }
 
   private void end(Done done, Throwable broken) {
     Throwable failure = broken == null ? feed.failure() : broken;
-    standstill.asked(System.nanoTime());
+    stallDetector.requestSent(System.nanoTime());
     try {
       output.close();
     } catch (Exception e) {
@@ -184,7 +186,10 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  /** Runs the steps on items up to {@link #BATCH_BYTES} of results; the others wait in the feed. */
+  /**
+   * Runs the steps on items until the results reach {@link #BATCH_BYTES}; the remaining items wait
+   * in the feed.
+   */
   private List<Portion> passed(List<Item> items) {
     reachedNanos.compareAndSet(0, items.get(0).timestampNanos());
     long now = System.nanoTime();
@@ -215,7 +220,7 @@ public final class Pipe implements AutoCloseable {
     }
     received.add(count);
     if (count < items.size()) {
-      feed.offer(Integer.MIN_VALUE, items.subList(count, items.size())); // before all others
+      feed.offer(Integer.MIN_VALUE, items.subList(count, items.size())); // highest priority
     }
     portions.add(new Portion(together, now + last));
     return portions;
@@ -234,9 +239,9 @@ public final class Pipe implements AutoCloseable {
     if (wait <= 0 || portion.items().isEmpty()) {
       return CompletableFuture.completedStage(portion.items());
     }
-    if (isStopping) { // what cannot be given back goes at once
+    if (isStopping) { // return items to the input; write the rest immediately
       return CompletableFuture.completedStage(
-          portion.items().stream().filter(item -> !item.receipt().later(Duration.ZERO)).toList());
+          portion.items().stream().filter(item -> !item.receipt().retry(Duration.ZERO)).toList());
     }
     return Patterns.after(
         Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> whenDue(portion));
@@ -247,7 +252,7 @@ public final class Pipe implements AutoCloseable {
     for (Step step : steps) {
       try {
         changed = step.apply(changed.get());
-      } catch (Step.ImpossibleException e) {
+      } catch (Step.RejectedException e) {
         giveUp(item, e.getMessage());
         return Optional.empty();
       } catch (LinkageError e) {
@@ -277,7 +282,7 @@ public final class Pipe implements AutoCloseable {
     return batches;
   }
 
-  /** A batch is full when it has the output's number of items, or {@link #BATCH_BYTES}. */
+  /** A batch is full when it reaches the output's item limit or {@link #BATCH_BYTES}. */
   private long weight(List<Item> items) {
     long bytes = 0;
     for (Item item : items) {
@@ -292,17 +297,17 @@ public final class Pipe implements AutoCloseable {
   }
 
   private CompletionStage<Done> write(List<Item> items, Duration pause) {
-    standstill.asked(System.nanoTime());
+    stallDetector.requestSent(System.nanoTime());
     return written(items)
         .handle(
             (refusals, failure) -> {
-              standstill.answered(System.nanoTime());
+              stallDetector.responseReceived(System.nanoTime());
               return settled(items, refusals, failure, pause);
             })
         .thenCompose(next -> next);
   }
 
-  private CompletionStage<List<Output.Refusal>> written(List<Item> items) {
+  private CompletionStage<List<Output.Failure>> written(List<Item> items) {
     try {
       return output.write(items);
     } catch (RuntimeException | Error e) {
@@ -310,11 +315,13 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  /** Finds the items that an output fails on by bisection, and rejects only those. */
+  /**
+   * Bisects a failed batch to find the items that cause the failure, and rejects only those.
+   */
   private CompletionStage<Done> isolate(List<Item> items, Throwable failure, Duration pause) {
     if (items.size() == 1) {
       String reason = MessageFault.reason(output, failure);
-      return settled(items, List.of(new Output.Refusal(items.get(0), reason, true)), null, pause);
+      return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, pause);
     }
     int middle = items.size() / 2;
     return write(items.subList(0, middle), pause)
@@ -326,15 +333,15 @@ public final class Pipe implements AutoCloseable {
    * reading.
    */
   private void checkOutput() {
-    Duration lasts = standstill.lasts(System.nanoTime());
-    if (lasts.compareTo(STANDSTILL) >= 0
+    Duration lasts = stallDetector.stalledFor(System.nanoTime());
+    if (lasts.compareTo(STALL_WARNING_AFTER) >= 0
         && warn("has accepted no messages for " + lasts.toSeconds() + " s; still waiting")) {
       isUnreachable.set(true);
     }
   }
 
   private CompletionStage<Done> settled(
-      List<Item> items, List<Output.Refusal> refusals, Throwable failure, Duration pause) {
+      List<Item> items, List<Output.Failure> refusals, Throwable failure, Duration pause) {
     if (failure != null) {
       Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
       if (reason instanceof Output.GoneException) {
@@ -350,12 +357,12 @@ public final class Pipe implements AutoCloseable {
       return again(items, pause);
     }
     List<Item> held = new ArrayList<>();
-    for (Output.Refusal refusal : refusals) {
+    for (Output.Failure refusal : refusals) {
       if (refusal.isFinal()) {
         giveUp(refusal.item(), refusal.reason());
       } else {
         refused.increment();
-        if (refusal.item().receipt().later(delayAfter(refusal.item().attempts()))) {
+        if (refusal.item().receipt().retry(delayAfter(refusal.item().attempts()))) {
           givenBack.increment();
         } else {
           held.add(refusal.item());
@@ -370,13 +377,13 @@ public final class Pipe implements AutoCloseable {
       return again(held, pause);
     }
     boolean isTaking =
-        refusals.size() < items.size() || refusals.stream().anyMatch(Output.Refusal::isFinal);
+        refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
     return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
   }
 
   /**
-   * Pauses while the output refuses everything. Otherwise, all messages of a topic would be tried
-   * in vain, and return much later.
+   * Backs off while the output fails every item. Otherwise, all of a topic's messages would be
+   * attempted in vain and redelivered much later.
    */
   private CompletionStage<Done> rest() {
     long now = System.nanoTime();
@@ -385,16 +392,19 @@ public final class Pipe implements AutoCloseable {
       refusesSince = now;
       return CompletableFuture.completedStage(Done.getInstance());
     }
-    long pause = Math.min(now - since, LONGEST_PAUSE.toNanos());
+    long pause = Math.min(now - since, BACKOFF_MAX.toNanos());
     return pause(now + pause, () -> isStopping || refusesSince == 0);
   }
 
-  /** A plain IOException has a message for people; of others, the name says more. */
+  /**
+   * A plain IOException has a readable message; for other exceptions, the class name is more
+   * informative.
+   */
   private static String explained(Throwable failure) {
     return failure.getClass() == IOException.class ? failure.getMessage() : failure.toString();
   }
 
-  /** Logs a problem, at a limited rate; returns whether it did. */
+  /** Logs a problem, subject to rate limiting; returns whether it was logged. */
   private boolean warn(String problem) {
     boolean isDue = warnings.isDue();
     if (isDue) {
@@ -408,13 +418,13 @@ public final class Pipe implements AutoCloseable {
 
   /** Doubles with each delivery: 0.5 s, 1 s, 2 s … */
   private static Duration delayAfter(int attempts) {
-    Duration delay = FIRST_PAUSE.multipliedBy(1L << Math.min(20, Math.max(0, attempts - 1)));
+    Duration delay = BACKOFF_MIN.multipliedBy(1L << Math.min(20, Math.max(0, attempts - 1)));
     return delay.compareTo(LONGEST_DELAY) < 0 ? delay : LONGEST_DELAY;
   }
 
   private CompletionStage<Done> again(List<Item> items, Duration pause) {
     Duration longer = pause.multipliedBy(2);
-    Duration next = longer.compareTo(LONGEST_PAUSE) < 0 ? longer : LONGEST_PAUSE;
+    Duration next = longer.compareTo(BACKOFF_MAX) < 0 ? longer : BACKOFF_MAX;
     boolean wasStopping = isStopping;
     return pause(System.nanoTime() + pause.toNanos(), () -> isClosing || isStopping != wasStopping)
         .thenCompose(
@@ -422,10 +432,10 @@ public final class Pipe implements AutoCloseable {
                 isClosing
                     ? CompletableFuture.failedStage(
                         new IOException(output + " did not accept all messages"))
-                    : write(items, isStopping ? FIRST_PAUSE : next));
+                    : write(items, isStopping ? BACKOFF_MIN : next));
   }
 
-  /** Ends early if {@code isOver}, such as when the pipe is closing. */
+  /** Ends early if {@code isOver} returns true, for example when the pipe is closing. */
   private CompletionStage<Done> pause(long end, BooleanSupplier isOver) {
     long wait = end - System.nanoTime();
     if (wait <= 0 || isOver.getAsBoolean()) {
@@ -435,7 +445,7 @@ public final class Pipe implements AutoCloseable {
         Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> pause(end, isOver));
   }
 
-  private void confirm(List<Item> items, List<Output.Refusal> refusals) {
+  private void confirm(List<Item> items, List<Output.Failure> refusals) {
     List<Item> safe = items;
     if (!refusals.isEmpty()) {
       Set<Item> unsafe = Collections.newSetFromMap(new IdentityHashMap<>());
@@ -453,14 +463,14 @@ public final class Pipe implements AutoCloseable {
       reachedNanos.set(newest);
       refusesSince = 0;
       if (isUnreachable.get() && isUnreachable.getAndSet(false)) {
-        LOG.info("{}: works again", output);
+        LOG.info("{}: recovered", output);
       }
     }
   }
 
   private void giveUp(Item item, String reason) {
-    impossible.increment();
-    item.receipt().impossible(reason);
+    rejected.increment();
+    item.receipt().rejected(reason);
   }
 
   public Stats stats() {
@@ -469,25 +479,25 @@ public final class Pipe implements AutoCloseable {
         stored.sum(),
         dropped.sum(),
         refused.sum(),
-        impossible.sum(),
+        rejected.sum(),
         newestNanos.get(),
-        behindNanos());
+        lagNanos());
   }
 
-  private long behindNanos() {
-    long settled = stored.sum() + dropped.sum() + impossible.sum() + givenBack.sum();
+  private long lagNanos() {
+    long settled = stored.sum() + dropped.sum() + rejected.sum() + givenBack.sum();
     return received.sum() <= settled
         ? 0
         : Math.max(
             0, Duration.between(Instant.EPOCH, Instant.now()).toNanos() - reachedNanos.get());
   }
 
-  /** Completes when the input has ended and all is stored; fails if that is not possible. */
+  /** Completes when the input has ended and everything is stored; fails if that is not possible. */
   public CompletionStage<Void> ended() {
     return ended;
   }
 
-  /** Stops reading, and returns when all items are stored or given back to the input. */
+  /** Stops reading, and returns when all items are stored or returned to the input. */
   @Override
   public void close() {
     isStopping = true;
@@ -495,7 +505,9 @@ public final class Pipe implements AutoCloseable {
     isClosing = true;
     feed.close();
     Cancellable limit =
-        system.scheduler().scheduleOnce(LAST_ANSWER, output::abandon, system.dispatcher());
+        system
+            .scheduler()
+            .scheduleOnce(LAST_RESPONSE_TIMEOUT, output::abandon, system.dispatcher());
     try {
       ended.join();
     } catch (CompletionException e) {

@@ -13,18 +13,18 @@ public interface Receipt {
   default void stored() {}
 
   /**
-   * The output refused the item for now.
+   * The output failed to store the item, but may succeed later.
    *
    * @param delay time until the next attempt
-   * @return false if the input cannot offer it again; then the pipe itself retries
+   * @return false if the input cannot offer it again, in which case the pipe retries it
    */
-  default boolean later(Duration delay) {
+  default boolean retry(Duration delay) {
     return false;
   }
 
   /**
-   * The item was rejected for good. The input must keep it elsewhere, in its original form, because
-   * steps may have encrypted or enlarged it.
+   * The item was permanently rejected. The input must save it elsewhere, in its original form,
+   * because steps may have encrypted or enlarged it.
    */
-  default void impossible(String reason) {}
+  default void rejected(String reason) {}
 }

@@ -7,10 +7,10 @@ import java.util.Optional;
 @FunctionalInterface
 public interface Step {
   /** The item cannot be processed, for example because it is not JSON. */
-  final class ImpossibleException extends Exception {
+  final class RejectedException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    public ImpossibleException(String reason) {
+    public RejectedException(String reason) {
       super(reason);
     }
   }
@@ -18,22 +18,22 @@ public interface Step {
   /**
    * Reads files and checks options. Called once, before the first item.
    *
-   * @throws Exception if it cannot work; the message is shown to the user
+   * @throws Exception if the step cannot start; the message is shown to the user
    */
   default void start() throws Exception {}
 
   /**
-   * Changes an item.
+   * Transforms an item.
    *
-   * @return the item, a changed copy, or nothing if it is to be dropped
-   * @throws ImpossibleException if it cannot be changed; it is treated like one that the output
-   *     rejects for good, and so is an item that causes any other exception
+   * @return the item, a modified copy, or empty to drop it
+   * @throws RejectedException if the item cannot be processed; it is then permanently rejected, as
+   *     is an item that causes any other exception
    */
-  Optional<Item> apply(Item item) throws ImpossibleException;
+  Optional<Item> apply(Item item) throws RejectedException;
 
   /**
-   * How long the item that has just passed has to wait before it goes on; all behind it wait, too.
-   * Steps never block: the pipe waits for them without a thread.
+   * How long to delay the item that has just passed; later items wait as well. Steps never block:
+   * the pipe waits asynchronously.
    */
   default Duration delay() {
     return Duration.ZERO;

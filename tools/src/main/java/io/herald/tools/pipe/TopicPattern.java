@@ -8,8 +8,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The name of a topic with fields in braces: {@code syslog.{app}}. What topics cannot have in their
- * names becomes a hyphen, a field without a value {@code none}.
+ * A topic name with placeholders in braces: {@code syslog.{app}}. Characters that are invalid in
+ * topic names become hyphens, and a field without a value becomes {@code none}.
  */
 public final class TopicPattern {
   private static final Pattern FIELD = Pattern.compile("\\{([^{}]+)}");
@@ -18,7 +18,7 @@ public final class TopicPattern {
 
   private final String text;
   private final List<String> fields = new ArrayList<>();
-  private final List<String> literals = new ArrayList<>(); // one more than fields
+  private final List<String> literals = new ArrayList<>(); // one more than there are fields
   private final int room;
 
   public TopicPattern(String text) {
@@ -42,7 +42,7 @@ public final class TopicPattern {
     return fields;
   }
 
-  /** {@code values} gives the value of a field; null or empty if it has none. */
+  /** {@code values} returns the value of a field; null or empty if it has none. */
   public String name(UnaryOperator<String> values) {
     if (fields.isEmpty()) {
       return text;

@@ -4,9 +4,9 @@
  * them, and only then does the input get their receipts.
  *
  * <pre>
- *   Input ──offer──► Feed ──► steps ──► what has piled up ──► Output
+ *   Input ──offer──► Feed ──► steps ──► the pending batch ──► Output
  *     ▲                                                         │
- *     └──────────── Receipt: stored, try later, impossible ◄────┘
+ *     └──────────── Receipt: stored, retry, rejected ◄──────────┘
  * </pre>
  */
 package io.herald.tools.pipe;

@@ -10,7 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.WholeAnswer;
+import io.herald.protocol.http.ResponseDeadline;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
@@ -37,9 +37,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Stores messages as documents in Elasticsearch or OpenSearch, with the bulk API. The message id is
- * the document id, and the publish time determines the index, so a redelivered message finds its
- * document.
+ * Stores messages as documents in Elasticsearch or OpenSearch, using the bulk API. The message ID
+ * is the document ID, and the publish time determines the index, so a redelivered message maps to
+ * the same document.
  */
 @Command(
     name = "elasticsearch",
@@ -74,7 +74,7 @@ public final class ElasticsearchOutput implements Output {
       split = ",",
       description = {
         "Node URL, such as http://search:9200; repeatable.",
-        "Nodes take turns; a node that fails is skipped for a while."
+        "Nodes are used round-robin; a failed node is skipped for a while."
       })
   private final List<String> urls = new ArrayList<>();
 
@@ -117,7 +117,7 @@ public final class ElasticsearchOutput implements Output {
   @Option(
       names = "--tls-root-ca-file",
       paramLabel = "FILE",
-      description = "CA certificates to trust, in PEM (default: those of Java).")
+      description = "CA certificates to trust, in PEM (default: the JVM trust store).")
   private Path authority;
 
   @Option(
@@ -145,8 +145,8 @@ public final class ElasticsearchOutput implements Output {
   private HttpTargets targets;
   private String authorization;
 
-  /** A message as two lines of a request. */
-  @SuppressWarnings("ArrayRecordComponent") // two are never compared
+  /** A message as two lines of a bulk request. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Action(Item item, byte[] lines) {}
 
   @Override
@@ -158,7 +158,7 @@ public final class ElasticsearchOutput implements Output {
     } else if (user != null) {
       authorization = "Basic " + Base64.getEncoder().encodeToString(secret(user).getBytes(UTF_8));
     }
-    require( // else each request would fail, and its messages be rejected
+    require( // otherwise every request would fail and its messages would be rejected
         authorization == null || authorization.chars().allMatch(c -> c >= ' ' && c <= '~'),
         "--api-key must be one line of ASCII");
   }
@@ -176,13 +176,13 @@ public final class ElasticsearchOutput implements Output {
   }
 
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> items) {
+  public CompletionStage<List<Failure>> write(List<Item> items) {
     List<Action> actions = new ArrayList<>(items.size());
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     for (Item item : items) {
       byte[] document = document(item);
       if (document == null) {
-        refusals.add(new Refusal(item, "is not a JSON object; --wrap makes it one", true));
+        refusals.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
       } else {
         actions.add(new Action(item, lines(item, document)));
       }
@@ -190,7 +190,7 @@ public final class ElasticsearchOutput implements Output {
     return store(actions).thenApply(more -> joined(refusals, more));
   }
 
-  private static List<Refusal> joined(List<Refusal> some, List<Refusal> more) {
+  private static List<Failure> joined(List<Failure> some, List<Failure> more) {
     return Stream.concat(some.stream(), more.stream()).toList();
   }
 
@@ -202,7 +202,7 @@ public final class ElasticsearchOutput implements Output {
     }
     byte[] line = body;
     for (int i = 0; i < body.length; i++) {
-      if (body[i] == '\n' || body[i] == '\r') { // within JSON, it can only be between two tokens
+      if (body[i] == '\n' || body[i] == '\r') { // in valid JSON, only between tokens
         line = line == body ? body.clone() : line;
         line[i] = ' ';
       }
@@ -231,7 +231,7 @@ public final class ElasticsearchOutput implements Output {
     String name =
         Strftime.format(index, item.at().atZone(ZoneOffset.UTC))
             .replace("<TOPIC>", item.topic().replace("#ephemeral", ""))
-            .toLowerCase(Locale.ROOT); // as indexes must be
+            .toLowerCase(Locale.ROOT); // index names must be lowercase
     byte[] action =
         JsonBody.bytes(Map.of(operation.word(), Map.of("_index", name, "_id", item.id())));
     return ByteBuffer.allocate(action.length + document.length + 2)
@@ -242,7 +242,7 @@ public final class ElasticsearchOutput implements Output {
         .array();
   }
 
-  private CompletionStage<List<Refusal>> store(List<Action> actions) {
+  private CompletionStage<List<Failure>> store(List<Action> actions) {
     if (actions.isEmpty()) {
       return CompletableFuture.completedStage(List.of());
     }
@@ -254,7 +254,7 @@ public final class ElasticsearchOutput implements Output {
     return post(body.toByteArray(), urls.size()).thenCompose(answer -> understand(actions, answer));
   }
 
-  private CompletionStage<List<Refusal>> storeHalves(List<Action> actions) {
+  private CompletionStage<List<Failure>> storeHalves(List<Action> actions) {
     int middle = actions.size() / 2;
     return store(actions.subList(0, middle))
         .thenCompose(
@@ -263,7 +263,7 @@ public final class ElasticsearchOutput implements Output {
                     .thenApply(more -> joined(refusals, more)));
   }
 
-  /** Asks one node after the other, until a healthy one answers. */
+  /** Tries each node in turn until a healthy one responds. */
   private CompletionStage<HttpResponse<byte[]>> post(byte[] body, int tries) {
     long start = System.nanoTime();
     HttpTargets.Target target = targets.next(start);
@@ -275,7 +275,7 @@ public final class ElasticsearchOutput implements Output {
     if (authorization != null) {
       request.setHeader("Authorization", authorization);
     }
-    return WholeAnswer.to(client, request.build(), BodyHandlers.ofByteArray())
+    return ResponseDeadline.to(client, request.build(), BodyHandlers.ofByteArray())
         .handle(
             (answer, failure) -> {
               long now = System.nanoTime();
@@ -295,7 +295,7 @@ public final class ElasticsearchOutput implements Output {
         .thenCompose(next -> next);
   }
 
-  private CompletionStage<List<Refusal>> understand(
+  private CompletionStage<List<Failure>> understand(
       List<Action> actions, HttpResponse<byte[]> answer) {
     int status = answer.statusCode();
     if (status == OK) {
@@ -307,8 +307,8 @@ public final class ElasticsearchOutput implements Output {
     }
     return actions.size() == 1
         ? CompletableFuture.completedStage(
-            List.of(new Refusal(actions.get(0).item(), reason, true)))
-        : storeHalves(actions); // isolates the documents that it rejects
+            List.of(new Failure(actions.get(0).item(), reason, true)))
+        : storeHalves(actions); // isolates the rejected documents
   }
 
   private static String excerpt(byte[] answer) {
@@ -324,13 +324,13 @@ public final class ElasticsearchOutput implements Output {
     }
   }
 
-  private CompletionStage<List<Refusal>> refusals(List<Action> actions, byte[] answer) {
+  private CompletionStage<List<Failure>> refusals(List<Action> actions, byte[] answer) {
     JsonNode all = read(answer);
-    if (!all.path("errors").isBoolean()) { // such as a proxy that accepts every request
+    if (!all.path("errors").isBoolean()) { // for example, a proxy that accepts every request
       return CompletableFuture.failedStage(
-          new IOException("this is not Elasticsearch; it answered: " + excerpt(answer)));
+          new IOException("this is not Elasticsearch; it responded: " + excerpt(answer)));
     }
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     if (all.path("errors").asBoolean()) {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
@@ -343,10 +343,13 @@ public final class ElasticsearchOutput implements Output {
     return CompletableFuture.completedStage(refusals);
   }
 
-  /** Only a document that does not fit is rejected for good; "validation" means too many shards. */
-  private static Refusal refusal(Item item, int status, JsonNode error) {
+  /**
+   * Only a document that the index cannot accept is rejected permanently; "validation" means too
+   * many shards.
+   */
+  private static Failure refusal(Item item, int status, JsonNode error) {
     String type = error.path("type").asText();
-    return new Refusal(
+    return new Failure(
         item,
         status + " " + type + ": " + error.path("reason").asText(),
         status == BAD_REQUEST && !type.equals("validation_exception"));

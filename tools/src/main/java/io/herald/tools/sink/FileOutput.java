@@ -32,8 +32,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Files with a line for each message, as nsq_to_file writes them. A message is safe when its file
- * is fsynced, which is done for all that have piled up during the previous fsync.
+ * Writes one line per message, like nsq_to_file. A message is durable once its file is fsynced;
+ * each fsync covers all messages that arrived during the previous one.
  *
  * <pre>
  *   work-dir/orders.host-000001.2026-12-19_22.log.gz ──rotated──► output-dir/…
@@ -101,7 +101,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       names = "--rotate-size",
       paramLabel = "BYTES",
       defaultValue = "0",
-      description = "Start a new file when the current one is larger; 0 = never (default).")
+      description =
+          "Start a new file when the current one exceeds this size; 0 = never" + " (default).")
   private long rotateSize;
 
   @Option(
@@ -116,13 +117,14 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       paramLabel = "DURATION",
       defaultValue = "30s",
       description = {
-        "How often to check whether an idle file must be rotated, and to end a gzip member of a"
-            + " compressed file (default: ${DEFAULT-VALUE}).",
+        "How often to check whether an idle file must be rotated, and to complete"
+            + " the current gzip member (default: ${DEFAULT-VALUE}).",
         "Messages are always written to disk immediately."
       })
   private Duration syncInterval;
 
-  private final Map<String, TopicFile> files = new LinkedHashMap<>(); // the output's thread only
+  private final Map<String, TopicFile> files =
+      new LinkedHashMap<>(); // confined to the output's thread
   private final List<String> expected = new ArrayList<>();
 
   /** Creates files for these topics even if nothing arrives, unless empty ones are skipped. */
@@ -153,24 +155,24 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     return gzip || rotateSize > 0 || !rotateInterval.isZero() || isMoved();
   }
 
-  /** Whether files are written in one directory and kept in another. */
+  /** Whether files are written in one directory and then moved to another. */
   private boolean isMoved() {
     return !workDirectory.isEmpty() && !workDirectory.equals(outputDirectory);
   }
 
   @Override
-  protected List<Refusal> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) throws IOException {
     Map<String, List<Item>> byTopic = new LinkedHashMap<>();
     items.forEach(
         item -> byTopic.computeIfAbsent(item.topic(), any -> new ArrayList<>()).add(item));
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     IOException failure = null;
     for (Map.Entry<String, List<Item>> each : byTopic.entrySet()) {
       try {
         files.computeIfAbsent(each.getKey(), TopicFile::new).write(each.getValue());
       } catch (IOException e) {
         failure = e;
-        each.getValue().forEach(item -> refusals.add(new Refusal(item, e.toString(), false)));
+        each.getValue().forEach(item -> refusals.add(new Failure(item, e.toString(), false)));
       }
     }
     if (refusals.size() == items.size()) {
@@ -191,7 +193,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       try {
         file.close();
       } catch (IOException e) {
-        failure = e; // the others are completed all the same
+        failure = e; // still complete the other files
       }
     }
     if (failure != null) {
@@ -204,19 +206,19 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     return "files in " + outputDirectory;
   }
 
-  /** The file that a topic's messages go to now, and the rules for the next one. */
+  /** A topic's current output file, and its rotation rules. */
   private final class TopicFile {
     private final String topic;
     private final String format;
     private FileChannel channel;
     private OutputStream out;
-    private GZIPOutputStream member; // of a gzip file, which may have several
+    private GZIPOutputStream member; // a gzip file may have several members
     private Path path;
     private String name = "";
     private int revision;
     private long openedAt;
-    private long bytes; // of messages
-    private long safeBytes; // of the file
+    private long bytes; // message bytes written
+    private long safeBytes; // durable length of the file
     private boolean isBlank; // nothing was compressed yet
     private long nameSecond;
     private String nameThen;
@@ -326,7 +328,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       return Path.of(directory, name.replace(REVISION, "-%06d".formatted(revision)));
     }
 
-    /** False if the file exists and must not be continued. */
+    /** False if the file exists and must not be appended to. */
     private boolean tryOpen() throws IOException {
       path = in(workDirectory);
       Files.createDirectories(path.toAbsolutePath().getParent());
@@ -334,7 +336,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         return false;
       }
       boolean isNew = gzip || !rotateInterval.isZero();
-      safeBytes = Long.MAX_VALUE; // if this fails, nothing of the file is cut off
+      safeBytes = Long.MAX_VALUE; // if this fails, the file is not truncated
       try {
         channel =
             FileChannel.open(
@@ -362,8 +364,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
 
     /**
-     * A pipe that was killed may have left the beginning of a message, which comes again. As long
-     * as another process writes to the file, its last line is left alone.
+     * Removes a partial message left by a killed pipe; the message will be redelivered. The last
+     * line is left alone while another process is writing to the file.
      */
     private void cutHalfLine() throws IOException {
       long size = channel.size();
@@ -374,7 +376,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
     }
 
-    /** Holds the file until it is closed. */
+    /** Locks the file until it is closed. */
     private boolean isAlone() {
       try {
         return channel.tryLock() != null;
@@ -383,7 +385,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
     }
 
-    /** Rotates the file if that is due, and ends its compressed part, also if nothing arrives. */
+    /** Rotates the file if due and completes its gzip member, even if no messages arrive. */
     void rotateIfDue() {
       try {
         if (member != null) {
@@ -419,7 +421,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         return;
       }
       if (isBlank) {
-        member(); // an empty file is no gzip file
+        member(); // an empty file is not valid gzip
       }
       if (member != null) {
         endMember();
@@ -436,7 +438,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private void move() throws IOException {
       Path target = in(outputDirectory);
       while (!tryMove(target)) {
-        LOG.warn("[{}] {} exists already; trying the next <REV>", topic, target);
+        LOG.warn("[{}] {} already exists; trying the next <REV>", topic, target);
         revision++;
         target = in(outputDirectory);
       }
@@ -456,7 +458,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
   }
 
-  /** Where the last line feed ends, or 0. */
+  /** The offset after the last line feed, or 0. */
   private static long endOfLastLine(Path file) throws IOException {
     try (RandomAccessFile read = new RandomAccessFile(file.toFile(), "r")) {
       byte[] block = new byte[BUFFER_BYTES];

@@ -5,7 +5,7 @@ import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.WholeAnswer;
+import io.herald.protocol.http.ResponseDeadline;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import java.io.IOException;
@@ -41,33 +41,34 @@ public final class HttpOutput implements Output {
   private static final String BODY = "%s";
   private static final int OK = 200;
 
-  /** Servers accept no longer URLs, and some close the connection instead of answering 414. */
+  /** Servers reject longer URLs, and some close the connection instead of returning 414. */
   private static final int GET_BYTES_MAX = 1 << 20;
 
   /**
-   * Statuses that blame the message, so a retry cannot help: malformed, too large, of a wrong type.
+   * Status codes that indicate a bad message (malformed, too large or of the wrong type), so a
+   * retry cannot succeed.
    */
-  private static final Set<Integer> HOPELESS = Set.of(400, 413, 414, 415, 422);
+  private static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
 
-  /** A message's header is one of the request with this in front, as POST /pub takes it. */
+  /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";
 
-  /** HTTP cannot carry others as they are. */
+  /** Other names are not valid in HTTP. */
   private static final Pattern HEADER_NAME = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
 
   private static final Pattern HEADER_TEXT = Pattern.compile("[ -~]*");
 
   static {
-    // A header "Host" is what some load balancers want; Java refuses it otherwise.
+    // Some load balancers need a custom Host header, which the JDK rejects by default.
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
   }
 
   /** Which URLs receive each message. */
   enum Mode {
     ROUND_ROBIN("round-robin"),
-    /** The same, but those that fail are left alone for a while. */
+    /** Like round-robin, but failed URLs are skipped for a while. */
     HOSTPOOL("hostpool"),
-    /** The same, and the fastest more often than others. */
+    /** Like hostpool, but faster URLs are preferred. */
     EPSILON_GREEDY("epsilon-greedy"),
     MULTICAST("multicast");
 
@@ -92,7 +93,7 @@ public final class HttpOutput implements Output {
   @Option(
       names = "--get",
       paramLabel = "URL",
-      description = "URL to GET for each message, which replaces the %%s in it; repeatable.")
+      description = "URL to GET for each message, with %%s replaced by the message; repeatable.")
   private final List<String> gets = new ArrayList<>();
 
   @Option(
@@ -114,7 +115,7 @@ public final class HttpOutput implements Output {
       paramLabel = "SHARE",
       defaultValue = "1.0",
       description =
-          "Share of messages to send, from 0 to 1; the others are dropped (default: all).")
+          "Fraction of messages to send, from 0 to 1; the others are dropped" + " (default: all).")
   private double sample;
 
   @Option(
@@ -157,7 +158,7 @@ public final class HttpOutput implements Output {
   @Option(
       names = "--tls-root-ca-file",
       paramLabel = "FILE",
-      description = "CA certificates to trust, in PEM (default: those of Java).")
+      description = "CA certificates to trust, in PEM (default: the JVM trust store).")
   private Path authority;
 
   private final String userAgent;
@@ -198,7 +199,7 @@ public final class HttpOutput implements Output {
     fixedHeaders = headers.stream().map(HttpOutput::header).toList();
     addresses = posts.isEmpty() ? gets : posts;
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
-    int each = addresses.size() == 1 ? 0 : statusEvery; // the sum says the same
+    int each = addresses.size() == 1 ? 0 : statusEvery; // with one address, only the total is logged
     times =
         addresses.stream()
             .distinct()
@@ -219,7 +220,7 @@ public final class HttpOutput implements Output {
     String value = words[1].strip();
     try {
       HttpRequest.newBuilder().header(name, value);
-    } catch (IllegalArgumentException e) { // else the first message would find out
+    } catch (IllegalArgumentException e) { // otherwise this would only fail on the first message
       throw new IllegalArgumentException("--header: " + e.getMessage(), e);
     }
     return Map.entry(name, value);
@@ -236,14 +237,14 @@ public final class HttpOutput implements Output {
   }
 
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> items) {
+  public CompletionStage<List<Failure>> write(List<Item> items) {
     Item item = items.get(0);
     if (sample < 1 && ThreadLocalRandom.current().nextDouble() > sample) {
       return CompletableFuture.completedStage(List.of());
     }
     if (!gets.isEmpty() && item.body().length > GET_BYTES_MAX) {
       return CompletableFuture.completedStage(
-          List.of(new Refusal(item, "is too large for a URL; use --post", true)));
+          List.of(new Failure(item, "is too large for a URL; use --post", true)));
     }
     long start = System.nanoTime();
     return send(item, start)
@@ -254,9 +255,10 @@ public final class HttpOutput implements Output {
             });
   }
 
-  private static Refusal refused(Item item, int status) {
+  private static Failure refused(Item item, int status) {
     String remedy = status / 100 == 3 ? "; use the URL that the server redirects to" : "";
-    return new Refusal(item, "got status code " + status + remedy, HOPELESS.contains(status));
+    return new Failure(
+        item, "got status code " + status + remedy, PERMANENT_FAILURES.contains(status));
   }
 
   private boolean isGood(int status) {
@@ -308,7 +310,7 @@ public final class HttpOutput implements Output {
             });
     fixedHeaders.forEach(each -> request.setHeader(each.getKey(), each.getValue()));
     long start = System.nanoTime();
-    return WholeAnswer.to(client, request.build(), BodyHandlers.discarding())
+    return ResponseDeadline.to(client, request.build(), BodyHandlers.discarding())
         .thenApply(
             answer -> {
               times.get(address).add(start);
@@ -319,8 +321,8 @@ public final class HttpOutput implements Output {
   }
 
   /**
-   * The status of the server that got the message. After most redirects of a POST, Java sends a GET
-   * without the body.
+   * The status from the server that received the message. After most POST redirects, the JDK sends
+   * a GET without the body.
    */
   private int status(HttpResponse<?> answer) {
     HttpResponse<?> last = answer;
@@ -330,7 +332,7 @@ public final class HttpOutput implements Output {
     return last.statusCode();
   }
 
-  /** As Go's QueryEscape: letters, digits and -_.~ stay, a space becomes a plus. */
+  /** Like Go's QueryEscape: letters, digits and -_.~ are unchanged, and a space becomes a plus. */
   private static String escaped(byte[] body) {
     return URLEncoder.encode(new String(body, ISO_8859_1), ISO_8859_1) // byte by byte
         .replace("*", "%2A")
@@ -342,7 +344,7 @@ public final class HttpOutput implements Output {
     return String.join(", ", posts.isEmpty() ? gets : posts);
   }
 
-  /** Logs how long requests take, after every so many of them, in the words of NSQ's tools. */
+  /** Logs request latency every N requests, in the format of the NSQ utilities. */
   private static final class RequestTimes {
     private static final Logger LOG = LoggerFactory.getLogger("requests");
 
@@ -350,7 +352,7 @@ public final class HttpOutput implements Output {
     private final double[] millis;
     private int count;
 
-    /** {@code every}: after how many requests to log; 0 = never. */
+    /** {@code every} is the number of requests between log lines; 0 = never. */
     RequestTimes(String name, int every) {
       this.name = name;
       this.millis = new double[every];
@@ -369,7 +371,7 @@ public final class HttpOutput implements Output {
 
     private String line() {
       double average = Arrays.stream(millis).average().orElse(0);
-      Arrays.sort(millis); // they are overwritten next
+      Arrays.sort(millis); // in place, because they are about to be overwritten
       return String.format(
           Locale.ROOT,
           "[%s]: finished %d - 99th: %.2fms - 95th: %.2fms - avg: %.2fms",

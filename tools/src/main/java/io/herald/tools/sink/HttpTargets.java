@@ -22,12 +22,10 @@ import java.util.stream.Stream;
  * further failure, up to 15 minutes. If all have failed, all are tried.
  */
 final class HttpTargets {
-  private static final long FIRST_REST = Duration.ofSeconds(30).toNanos();
-  private static final long LONGEST_REST = Duration.ofMinutes(15).toNanos();
+  private static final long BACKOFF_MIN = Duration.ofSeconds(30).toNanos();
+  private static final long BACKOFF_MAX = Duration.ofMinutes(15).toNanos();
 
-  /**
-   * How often "epsilon-greedy" tries any address, so that it sees when a slow one has recovered.
-   */
+  /** How often "epsilon-greedy" picks a random address, to detect that a slow one has recovered. */
   private static final double EXPLORED = 0.1;
 
   private static final double WEIGHT_OF_NEWEST = 0.1;
@@ -41,7 +39,7 @@ final class HttpTargets {
     this.prefersFast = prefersFast;
   }
 
-  /** Refuses what is no URL of HTTP with an IllegalArgumentException. */
+  /** Throws IllegalArgumentException if the address is not an HTTP URL. */
   static void check(String address) {
     try {
       HttpUrl.of(address);
@@ -50,7 +48,7 @@ final class HttpTargets {
     }
   }
 
-  /** {@code authority}: PEM file with the CAs to trust; null = those of Java. */
+  /** {@code authority} is a PEM file with the CAs to trust; null selects the JVM trust store. */
   static HttpClient.Builder client(Duration connectTimeout, Path authority) throws IOException {
     HttpClient.Builder client =
         HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(connectTimeout);
@@ -67,7 +65,7 @@ final class HttpTargets {
     if (reason instanceof IOException problem && TlsFiles.explained(problem) != problem) {
       return new IOException(address + ": " + TlsFiles.explained(problem).getMessage(), reason);
     }
-    if (reason instanceof TimeoutException) { // of the answer's body
+    if (reason instanceof TimeoutException) { // while reading the response body
       return new IOException(address + ": timeout while reading the response", reason);
     }
     if (reason instanceof ConnectException) { // has no message
@@ -77,7 +75,7 @@ final class HttpTargets {
       String problem = isUnknown ? ": unknown host" : ": connection refused";
       return new IOException(address + problem, reason);
     }
-    if (reason instanceof IllegalArgumentException) { // Java follows redirects without HttpUrl
+    if (reason instanceof IllegalArgumentException) { // redirect targets bypass HttpUrl validation
       return new IOException(
           address
               + ": it redirects to a host name that Java does not accept; use the target URL"
@@ -87,7 +85,7 @@ final class HttpTargets {
     return new IOException(address + ": " + reason, reason);
   }
 
-  /** An address and how it has answered lately. */
+  /** An address and its recent health and latency. */
   static final class Target {
     private final String address;
     private boolean isResting;
@@ -104,7 +102,7 @@ final class HttpTargets {
     }
   }
 
-  /** The next one to ask, at {@code now} of {@link System#nanoTime}. */
+  /** The next target to use; {@code now} is a {@link System#nanoTime} value. */
   synchronized Target next(long now) {
     List<Target> awake =
         targets.stream().filter(each -> !each.isResting || now - each.restsUntil >= 0).toList();
@@ -117,8 +115,8 @@ final class HttpTargets {
         prefersFast && random.nextDouble() > EXPLORED
             ? fast(awake, random.nextDouble())
             : awake.get(turn++ % awake.size());
-    if (chosen.isResting) { // one request shows whether it works again
-      chosen.restNanos = Math.min(LONGEST_REST, 2 * chosen.restNanos);
+    if (chosen.isResting) { // probe it with a single request
+      chosen.restNanos = Math.min(BACKOFF_MAX, 2 * chosen.restNanos);
       chosen.restsUntil = now + chosen.restNanos;
     }
     return chosen;
@@ -144,8 +142,8 @@ final class HttpTargets {
   synchronized void failed(Target target, long now) {
     if (!target.isResting) {
       target.isResting = true;
-      target.restNanos = FIRST_REST;
-      target.restsUntil = now + FIRST_REST;
+      target.restNanos = BACKOFF_MIN;
+      target.restsUntil = now + BACKOFF_MIN;
     }
   }
 }

@@ -36,7 +36,7 @@ import picocli.CommandLine.Option;
 /**
  * Publishes to Kafka. A message is finished when all in-sync replicas have its record. Kafka's
  * producer retries without duplicates. Only if it gives up, or if this process is killed, can a
- * record be stored twice; both then have the same header {@code nsq-id}.
+ * record be stored twice; the duplicates then have the same {@code nsq-id} header.
  */
 @Command(name = "kafka", description = "Publish each message to Apache Kafka.")
 public final class KafkaOutput extends BlockingOutput {
@@ -47,7 +47,7 @@ public final class KafkaOutput extends BlockingOutput {
       paramLabel = "HOST:PORT",
       required = true,
       split = ",",
-      description = "Kafka brokers to connect to first; repeatable.")
+      description = "Kafka bootstrap servers; repeatable.")
   private final List<String> brokers = new ArrayList<>();
 
   @Option(
@@ -60,7 +60,7 @@ public final class KafkaOutput extends BlockingOutput {
   @Option(
       names = "--topic-map",
       paramLabel = "TOPIC=NAME",
-      description = "Name in Kafka for a topic, used without the prefix; repeatable.")
+      description = "Kafka name for a topic, used without the prefix; repeatable.")
   private final Map<String, String> topicMap = new LinkedHashMap<>();
 
   @Option(
@@ -90,7 +90,7 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   private KafkaProducer<byte[], byte[]> newProducer() {
-    // The pipe retries records that Kafka does not accept in this time, and logs that.
+    // The pipe logs and retries records that Kafka does not accept within this time.
     Map<String, Object> all =
         new HashMap<>(
             Map.of(
@@ -106,23 +106,24 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   @Override
-  protected List<Refusal> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) throws IOException {
     List<Future<RecordMetadata>> answers = send(items);
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     for (int i = 0; i < answers.size(); i++) {
       Throwable failure = failure(answers.get(i));
       if (failure != null) {
-        refusals.add(new Refusal(items.get(i), reason(failure), isFinal(failure)));
+        refusals.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
       }
     }
-    if (refusals.size() == items.size() && refusals.stream().noneMatch(Refusal::isFinal)) {
-      throw new IOException(refusals.get(0).reason()); // nothing passes: the pipe waits
+    if (refusals.size() == items.size() && refusals.stream().noneMatch(Failure::isFinal)) {
+      throw new IOException(refusals.get(0).reason()); // all records failed, so the pipe backs off
     }
     return refusals;
   }
 
   private List<Future<RecordMetadata>> send(List<Item> items) throws IOException {
-    // All rows first, so that nothing is sent twice if the pipe has to look for an invalid item.
+    // Build all records first, so that nothing is sent twice if the pipe has to isolate an invalid
+    // item.
     List<ProducerRecord<byte[], byte[]>> rows = items.stream().map(this::row).toList();
     List<Future<RecordMetadata>> answers = new ArrayList<>(items.size());
     Map<String, Future<RecordMetadata>> unknown = new HashMap<>();
@@ -133,13 +134,13 @@ public final class KafkaOutput extends BlockingOutput {
         if (answer == null) {
           answer = producer.send(row);
           if (answer.isDone() && failure(answer) instanceof TimeoutException) {
-            unknown.put(row.topic(), answer); // each send would wait as long
+            unknown.put(row.topic(), answer); // every other send would block just as long
           }
         }
         answers.add(answer);
       }
     } catch (KafkaException | IllegalStateException e) {
-      if (producer != null) { // it is of no use any more, as after a failed authorization
+      if (producer != null) { // it is unusable now, for example after an authorization failure
         producer.close(Duration.ZERO);
         producer = null;
       }
@@ -167,7 +168,7 @@ public final class KafkaOutput extends BlockingOutput {
     return text == null ? null : text.getBytes(UTF_8);
   }
 
-  /** Waits for the answer; returns null if the record is stored. */
+  /** Waits for the response; returns null if the record is stored. */
   private static Throwable failure(Future<RecordMetadata> answer) {
     try {
       answer.get();

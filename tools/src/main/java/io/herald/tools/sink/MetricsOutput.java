@@ -34,8 +34,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Turns messages into counters and histograms. Prometheus reads them at the pipe's {@code
- * --metrics-address}; statsd gets them over UDP. They start at 0 with each run, and count
+ * Turns messages into counters and histograms. Prometheus scrapes them at the pipe's {@code
+ * --metrics-address}; statsd receives them over UDP. They start at 0 with each run, and count
  * redelivered messages again.
  */
 @Command(
@@ -45,7 +45,7 @@ public final class MetricsOutput implements Output {
   private static final String NONE = "none";
   private static final String OTHER = "other";
 
-  /** Longer label values are truncated: each is kept in memory, and must fit into a datagram. */
+  /** Longer label values are truncated: each is kept in memory and must fit in a datagram. */
   private static final int LABEL_LENGTH_MAX = 256;
 
   @Option(
@@ -84,7 +84,7 @@ public final class MetricsOutput implements Output {
       paramLabel = "N",
       defaultValue = "1000",
       description = {
-        "Maximum combinations of labels; further ones count as \"other\"",
+        "Maximum number of label combinations; any further ones are counted as" + " \"other\"",
         "(default: ${DEFAULT-VALUE})."
       })
   private int seriesMax;
@@ -103,13 +103,13 @@ public final class MetricsOutput implements Output {
   private List<JsonPath> labelPaths;
   private StatsdSender sender;
 
-  /** {@code field}: where the value is; null = 1 for each message. */
+  /** {@code field} locates the value; if it is null, each message counts as 1. */
   private record Metric(
       String name, JsonPath field, boolean isCounter, ObjDoubleConsumer<String[]> adder) {}
 
   private record Sample(Metric metric, double value, String[] labels) {}
 
-  /** Its metrics are served with those of the pipe. */
+  /** Creates an output whose metrics are served along with the pipe's. */
   public MetricsOutput() {
     this(PrometheusRegistry.defaultRegistry);
   }
@@ -162,7 +162,7 @@ public final class MetricsOutput implements Output {
   }
 
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> items) {
+  public CompletionStage<List<Failure>> write(List<Item> items) {
     List<Sample> samples = new ArrayList<>(items.size());
     for (Item item : items) {
       ObjectNode object = JsonBody.find(item);
@@ -174,7 +174,7 @@ public final class MetricsOutput implements Output {
     if (sender != null) {
       try {
         sender.send(samples);
-      } catch (IOException e) { // before anything has counted
+      } catch (IOException e) { // before any metric is updated
         return CompletableFuture.failedStage(e);
       }
     }
@@ -200,7 +200,10 @@ public final class MetricsOutput implements Output {
     return values;
   }
 
-  /** Nothing if the field is missing, no number, or would spoil a sum: one infinity is enough. */
+  /**
+   * Empty if the field is missing, is not a number, or would corrupt a sum, as a single infinity
+   * does.
+   */
   private static OptionalDouble value(Metric metric, ObjectNode object) {
     if (metric.field() == null) {
       return OptionalDouble.of(1);
@@ -237,7 +240,7 @@ public final class MetricsOutput implements Output {
   }
 
   /**
-   * Writes statsd's lines, several to a datagram:
+   * Writes statsd lines, several per datagram:
    *
    * <pre>
    *   requests:17|c|#status:200,method:GET
@@ -245,7 +248,7 @@ public final class MetricsOutput implements Output {
    * </pre>
    */
   private static final class StatsdSender {
-    /** What fits into an Ethernet frame with headers. */
+    /** The payload that fits in one Ethernet frame. */
     private static final int DATAGRAM_BYTES = 1_432;
 
     private final DatagramSocket socket = new DatagramSocket();
@@ -258,13 +261,13 @@ public final class MetricsOutput implements Output {
 
     StatsdSender(HostPort address, List<String> labelNames) throws IOException {
       this.address = address;
-      this.target = address.toConnect(); // an unknown name stops the start
+      this.target = address.toConnect(); // an unknown host fails at startup
       this.labelNames = labelNames;
     }
 
     /**
-     * Sends values; increments of a counter are summed up first. Looks the server's name up again:
-     * datagrams to an address that it has left would be lost.
+     * Sends values, summing counter increments first. Resolves the server's name again, because
+     * datagrams sent to a stale address would be lost.
      */
     void send(List<Sample> samples) throws IOException {
       target = address.toConnect();

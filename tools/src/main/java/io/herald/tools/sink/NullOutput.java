@@ -7,11 +7,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import picocli.CommandLine.Command;
 
-/** Discards all messages: to protect the real output from a flood, and for measurements. */
+/**
+ * Discards all messages. Used to protect the real output from a flood of messages, and for
+ * benchmarks.
+ */
 @Command(name = "null", description = "Discard all messages.")
 public final class NullOutput implements Output {
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> items) {
+  public CompletionStage<List<Failure>> write(List<Item> items) {
     return CompletableFuture.completedStage(List.of());
   }
 

@@ -1,13 +1,13 @@
 package io.herald.tools.sink;
 
 /**
- * Names from outside as parts of paths. A topic may be called {@code ..}, and a broker can send any
- * id: neither may lead out of the directory.
+ * Sanitizes untrusted names for use in paths. A topic may be named {@code ..}, and a broker can
+ * send any ID; neither may escape the directory.
  */
 final class PathPart {
   private PathPart() {}
 
-  /** The name, in which the characters that would lead elsewhere are written as in URLs. */
+  /** The name, with characters that allow path traversal percent-encoded. */
   static String of(String name) {
     String flat = name.replace("/", "%2F");
     return flat.equals(".") || flat.equals("..") ? flat.replace(".", "%2E") : flat;

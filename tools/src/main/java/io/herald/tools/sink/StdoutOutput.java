@@ -43,19 +43,19 @@ public final class StdoutOutput extends BlockingOutput {
   }
 
   @Override
-  protected List<Refusal> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) throws IOException {
     try {
       for (Item item : items) {
         print(item.topic(), item.body());
       }
       flush();
     } catch (IOException e) {
-      throw new GoneException("standard output is closed"); // as by "| head"
+      throw new GoneException("standard output is closed"); // for example, when piped into "head"
     }
     return List.of();
   }
 
-  /** Adds a message to what the next {@link #flush} shows. */
+  /** Buffers a message until the next {@link #flush}. */
   public void print(String topic, byte[] body) throws IOException {
     if (printTopic) {
       out.write((Printable.of(topic) + " | ").getBytes(UTF_8));

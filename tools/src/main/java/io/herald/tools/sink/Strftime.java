@@ -5,7 +5,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.Map;
 
-/** Formats times in file names as in C: {@code %Y-%m-%d_%H}. Unknown codes stay as they are. */
+/** Formats times in file names as in C: {@code %Y-%m-%d_%H}. Unknown codes are left unchanged. */
 final class Strftime {
   private static final Map<Character, String> PATTERNS =
       Map.ofEntries(

@@ -42,9 +42,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Sends messages to a syslog server. Syslog has no acknowledgements, so a server that dies loses
- * what it has received and not read. After a broken connection, the messages of the last moments
- * are therefore resent.
+ * Sends messages to a syslog server. Syslog has no acknowledgments, so a server that crashes loses
+ * whatever it has received but not yet read. The most recent messages are therefore resent after a
+ * broken connection.
  */
 @Command(name = "syslog", description = "Send messages to a syslog server over UDP, TCP or TLS.")
 public final class SyslogOutput extends BlockingOutput {
@@ -56,7 +56,7 @@ public final class SyslogOutput extends BlockingOutput {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final String UNKNOWN = "-";
 
-  /** By their number, also as log libraries call them. */
+  /** Indexed by number, including the synonyms that logging libraries use. */
   private static final List<String> SEVERITIES =
       List.of(
           "emerg emergency panic",
@@ -100,7 +100,7 @@ public final class SyslogOutput extends BlockingOutput {
   @Option(
       names = "--tls-root-ca-file",
       paramLabel = "FILE",
-      description = "CA certificates to trust, in PEM (default: those of Java).")
+      description = "CA certificates to trust, in PEM (default: the JVM trust store).")
   private Path authority;
 
   @Option(names = "--tls-cert", paramLabel = "FILE", description = "Client certificate, in PEM.")
@@ -160,23 +160,23 @@ public final class SyslogOutput extends BlockingOutput {
   private String app;
 
   @Option(
-      names = "--repeat",
+      names = "--resend",
       paramLabel = "DURATION",
       defaultValue = "10s",
       description = {
-        "After a broken connection, resend the messages of this last period",
+        "After a broken connection, resend the messages sent within this period",
         "(default: ${DEFAULT-VALUE})."
       })
-  private Duration repeat;
+  private Duration resend;
 
-  private final ArrayDeque<Sent> sent = new ArrayDeque<>(); // in case the connection breaks
+  private final ArrayDeque<Sent> sent = new ArrayDeque<>(); // retained for resending if the connection breaks
   private long sentBytes;
-  private boolean isLost; // "sent" goes to the next connection, because this one broke
+  private boolean isLost; // the connection broke; resend "sent" after reconnecting
   private Priority facilities;
   private Priority severities;
   private DatagramSocket datagrams;
   private Socket connection;
-  private volatile Socket plain; // the same without its TLS
+  private volatile Socket plain; // the socket underneath TLS
   private volatile boolean isAbandoned;
 
   private record Sent(byte[] frames, long nanos) {}
@@ -189,7 +189,7 @@ public final class SyslogOutput extends BlockingOutput {
     facilities = new Priority("facility", SyslogMessage.FACILITIES, facility, facilityField);
     severities = new Priority("severity", SEVERITIES, severity, severityField);
     if (tls != null) {
-      TlsFiles.context(tlsSettings()); // reports invalid files at the start
+      TlsFiles.context(tlsSettings()); // reports invalid files at startup
     }
   }
 
@@ -212,17 +212,17 @@ public final class SyslogOutput extends BlockingOutput {
   }
 
   @Override
-  protected List<Refusal> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) throws IOException {
     return udp == null ? stream(items) : sendDatagrams(items);
   }
 
-  private List<Refusal> sendDatagrams(List<Item> items) throws IOException {
+  private List<Failure> sendDatagrams(List<Item> items) throws IOException {
     InetSocketAddress server = udp.toConnect();
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     for (Item item : items) {
       byte[] message = message(item);
       if (message.length > DATAGRAM_MAX) {
-        refusals.add(new Refusal(item, message.length + " bytes do not fit into a datagram", true));
+        refusals.add(new Failure(item, message.length + " bytes do not fit into a datagram", true));
       } else {
         datagrams.send(new DatagramPacket(message, message.length, server));
       }
@@ -230,7 +230,7 @@ public final class SyslogOutput extends BlockingOutput {
     return refusals;
   }
 
-  private List<Refusal> stream(List<Item> items) throws IOException {
+  private List<Failure> stream(List<Item> items) throws IOException {
     ByteArrayOutputStream frames = new ByteArrayOutputStream();
     for (Item item : items) {
       byte[] message = message(item);
@@ -251,7 +251,7 @@ public final class SyslogOutput extends BlockingOutput {
     return List.of();
   }
 
-  /** Closes the socket itself, because closing TLS waits for the write that hangs. */
+  /** Closes the underlying socket, because closing TLS would wait for the blocked write. */
   @Override
   public void abandon() {
     isAbandoned = true;
@@ -269,7 +269,7 @@ public final class SyslogOutput extends BlockingOutput {
   }
 
   private void forgetOld(long now) {
-    long oldest = now - repeat.toNanos();
+    long oldest = now - resend.toNanos();
     while (!sent.isEmpty()
         && (sent.element().nanos() - oldest < 0 || sentBytes > REMEMBERED_BYTES)) {
       sentBytes -= sent.remove().frames().length;
@@ -295,7 +295,9 @@ public final class SyslogOutput extends BlockingOutput {
     return connection;
   }
 
-  /** To be asked before a write: the first one into a closed connection succeeds, and is lost. */
+  /**
+   * Check before writing: the first write to a closed connection succeeds, but the data is lost.
+   */
   private boolean isClosedByServer() {
     try {
       return connection.getInputStream().read() < 0; // servers never send anything
@@ -317,7 +319,7 @@ public final class SyslogOutput extends BlockingOutput {
       plain.setTcpNoDelay(true);
       plain.setSoTimeout(CONNECT_MILLIS); // for the handshake
       Socket socket = tls == null ? plain : TlsFiles.encrypt(plain, server, tlsSettings());
-      socket.setSoTimeout(1); // so a check whether it is still open takes no longer
+      socket.setSoTimeout(1); // keeps the check for a closed connection fast
       return socket;
     } catch (IOException e) {
       plain.close();
@@ -325,7 +327,7 @@ public final class SyslogOutput extends BlockingOutput {
     }
   }
 
-  /** Their files are read for each connection, because certificates are renewed. */
+  /** The TLS files are reread for each connection, to pick up renewed certificates. */
   private ClientSettings tlsSettings() {
     return ClientSettings.DEFAULTS
         .with(ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(authority))
@@ -333,11 +335,11 @@ public final class SyslogOutput extends BlockingOutput {
         .with(ClientSettings.TLS_KEY, Optional.ofNullable(key));
   }
 
-  /** Drops the connection, and what was sent longer than --repeat before {@code lastWell}. */
+  /** Drops the connection and forgets messages sent more than --resend before {@code lastWell}. */
   private void disconnect(long lastWell) throws IOException {
     if (connection != null) {
       if (!isLost) {
-        forgetOld(lastWell); // all that is left is kept until there is a connection
+        forgetOld(lastWell); // the rest is retained until the next connection
         isLost = !sent.isEmpty();
       }
       Socket broken = connection;
@@ -388,7 +390,7 @@ public final class SyslogOutput extends BlockingOutput {
         last.getInputStream().read(); // the server closes its side when it has read everything
         return;
       } catch (SocketTimeoutException e) {
-        return; // or it does not
+        return; // the server did not close its side
       } catch (IOException e) {
         disconnect(System.nanoTime());
         if (left == 0) {
@@ -403,13 +405,16 @@ public final class SyslogOutput extends BlockingOutput {
     return "syslog at " + (udp != null ? udp : tcp != null ? tcp : tls);
   }
 
-  /** The facility or severity of messages: from a JSON field, or else the same for all. */
+  /** The facility or severity of messages: taken from a JSON field, or else a fixed value. */
   private static final class Priority {
     private final Map<String, Integer> numbers = new HashMap<>();
     private final int fallback;
     private final JsonPath field;
 
-    /** {@code names}: by their number, synonyms separated by spaces; {@code field} may be null. */
+    /**
+     * {@code names} is indexed by number, with synonyms separated by spaces; {@code field} may be
+     * null.
+     */
     Priority(String kind, List<String> names, String fallback, String field) {
       for (int number = 0; number < names.size(); number++) {
         numbers.put(Integer.toString(number), number);
@@ -422,7 +427,7 @@ public final class SyslogOutput extends BlockingOutput {
       require(this.fallback >= 0, "unknown " + kind + " " + fallback);
     }
 
-    /** That of a message; null if it is no JSON. */
+    /** The value for a message; {@code object} is null if the message is not JSON. */
     int of(ObjectNode object) {
       String text = field == null ? null : field.text(object);
       return text == null

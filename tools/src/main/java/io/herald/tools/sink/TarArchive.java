@@ -25,8 +25,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 
 /**
- * A tar archive that any tar can read at any time, also while it is written. Each write ends with
- * the end of an archive, which the next one replaces:
+ * A tar archive that any tar can read at any time, even while it is being written. Each write ends
+ * with an end-of-archive marker, which the next write overwrites:
  *
  * <pre>
  *   | entries | entries | end |              compressed: each part is a gzip member or zstd frame
@@ -38,7 +38,7 @@ import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 final class TarArchive implements AutoCloseable {
   private static final int END_BYTES = 1_024;
 
-  /** Parts of this size, because all of a part is in memory. */
+  /** The size of a part, which is buffered entirely in memory. */
   private static final int PART_BYTES = 4 << 20;
 
   enum Compression {
@@ -52,7 +52,7 @@ final class TarArchive implements AutoCloseable {
       this.suffix = suffix;
     }
 
-    /** Behind {@code .tar}. */
+    /** The suffix after {@code .tar}. */
     String suffix() {
       return suffix;
     }
@@ -84,9 +84,12 @@ final class TarArchive implements AutoCloseable {
     }
   }
 
-  @SuppressWarnings("ArrayRecordComponent") // two are never compared
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   record Entry(String name, Instant modified, byte[] body) {
-    /** {@code orders/1766181662123456789-0d3a5e1f2b3c4d5e}: in the order of publishing. */
+    /**
+     * Names the entry so that it sorts by publish time: {@code
+     * orders/1766181662123456789-0d3a5e1f2b3c4d5e}.
+     */
     static Entry of(Item item) {
       String file = item.timestampNanos() + "-" + item.id();
       String name = PathPart.of(item.topic()) + "/" + PathPart.of(file);
@@ -106,9 +109,9 @@ final class TarArchive implements AutoCloseable {
   }
 
   /**
-   * Begins an archive without entries. Others can see by its lock that it is being written.
+   * Creates an empty archive and locks it, to show other processes that it is being written.
    *
-   * @throws java.nio.file.FileAlreadyExistsException if there is such a file
+   * @throws java.nio.file.FileAlreadyExistsException if the file exists
    */
   static TarArchive create(Path path, Compression compression) throws IOException {
     FileChannel channel =
@@ -120,12 +123,14 @@ final class TarArchive implements AutoCloseable {
       return archive;
     } catch (IOException e) {
       channel.close();
-      Files.delete(path); // else each attempt on a full disk leaves another file
+      Files.delete(path); // otherwise each attempt on a full disk leaves another file
       throw e;
     }
   }
 
-  /** Appends entries; returns when they are on disk. If it fails, none of them counts. */
+  /**
+   * Appends entries; returns when they are on disk. If it fails, none of them is considered stored.
+   */
   void append(List<Entry> entries) throws IOException {
     long before = size;
     try {
@@ -149,7 +154,8 @@ final class TarArchive implements AutoCloseable {
 
   private static byte[] tar(List<Entry> entries) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes); // closing it would add an end
+    TarArchiveOutputStream tar =
+        new TarArchiveOutputStream(bytes); // closing it would add an end marker
     tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
     for (Entry each : entries) {
       TarArchiveEntry entry = new TarArchiveEntry(each.name());
@@ -172,7 +178,7 @@ final class TarArchive implements AutoCloseable {
     size += part.length;
   }
 
-  /** Bytes of the file, without the end. */
+  /** The file size, excluding the end marker. */
   long size() {
     return size;
   }
@@ -198,7 +204,7 @@ final class TarArchive implements AutoCloseable {
       }
       return true;
     } catch (OverlappingFileLockException e) {
-      return false; // another pipe of this process
+      return false; // another pipe in this process
     }
   }
 
@@ -229,13 +235,13 @@ final class TarArchive implements AutoCloseable {
           }
         }
       } catch (IOException end) {
-        // Half an entry. Its message was never confirmed.
+        // A partial entry; its message was never acknowledged.
       }
       copy.append(entries);
     }
   }
 
-  /** Reads one, whole or not. */
+  /** Opens an archive for reading, even if it is incomplete. */
   static TarArchiveInputStream read(Path path, Compression compression) throws IOException {
     return new TarArchiveInputStream(
         compression.unpack(new BufferedInputStream(Files.newInputStream(path))));

@@ -19,9 +19,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Tar archives with an entry for each message, fsynced before messages are finished. An archive is
- * called {@code ….part} until it is complete; those that a crash has left are completed at the next
- * start.
+ * Writes tar archives with one entry per message, fsynced before the messages are finished. An
+ * archive is named {@code ….part} until it is complete; archives left incomplete by a crash are
+ * completed at the next start.
  */
 @Command(name = "tar", description = "Write messages to tar archives, one file per message.")
 public final class TarOutput extends BlockingOutput {
@@ -68,7 +68,8 @@ public final class TarOutput extends BlockingOutput {
       names = "--rotate-size",
       paramLabel = "BYTES",
       defaultValue = "0",
-      description = "Start a new archive when the current one is larger; 0 = never (default).")
+      description =
+          "Start a new archive when the current one exceeds this size; 0 = never" + " (default).")
   private long rotateSize;
 
   @Option(
@@ -78,7 +79,7 @@ public final class TarOutput extends BlockingOutput {
       description = "Start a new archive after this time; 0 = never (default).")
   private Duration rotateInterval;
 
-  private TarArchive archive; // these only on the output's thread
+  private TarArchive archive; // confined to the output's thread
   private Path path;
   private String name;
   private long openedAt;
@@ -106,7 +107,7 @@ public final class TarOutput extends BlockingOutput {
   }
 
   @Override
-  protected List<Refusal> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) throws IOException {
     if (isDue()) {
       completeArchive();
     }

@@ -2,10 +2,10 @@ package io.herald.tools.sink;
 
 import static io.herald.client.ClientSettings.USER_AGENT;
 
+import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
-import io.herald.client.RefusedException;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.source.BrokerOptions;
@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 /** Publishes to another cluster, or to other topics of the same one. */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
 public final class TopicOutput implements Output {
-  /** While one batch waits for its OK, the next ones are on their way; they stay in order. */
+  /** Batches are pipelined while earlier ones await their OK; they stay in order. */
   private static final int BATCHES = 4;
 
   @Mixin private final BrokerOptions to;
@@ -34,9 +34,10 @@ public final class TopicOutput implements Output {
   private String topic;
 
   @Option(
-      names = "--once",
+      names = "--idempotent",
       description = {
-        "Store each message once, even if the copy is interrupted and restarted.",
+        "Deduplicate messages, so each is stored once even if the pipe is"
+            + " interrupted and restarted.",
         "Requires Herald as the destination, and is somewhat slower."
       })
   private boolean once;
@@ -48,13 +49,16 @@ public final class TopicOutput implements Output {
   private final List<String> options;
 
   private final String userAgent;
-  private Producer producer; // once open
+  private Producer producer; // null until opened
 
   public TopicOutput() {
     this("pipe", new BrokerOptions(), null, new ArrayList<>());
   }
 
-  /** {@code topic}: for all messages; null = the topic that each comes from. */
+  /**
+   * {@code topic} is the destination for all messages; if it is null, each message keeps its source
+   * topic.
+   */
   public TopicOutput(String tool, BrokerOptions to, String topic, List<String> options) {
     this.userAgent = tool;
     this.to = to;
@@ -82,11 +86,11 @@ public final class TopicOutput implements Output {
   }
 
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> items) {
+  public CompletionStage<List<Failure>> write(List<Item> items) {
     List<CompletableFuture<?>> answers =
         items.stream().<CompletableFuture<?>>map(this::send).toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-        .thenApply(done -> List.<Refusal>of())
+        .thenApply(done -> List.<Failure>of())
         .exceptionallyCompose(failure -> refusals(items, answers));
   }
 
@@ -95,22 +99,23 @@ public final class TopicOutput implements Output {
       Publication plain =
           Publication.of(topic == null ? item.topic() : topic, item.body())
               .withHeaders(item.headers());
-      return producer.send(once ? plain.withPublishKey(item.topic() + ":" + item.id()) : plain);
+      return producer.send(once ? plain.withDedupKey(item.topic() + ":" + item.id()) : plain);
     } catch (IllegalArgumentException e) { // such as an empty message
       return CompletableFuture.failedFuture(e);
     }
   }
 
-  private CompletionStage<List<Refusal>> refusals(
+  private CompletionStage<List<Failure>> refusals(
       List<Item> items, List<CompletableFuture<?>> answers) {
-    List<Refusal> refusals = new ArrayList<>();
+    List<Failure> refusals = new ArrayList<>();
     boolean isUnreachable = true;
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
         refusals.add(
-            new Refusal(items.get(i), reason.getMessage(), RefusedException.isFinal(reason)));
-        isUnreachable &= !RefusedException.isFinal(reason);
+            new Failure(
+                items.get(i), reason.getMessage(), BrokerRejectedException.isPermanent(reason)));
+        isUnreachable &= !BrokerRejectedException.isPermanent(reason);
       }
     }
     return isUnreachable && refusals.size() == items.size()

@@ -14,9 +14,11 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** The addresses of brokers or lookups, with the flags of NSQ's tools. */
+/** The addresses of brokers or lookup services, with the flags of the NSQ utilities. */
 public final class BrokerOptions {
-  /** The help of {@code --consumer-opt} and {@code --producer-opt}. */
+  /**
+   * The help text for {@code --consumer-opt} and {@code --producer-opt}.
+   */
   public static final String SETTING_HELP =
       "Client setting, as in go-nsq; repeatable. auth_secret,@FILE reads the secret from a file.";
 
@@ -38,7 +40,7 @@ public final class BrokerOptions {
               + " repeatable.")
   private final List<String> lookups = new ArrayList<>();
 
-  private String assumed = ""; // the broker that is used because none was given
+  private String assumed = ""; // the default broker, if none was given
 
   public static BrokerOptions of(List<String> brokers, List<String> lookups) {
     BrokerOptions options = new BrokerOptions();
@@ -55,7 +57,7 @@ public final class BrokerOptions {
     return lookups;
   }
 
-  /** Uses the node on this machine if nothing is given. */
+  /** Defaults to the local node if no address is given. */
   public void orLocal() {
     if (brokers.isEmpty() && lookups.isEmpty()) {
       assume(LOCAL_BROKER);
@@ -63,8 +65,8 @@ public final class BrokerOptions {
   }
 
   /**
-   * Uses the node on this machine if nothing is given, and the others that it knows, because each
-   * may have a part of a topic.
+   * If no address is given, defaults to the local node and its peers, because each may hold part
+   * of a topic.
    */
   public void orLocalNodes() {
     orNodesOf(LOCAL_BROKER, LOCAL_LOOKUP);
@@ -81,8 +83,8 @@ public final class BrokerOptions {
   }
 
   /**
-   * Fails if the default broker on this machine does not run, because the user may mean another
-   * one.
+   * Fails if the default local broker is not running, because the user may have intended a
+   * different broker.
    */
   public void requireRunning() {
     if (assumed.isEmpty()) {
@@ -90,12 +92,12 @@ public final class BrokerOptions {
     }
     try (Socket socket = new Socket()) {
       socket.connect(HostPort.parse(assumed).toConnect(), CONNECT_MILLIS);
-    } catch (IOException nobody) {
+    } catch (IOException unreachable) {
       throw new IllegalArgumentException(
           assumed
               + " is unreachable; choose another node with --nsqd-tcp-address=HOST:PORT or"
               + " --lookupd-http-address=HOST:PORT",
-          nobody);
+          unreachable);
     }
   }
 
@@ -128,12 +130,12 @@ public final class BrokerOptions {
         .settings(settings);
   }
 
-  /** The lookups to ask for topics and brokers. */
+  /** The lookup services to query for topics and brokers. */
   List<Lookup> asked(ClientSettings settings) {
     return lookups.stream().map(address -> new Lookup(address, settings)).toList();
   }
 
-  /** Refuses invalid combinations with the messages of NSQ's tools. */
+  /** Rejects invalid combinations, with the same messages as the NSQ utilities. */
   public void check() {
     require(
         !brokers.isEmpty() || !lookups.isEmpty(),
@@ -143,7 +145,7 @@ public final class BrokerOptions {
         "use --nsqd-tcp-address or --lookupd-http-address not both");
   }
 
-  /** Changes settings by {@code --consumer-opt} or {@code --producer-opt}. */
+  /** Applies {@code --consumer-opt} or {@code --producer-opt} values to the settings. */
   public static ClientSettings with(ClientSettings settings, List<String> options) {
     ClientSettings changed = settings;
     for (String option : options) {

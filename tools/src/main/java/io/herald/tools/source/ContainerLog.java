@@ -20,28 +20,30 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Restores a container's output: without the prefix that its runtime adds to each line, and with
- * long lines in one piece. The two streams take turns in the file, so lines are joined within each.
- * A message has its stream and its time as headers.
+ * Reconstructs a container's output by removing the runtime's line prefix and rejoining split
+ * lines. Stdout and stderr are interleaved in the file, so lines are joined per stream. Each
+ * message has its stream and time as headers.
  */
 final class ContainerLog implements LineJoiner {
   private static final int SECOND_LENGTH = "2026-12-20T12:00:00".length();
 
-  /** How far the next file is searched for the rest of a line. */
+  /**
+   * How many bytes of the next file are searched for the rest of a line.
+   */
   private static final int LOOKAHEAD_BYTES = 8 << 20;
 
-  /** One of the container's two. */
+  /** The container's stdout or stderr. */
   private static final class Stream {
     private final String name;
-    private final LineBuffer pieces; // of a line
+    private final LineBuffer pieces; // pieces of the current line
     private final RecordJoiner joiner; // null if each line is a message
     private boolean hasPieces;
-    private long second; // of the last piece
-    private long from; // of the first piece
-    private long next; // behind the last one
-    private String time; // of the first piece
-    private String recordTime; // of the first line that the joiner has
-    private boolean isAfterGap; // an empty line
+    private long second; // time of the last piece
+    private long from; // offset of the first piece
+    private long next; // offset after the last piece
+    private String time; // time of the first piece
+    private String recordTime; // time of the joiner's first line
+    private boolean isAfterGap; // follows an empty line
 
     Stream(String name, LineBuffer pieces, RecordJoiner joiner) {
       this.name = name;
@@ -49,7 +51,7 @@ final class ContainerLog implements LineJoiner {
       this.joiner = joiner;
     }
 
-    /** The offset of the first line that is waiting; the largest number if none is. */
+    /** The offset of the first pending line; {@link Long#MAX_VALUE} if there is none. */
     long waitingFrom() {
       if (joiner != null && joiner.isWaiting()) {
         return joiner.from();
@@ -60,17 +62,17 @@ final class ContainerLog implements LineJoiner {
 
   private final Supplier<LineBuffer> buffers;
   private final RecordOptions options;
-  private final LineBuffer others; // for lines of no container
+  private final LineBuffer others; // for lines not in a container format
   private final Map<String, Stream> streams = new TreeMap<>();
   private final Map<String, Long> joined;
   private Map<String, String> headers = Map.of();
-  private String secondText = "?"; // the beginning of times in the same second
-  private long second; // of the last line
+  private String secondText = "?"; // common prefix of timestamps in this second
+  private long second; // time of the last line
 
   /**
    * Creates a joiner.
    *
-   * @param buffers cut or refuse lines and records that are too long
+   * @param buffers supplies buffers that truncate or skip oversized lines and records
    * @param joined see {@link FilePosition#joined}; may change until the first line
    */
   ContainerLog(Supplier<LineBuffer> buffers, RecordOptions options, Map<String, Long> joined) {
@@ -95,8 +97,8 @@ final class ContainerLog implements LineJoiner {
 
   private void add(long from, long next, Line part, LineSplitter.Lines records) {
     readSecond(part.time());
-    for (Stream each : streams.values()) { // the file may never be idle
-      if (second - each.second > options.patience().toSeconds()) {
+    for (Stream each : streams.values()) { // flush here, because the file may never be idle
+      if (second - each.second > options.timeout().toSeconds()) {
         end(each, records);
       }
     }
@@ -122,11 +124,12 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * Completes a line that rotation has split, if its last piece is in the next file by now.
+   * Completes a line that was split by rotation, if its last fragment has been written to the
+   * next file.
    *
    * @param end the size of this file
-   * @param nextFile is read from its beginning
-   * @return the offset behind the last piece in the next file; 0 if it is not there
+   * @param nextFile the next file, which is read from the start
+   * @return the offset after the last fragment in the next file; 0 if it is not there
    */
   long complete(String stream, long end, InputStream nextFile, LineSplitter.Lines records)
       throws IOException {
@@ -161,14 +164,14 @@ final class ContainerLog implements LineJoiner {
     return others.take();
   }
 
-  /** Reads only one time of each second, because a busy program writes many lines. */
+  /** Parses only one timestamp per second, because a busy program writes many lines. */
   private void readSecond(String time) {
     if (!time.startsWith(secondText)) {
       try {
         second = OffsetDateTime.parse(time).toEpochSecond();
         secondText = time.substring(0, Math.min(time.length(), SECOND_LENGTH));
       } catch (DateTimeParseException unknown) {
-        // The line counts as one of the same time as the last.
+        // Treat the line as having the same time as the previous one.
       }
     }
   }
@@ -202,7 +205,10 @@ final class ContainerLog implements LineJoiner {
     }
   }
 
-  /** After a crash, the file is read again from where the other stream waits. */
+  /**
+   * Emits a record. Its position is capped at the other stream's first pending line, so that
+   * this line is reread after a crash.
+   */
   private void hand(
       Stream stream, String time, long from, long next, byte[] record, LineSplitter.Lines records) {
     long waiting = Long.MAX_VALUE;
@@ -244,23 +250,26 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * A line of the file in which a runtime stores a container's output. containerd and CRI-O write
-   * Kubernetes' format, Docker writes JSON:
+   * A line in a container runtime's log file. containerd and CRI-O write the Kubernetes format,
+   * and Docker writes JSON:
    *
    * <pre>
    *   2026-12-20T12:00:00.123456789Z stdout F order 7 failed
    *   {"log":"order 7 failed\\n","stream":"stdout","time":"2026-12-20T12:00:00.123456789Z"}
    * </pre>
    *
-   * <p>Both divide long lines. All pieces but the last have a P for partial, or no line feed.
+   * <p>Both formats split long lines. Every fragment except the last is flagged P (partial) or
+   * has no trailing line feed.
    *
    * @param stream stdout or stderr
    * @param time when it was written, according to the runtime
    * @param isEnd whether the program's line ends here
    */
-  @SuppressWarnings("ArrayRecordComponent") // two lines are never compared
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   record Line(String stream, String time, boolean isEnd, byte[] text) {
-    /** A runtime's piece has 16 KiB, each of which may be a character that JSON writes with six. */
+    /**
+     * Runtimes split lines at 16 KiB, and JSON escaping can expand each byte to six.
+     */
     static final int BYTES_MAX = 128 << 10;
 
     private static final Set<String> STREAMS = Set.of("stdout", "stderr");
@@ -270,7 +279,7 @@ final class ContainerLog implements LineJoiner {
     private static final String DOCKER = "{\"log\":\"";
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
-    /** Whether a file that begins with these bytes has such lines. */
+    /** Whether a file that starts with these bytes is a container log. */
     static boolean isIn(byte[] first) {
       String head = head(first);
       return head.startsWith(DOCKER) || CRI.matcher(head).lookingAt();
@@ -280,7 +289,7 @@ final class ContainerLog implements LineJoiner {
       return new String(line, 0, Math.min(line.length, CRI_HEAD_MAX), ISO_8859_1);
     }
 
-    /** Reads a line; null if it is another one. */
+    /** Parses a line; null if it is not in a container format. */
     static Line of(byte[] line) {
       String head = head(line);
       if (head.startsWith(DOCKER)) {

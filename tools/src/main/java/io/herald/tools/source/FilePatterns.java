@@ -32,10 +32,11 @@ final class FilePatterns {
   private final List<PathMatcher> excluded = new ArrayList<>();
 
   /**
-   * Reads patterns.
+   * Parses patterns.
    *
-   * @param excludes patterns of files to leave out; one without a slash matches the file's name
-   * @param own this program's files, which are left out, too
+   * @param excludes patterns of files to exclude; a pattern without a slash is matched against
+   * the file name
+   * @param own this program's files, which are also excluded
    * @throws IllegalArgumentException if a pattern is invalid
    */
   FilePatterns(List<String> patterns, List<String> excludes, List<Path> own) {
@@ -87,12 +88,12 @@ final class FilePatterns {
   }
 
   /**
-   * The regular files that match now, by key.
+   * The regular files that currently match, by key.
    *
-   * @param problems receives a sentence for everything that a pattern means and that is not read
+   * @param problems receives a message for each match that cannot be read
    */
-  Map<String, Present> find(Consumer<String> problems) throws IOException {
-    Map<String, Present> matching = new LinkedHashMap<>();
+  Map<String, ExistingFile> find(Consumer<String> problems) throws IOException {
+    Map<String, ExistingFile> matching = new LinkedHashMap<>();
     for (Glob glob : globs) {
       Search search = new Search(glob, matching, problems);
       Files.walkFileTree(glob.start, EnumSet.of(FileVisitOption.FOLLOW_LINKS), glob.depth, search);
@@ -105,11 +106,11 @@ final class FilePatterns {
 
   private final class Search extends SimpleFileVisitor<Path> {
     private final Glob glob;
-    private final Map<String, Present> matching;
+    private final Map<String, ExistingFile> matching;
     private final Consumer<String> problems;
     private boolean hasFound;
 
-    Search(Glob glob, Map<String, Present> matching, Consumer<String> problems) {
+    Search(Glob glob, Map<String, ExistingFile> matching, Consumer<String> problems) {
       this.glob = glob;
       this.matching = matching;
       this.problems = problems;
@@ -131,9 +132,9 @@ final class FilePatterns {
       } else if (!attributes.isRegularFile()) {
         problems.accept("skipping " + file + ": not a regular file; use 'from stdin' for a FIFO");
       } else if (RotatedName.isUnreadable(file.toString())) {
-        problems.accept("skipping " + file + ": of compressed files, only .gz is supported");
+        problems.accept("skipping " + file + ": .gz is the only supported compression format");
       } else {
-        Present found = Present.of(file, attributes);
+        ExistingFile found = ExistingFile.of(file, attributes);
         matching.putIfAbsent(found.key(), found);
       }
       return FileVisitResult.CONTINUE;
@@ -184,17 +185,18 @@ final class FilePatterns {
           whole.toString().contains("**")
               ? Integer.MAX_VALUE
               : whole.getNameCount() - fixed.getNameCount();
-      matcher = depth == 0 ? whole::equals : matcher(whole.toString()); // a plain name is no glob
+      matcher =
+          depth == 0 ? whole::equals : matcher(whole.toString()); // a plain name is not a glob
       for (int i = start.getNameCount(); i < whole.getNameCount() - 1; i++) {
         String name = whole.getName(i).toString();
         if (name.contains("**") || (name.contains("{") && !name.contains("}"))) {
-          break; // from here on, a name in the pattern may stand for several
+          break; // from here on, one pattern element may match several levels
         }
         directories.add(matcher(name));
       }
     }
 
-    /** Whether files that match can be in a directory whose parent leads to them. */
+    /** Whether a directory can contain matches, given that its parent can. */
     boolean leadsThrough(Path directory) {
       int level = directory.getNameCount() - start.getNameCount();
       return level < depth

@@ -5,24 +5,25 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * How far a file is stored, as recorded in the positions file. What older versions did not write is
- * 0 or null.
+ * How much of a file has been stored, as recorded in the positions file. Fields that older
+ * versions did not write are 0 or null.
  *
- * @param path where it was seen last, as of {@link #text}
+ * @param path where the file was last seen, encoded by {@link #text}
  * @param key the device and inode
- * @param id what the ids of its lines begin with
- * @param offset all before it is stored, in bytes; of a compressed file, those of its text
+ * @param id the prefix of its lines' IDs
+ * @param offset the byte offset up to which everything is stored; for a compressed file, in the
+ * decompressed text
  * @param headBytes see {@link Fingerprint}
  * @param headCrc see {@link Fingerprint}
- * @param complete whether nothing more is expected of it
- * @param born when it was created, in milliseconds since 1970; 0 = unknown
- * @param seen when it was last seen, in milliseconds since 1970
- * @param log the log that it belongs to, by the name that a pattern matched, as of {@link #text}
- * @param size how large it was when it was seen last; 0 = unknown
+ * @param complete whether no more data is expected
+ * @param born the creation time, in milliseconds since the epoch; 0 = unknown
+ * @param seen when it was last seen, in milliseconds since the epoch
+ * @param log the name of the file's log, as matched by a pattern and encoded by {@link #text}
+ * @param size its size when last seen; 0 = unknown
  * @param tail see {@link Fingerprint}
- * @param gzipTrailer of a compressed file that is complete; see {@link FileText#gzipTrailer}
- * @param joined by stream of a container, the offset up to which its lines belong to the last line
- *     of the previous file
+ * @param gzipTrailer set for a complete compressed file; see {@link FileText#gzipTrailer}
+ * @param joined for each container stream, the end offset of the fragments that belong to the
+ * previous file's last line
  */
 record FilePosition(
     String path,
@@ -48,12 +49,14 @@ record FilePosition(
   }
 
   /**
-   * A path, or its URI if it has more than ASCII: in another locale, as programs have it that cron
-   * or systemd starts, Java could not read it again.
+   * Encodes a path, as a URI if it is not ASCII. Otherwise Java could not read it back in another
+   * locale, such as under cron or systemd.
    */
   static String text(Path path) {
     String text = path.toString();
-    for (int i = 0; i < text.length(); i++) { // no stream: it runs for each file every second
+    for (int i = 0;
+        i < text.length();
+        i++) { // a plain loop, because this runs for each file every second
       if (text.charAt(i) >= 0x80) {
         return path.toUri().toString();
       }
@@ -61,7 +64,7 @@ record FilePosition(
     return text;
   }
 
-  /** Reads {@link #text}. */
+  /** Decodes the result of {@link #text}. */
   static Path path(String text) {
     return text.startsWith(URI_START) ? Path.of(URI.create(text)) : Path.of(text);
   }

@@ -19,10 +19,10 @@ import java.util.zip.ZipException;
 interface FileText {
   int BUFFER_BYTES = 64 << 10;
 
-  /** Reads {@code length} bytes at the offset {@code from}; fewer if the text ends before. */
+  /** Reads {@code length} bytes at the offset {@code from}; fewer if the text ends first. */
   byte[] read(long from, int length) throws IOException;
 
-  /** The length of the first {@code size} bytes without the NULs at their end. */
+  /** The length of the first {@code size} bytes excluding trailing NULs. */
   default long lengthWithoutNuls(long size) throws IOException {
     for (long end = size; end > 0; end -= BUFFER_BYTES) {
       long from = Math.max(0, end - BUFFER_BYTES);
@@ -44,10 +44,10 @@ interface FileText {
   }
 
   /**
-   * Opens the file for each read. That finds nothing in a file that is unreadable, or compressed
-   * and incomplete; it throws {@link NoSuchFileException} if another file has the name by now.
+   * Opens the file for each read. A read returns nothing if the file is unreadable, or compressed
+   * and incomplete; it throws {@link NoSuchFileException} if the name now refers to another file.
    */
-  static FileText of(Present file) {
+  static FileText of(ExistingFile file) {
     return (from, length) -> {
       byte[] bytes;
       try (InputStream in = open(file.path())) {

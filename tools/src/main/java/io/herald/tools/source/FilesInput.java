@@ -31,9 +31,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Reads a message from each line that programs write to files. At most a second after lines are
- * stored, their position in the file is saved. After a crash, the lines behind it are read again,
- * with the same ids.
+ * Tails files and turns each line into a message. The file position is saved at most a second
+ * after lines are stored. After a crash, the lines after that position are read again, with the
+ * same IDs.
  */
 @Command(name = "files", description = "Read lines from files, and follow them as they grow.")
 public final class FilesInput implements Input {
@@ -41,12 +41,16 @@ public final class FilesInput implements Input {
   private static final int READ_BYTES = 64 << 10;
   private static final Duration SAVE_EVERY = Duration.ofSeconds(1);
 
-  /** Scans that find nothing take one part in this many of the time, if the stretch allows it. */
+  /**
+   * Limits idle scanning to 1/30 of the elapsed time, subject to the maximum scan interval.
+   */
   private static final int SCAN_TO_INTERVAL = 30;
 
   private static final int SCAN_STRETCH_MAX = 5;
 
-  /** Where to begin in files that exist at the first start. */
+  /**
+   * Where to start reading files that already exist on the first run.
+   */
   enum Start {
     BEGINNING,
     END
@@ -55,23 +59,26 @@ public final class FilesInput implements Input {
   @Parameters(
       paramLabel = "PATTERN",
       arity = "1..*",
-      description = "Files, such as '/var/log/*.log'; ** matches directories, too. Quote patterns.")
+      description =
+          "Files, such as '/var/log/*.log'; ** also matches subdirectories. Quote" + " patterns.")
   private List<String> patterns;
 
   @Option(
       names = "--exclude",
       paramLabel = "PATTERN",
       description =
-          "Files to leave out, by name ('debug*') or path ('/var/log/old/**'); repeatable.")
+          "Files to exclude, by name ('debug*') or path ('/var/log/old/**');" + " repeatable.")
   private final List<String> excludes = new ArrayList<>();
 
-  @Option(names = "--headers", description = "Give messages the header path, which names the file.")
+  @Option(
+      names = "--headers",
+      description = "Add a path header with the source file to each message.")
   private boolean withHeaders;
 
   @Option(
       names = "--positions",
       paramLabel = "FILE",
-      description = "File for the read positions, to continue there after a restart.")
+      description = "File that stores the read positions, to resume after a restart.")
   private Path positionsFile;
 
   @Option(
@@ -110,7 +117,7 @@ public final class FilesInput implements Input {
       names = "--close-idle",
       paramLabel = "DURATION",
       defaultValue = "1m",
-      description = "Close files that had no new lines for this time (default: ${DEFAULT-VALUE}).")
+      description = "Close files after this long without new lines (default: ${DEFAULT-VALUE}).")
   private Duration idle;
 
   @Option(
@@ -137,7 +144,7 @@ public final class FilesInput implements Input {
   private FollowedFiles files;
   private Thread thread;
   private final LogThrottle warnings = new LogThrottle();
-  private boolean isBehind; // the positions file
+  private boolean isBehind; // the positions file is out of date
 
   @Override
   public void check() {
@@ -191,13 +198,13 @@ public final class FilesInput implements Input {
           saveAt = now + SAVE_EVERY.toNanos();
         }
         if (!window.awaitRoom(pollEvery)) {
-          continue; // new files are opened also while the output is unreachable
+          continue; // new files are opened even while the output is unreachable
         }
         if (!read(feed) && closed.await(pollEvery.toNanos(), TimeUnit.NANOSECONDS)) {
           return;
         }
       }
-    } catch (IOException | RuntimeException | Error e) { // or the pipe would wait forever
+    } catch (IOException | RuntimeException | Error e) { // otherwise the pipe would wait forever
       LOG.error("stopped reading files", e);
       feed.fail(new IOException("stopped reading files: " + e, e));
       feed.complete();
@@ -206,12 +213,12 @@ public final class FilesInput implements Input {
     }
   }
 
-  /** Stretches the interval if scans that find nothing take long; all in nanoseconds. */
+  /** Lengthens the interval if idle scans are slow; all values are in nanoseconds. */
   private static long scanInterval(long every, long idleScan) {
     return Math.max(every, Math.min(SCAN_STRETCH_MAX * every, SCAN_TO_INTERVAL * idleScan));
   }
 
-  /** Reads a piece of each file, so that a large one does not block the others. */
+  /** Reads a chunk of each file, so that a large one does not block the others. */
   private boolean read(Feed feed) {
     boolean hasRead = false;
     for (FollowedFile file : files.open()) {
@@ -234,7 +241,7 @@ public final class FilesInput implements Input {
       rejects.sync();
       positions.write(stored);
       if (isBehind) {
-        LOG.info("{} can be written again", positionsFile);
+        LOG.info("{} is writable again", positionsFile);
         isBehind = false;
       }
     } catch (IOException e) {
@@ -245,11 +252,11 @@ public final class FilesInput implements Input {
     }
   }
 
-  private void end(Duration patience) throws InterruptedException {
+  private void end(Duration timeout) throws InterruptedException {
     window.close();
     closed.countDown();
     thread.join();
-    int left = window.awaitEmpty(patience);
+    int left = window.awaitEmpty(timeout);
     if (left > 0) {
       LOG.warn("{} lines were not stored; the next start will read them again", left);
     }
@@ -258,10 +265,10 @@ public final class FilesInput implements Input {
   }
 
   @Override
-  public void close(Duration patience) {
+  public void close(Duration timeout) {
     try {
       if (thread != null) {
-        end(patience);
+        end(timeout);
       }
       if (rejects != null) {
         rejects.close();
@@ -276,7 +283,7 @@ public final class FilesInput implements Input {
     }
   }
 
-  /** The file of positions: a JSON object on a line for each file, replaced as a whole. */
+  /** The positions file: one JSON object per line for each file, always rewritten in full. */
   private static final class Positions implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String LOCK = ".lock";
@@ -284,9 +291,9 @@ public final class FilesInput implements Input {
 
     private final Path file;
     private final FileChannel lock;
-    private List<FilePosition> written; // null = nothing yet
+    private List<FilePosition> written; // null before the first write
 
-    /** Locks the file for this process; null if positions are not kept. */
+    /** Locks the file for this process; {@code file} is null if positions are not saved. */
     Positions(Path file) throws IOException {
       this.file = file == null ? null : file.toAbsolutePath();
       this.lock = file == null ? null : lock(this.file);
@@ -304,7 +311,7 @@ public final class FilesInput implements Input {
         if (channel.tryLock() != null) {
           return channel;
         }
-      } catch (OverlappingFileLockException e) { // by another pipe of this process
+      } catch (OverlappingFileLockException e) { // locked by another pipe in this process
         channel.close();
         throw new IOException(file + " is used by another pipe", e);
       }
@@ -312,7 +319,10 @@ public final class FilesInput implements Input {
       throw new IOException(file + " is used by another process");
     }
 
-    /** Whether the file does not exist yet. It is written even if it has no positions. */
+    /**
+     * Whether the positions file does not exist yet. It is created even if there are no
+     * positions.
+     */
     boolean areNew() {
       return file == null || !Files.exists(file);
     }
@@ -337,8 +347,8 @@ public final class FilesInput implements Input {
     }
 
     /**
-     * Replaces the file atomically, so that a power cut leaves either the old or the new positions.
-     * Does nothing if they are equal.
+     * Replaces the file atomically, so that a power failure leaves either the old or the new
+     * positions. Does nothing if the positions have not changed.
      */
     void write(List<FilePosition> positions) throws IOException {
       if (file == null || positions.equals(written)) {

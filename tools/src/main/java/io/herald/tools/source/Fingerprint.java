@@ -7,29 +7,31 @@ import java.util.Arrays;
 import java.util.zip.CRC32;
 
 /**
- * Identifies the text of a file by checksums of its first bytes and of the last ones known. So its
- * copies are recognized, and a file that was truncated or got its inode is not, even if it has the
- * same header.
+ * Identifies a file's content by checksums of its first bytes and its last known bytes. This is
+ * used to recognize copies, and to detect truncation or inode reuse even if the header is
+ * unchanged.
  *
  * <pre>
  *   | head | ...            | tail | NULs | not seen yet
  *   0                              end
  * </pre>
  *
- * Trailing NULs are never part of it: they are a hole, or space that the writer will fill.
+ * Trailing NULs are excluded, because they are either a hole or preallocated space.
  */
 record Fingerprint(Range head, Range tail) {
   static final int HEAD_BYTES = 1024;
   static final int TAIL_BYTES = 4096;
 
-  /** Of an empty text, with which every text begins. */
+  /** The fingerprint of empty content, which matches any file. */
   static final Fingerprint NONE = new Fingerprint(Range.NONE, Range.NONE);
 
   /** The CRC-32 of {@code bytes} bytes before the offset {@code end}. */
   record Range(long end, int bytes, long crc) {
     static final Range NONE = new Range(0, 0, 0);
 
-    /** Of the first {@code length} bytes of {@code text}, or the last {@code most} of these. */
+    /**
+     * Covers the first {@code length} bytes of {@code text}, or only the last {@code most} of them.
+     */
     private static Range of(long from, byte[] text, int length, int most) {
       int bytes = Math.min(length, most);
       CRC32 crc = new CRC32();
@@ -46,12 +48,15 @@ record Fingerprint(Range head, Range tail) {
     }
   }
 
-  /** Of a file as it is now; of a compressed one only the head, as its end is costly to reach. */
-  static Fingerprint of(Present file) throws IOException {
+  /**
+   * Fingerprints a file's current content; only the head if it is compressed, because reaching the
+   * end is expensive.
+   */
+  static Fingerprint of(ExistingFile file) throws IOException {
     return of(FileText.of(file), FileText.isCompressed(file.path()) ? 0 : file.size());
   }
 
-  /** Of a text up to the offset {@code end}, and of its head in any case. */
+  /** Fingerprints the text up to the offset {@code end}, always including the head. */
   static Fingerprint of(FileText text, long end) throws IOException {
     long from = Math.max(0, end - TAIL_BYTES);
     byte[] first = text.read(0, HEAD_BYTES);
@@ -59,8 +64,11 @@ record Fingerprint(Range head, Range tail) {
     return NONE.with(first, from, last);
   }
 
-  /** Of the whole text of a compressed file; {@link #NONE} if it is damaged or incomplete. */
-  static Fingerprint ofWhole(Present file) throws IOException {
+  /**
+   * Fingerprints the entire text of a compressed file; {@link #NONE} if it is damaged or
+   * incomplete.
+   */
+  static Fingerprint ofWhole(ExistingFile file) throws IOException {
     long length;
     try (InputStream in = FileText.open(file.path())) {
       length = in.transferTo(OutputStream.nullOutputStream());
@@ -70,7 +78,10 @@ record Fingerprint(Range head, Range tail) {
     return of(FileText.of(file), length);
   }
 
-  /** Adds what is known of the same text: its first bytes, and some at the offset {@code from}. */
+  /**
+   * Extends the fingerprint with newly read content: the file's first bytes and the bytes at
+   * offset {@code from}.
+   */
   Fingerprint with(byte[] first, long from, byte[] last) {
     int length = lengthWithoutNuls(last);
     Range later =
@@ -83,7 +94,7 @@ record Fingerprint(Range head, Range tail) {
     return lengthWithoutNuls(bytes, bytes.length);
   }
 
-  /** The length of the first {@code count} bytes without the NULs at their end. */
+  /** The length of the first {@code count} bytes excluding trailing NULs. */
   static int lengthWithoutNuls(byte[] bytes, int count) {
     int length = count;
     while (length > 0 && bytes[length - 1] == 0) {
@@ -92,7 +103,7 @@ record Fingerprint(Range head, Range tail) {
     return length;
   }
 
-  /** Whether a text begins with the one of this fingerprint. */
+  /** Whether {@code text} starts with the fingerprinted content. */
   boolean isIn(FileText text) throws IOException {
     return head.isIn(text) && tail.isIn(text);
   }
@@ -101,12 +112,17 @@ record Fingerprint(Range head, Range tail) {
     return head.bytes == 0;
   }
 
-  /** How many bytes of the text are known. */
+  /**
+   * The length of the fingerprinted content, in bytes.
+   */
   long length() {
     return Math.max(head.end, tail.end);
   }
 
-  /** The last {@code most} bytes of {@code before} and the first {@code count} of {@code more}. */
+  /**
+   * The last {@code most} bytes of {@code before} concatenated with the first {@code count}
+   * bytes of {@code more}.
+   */
   static byte[] last(int most, byte[] before, byte[] more, int count) {
     int added = Math.min(count, most);
     int kept = Math.min(before.length, most - added);

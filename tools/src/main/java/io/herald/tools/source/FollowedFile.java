@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
 import java.util.zip.CRC32;
 
 /**
- * A file that is read while it grows, by one thread. Receipts come on any thread.
+ * A growing file, read by a single thread. Receipts may arrive on any thread.
  *
  * <pre>
  *   | stored ... | lines without a receipt ... | unfinished line or record |  to come
@@ -33,17 +33,25 @@ import java.util.zip.CRC32;
  * </pre>
  */
 final class FollowedFile {
-  /** Prefix of the key of a file without an inode; older versions wrote the other two words. */
+  /**
+   * The key prefix for a file that no longer has an inode. The other two prefixes were written
+   * by older versions.
+   */
   private static final String FORMER = "former-";
 
   private static final Pattern WITHOUT_INODE = Pattern.compile("(former|truncated|replaced)-.*");
 
-  /** How much of what was read last is kept, to recognize a copy that ends within it. */
+  /**
+   * The number of recently read bytes that are retained in order to recognize a slightly shorter
+   * copy.
+   */
   private static final int RECENT_BYTES = 16 << 10;
 
   private static final byte[] EMPTY = {};
 
-  /** What all files of an input share: buffers, options and the place for rejected lines. */
+  /**
+   * State shared by all files of an input: buffers, options and the destination for rejected lines.
+   */
   record Target(
       Window window,
       Rejects rejects,
@@ -59,21 +67,21 @@ final class FollowedFile {
   private final String id;
   private final Path log;
   private Path path;
-  private Path alias; // where a pattern has found it, perhaps through a link
+  private Path alias; // the path that a pattern matched, possibly through a link
   private String topic;
   private Map<String, String> headers = Map.of();
   private Fingerprint fingerprint = Fingerprint.NONE;
   private long gzipTrailer;
   private final Map<String, Long> joined = new TreeMap<>(); // see FilePosition
-  private FollowedFile successor; // of the same log; null if this is the last
+  private FollowedFile successor; // next file of the same log; null for the last
   private long born;
   private Instant seen;
-  private long size; // when it was seen last; of a compressed file 0
-  private boolean wasSeen; // by this process
-  private BasicFileAttributes examined; // null if it may be another text now
-  private boolean hasChanged; // between the last two scans
-  private boolean isFresh; // it may change again without getting another time
-  private boolean isScanned; // since it was last read
+  private long size; // when last seen; 0 for a compressed file
+  private boolean wasSeen; // whether this process has seen the file
+  private BasicFileAttributes examined; // null if the content may have been replaced
+  private boolean hasChanged; // whether it changed between the last two scans
+  private boolean isFresh; // it may change again without a new modification time
+  private boolean isScanned; // whether a scan has run since the last read
   private boolean mayHaveNews = true;
   private boolean isComplete;
   private boolean isBehind = true;
@@ -83,10 +91,10 @@ final class FollowedFile {
   private InputStream in; // null while it is closed
   private FileChannel channel; // null if it is closed or compressed
   private long openedTrailer;
-  private byte[] first = EMPTY; // of the open file
+  private byte[] first = EMPTY; // the first bytes of the open file
   private byte[] recent = EMPTY; // the last bytes that were read
   private long recentEnd;
-  private long textEnd; // all that was read behind it are NULs
+  private long textEnd; // only NULs were read after this offset
   private LineEncoding encoding;
   private LineBuffer texts;
   private LineSplitter splitter;
@@ -110,11 +118,12 @@ final class FollowedFile {
   }
 
   /**
-   * A file that was never read.
+   * Starts following a file that has not been read before.
    *
-   * @param log the name by which a pattern knows the log that it belongs to; null if by the file's
+   * @param log the name of the file's log, as matched by a pattern; null to use the file's own
+   * name
    */
-  static FollowedFile create(Target target, Present found, Path log) throws IOException {
+  static FollowedFile create(Target target, ExistingFile found, Path log) throws IOException {
     Path name = log == null ? found.path() : log;
     FollowedFile file =
         new FollowedFile(target, found.key(), LineIntake.randomId(), found.path(), name, 0);
@@ -122,7 +131,9 @@ final class FollowedFile {
     return file;
   }
 
-  /** A file that an earlier process has read, last seen at {@code path}. */
+  /**
+   * Resumes a file that an earlier process was reading, last seen at {@code path}.
+   */
   static FollowedFile of(Target target, FilePosition position, Path path) {
     Path log = FilePosition.path(position.log() == null ? position.path() : position.log());
     FollowedFile file =
@@ -137,8 +148,10 @@ final class FollowedFile {
     return file;
   }
 
-  /** The same text in another file: a copy, or a compressed one. */
-  FollowedFile continuedIn(Present copy) {
+  /**
+   * Continues reading in a plain or compressed copy of this file.
+   */
+  FollowedFile continuedIn(ExistingFile copy) {
     return continuedIn(copy.key(), copy.path());
   }
 
@@ -149,18 +162,21 @@ final class FollowedFile {
     return file;
   }
 
-  /** The same text in a copy that ends at {@code length}, before the last lines that were read. */
-  FollowedFile continuedIn(Present copy, long length) throws IOException {
+  /**
+   * Continues reading in a copy that ends at {@code length} and lacks the last lines that were
+   * read.
+   */
+  FollowedFile continuedIn(ExistingFile copy, long length) throws IOException {
     FollowedFile file = new FollowedFile(target, copy.key(), id, copy.path(), log, length);
     file.fingerprint = Fingerprint.of(FileText.of(copy), length);
     return file;
   }
 
   /**
-   * Recognizes a copy that lacks the last lines that were read, because they were written between
-   * the copying and the truncation.
+   * Recognizes a copy that lacks the last lines that were read, because they were written
+   * between the copy and the truncation.
    *
-   * @return the length of its text; 0 if it is no such copy
+   * @return the length of the copy's content; 0 if the file is not such a copy
    */
   long lengthOfShorterCopy(FileText copy) throws IOException {
     long from = recentEnd - recent.length;
@@ -176,7 +192,10 @@ final class FollowedFile {
     return isCopy ? from + last.length : 0;
   }
 
-  /** The former text, after the file was truncated or another file got its inode. */
+  /**
+   * Returns an entry for the file's previous content, after the file was truncated or its inode
+   * was reused.
+   */
   FollowedFile former() {
     FollowedFile file = continuedIn(FORMER + id, path);
     file.readTo = readTo;
@@ -187,12 +206,12 @@ final class FollowedFile {
     file.recent = recent;
     file.recentEnd = recentEnd;
     synchronized (unstored) {
-      file.unstored.addAll(unstored); // their receipts still go to this one
+      file.unstored.addAll(unstored); // their receipts still refer to this instance
     }
     return file;
   }
 
-  /** Whether only the former text is meant, which has no inode any more. */
+  /** Whether this represents only previous content, which no longer has an inode. */
   boolean isFormer() {
     return isFormer;
   }
@@ -205,7 +224,7 @@ final class FollowedFile {
     return path;
   }
 
-  /** The name of its log, without what rotation adds. */
+  /** The name of its log, without the rotation suffix. */
   Path log() {
     return log;
   }
@@ -215,18 +234,18 @@ final class FollowedFile {
   }
 
   /**
-   * Notes that the file exists.
+   * Records that the file exists.
    *
    * @param as the name that a pattern matches; null if none does
    * @return whether it has moved
    */
-  boolean seenAt(Present found, Path as, Instant now) {
+  boolean seenAt(ExistingFile found, Path as, Instant now) {
     boolean hasMoved = !isAt(found.path());
     path = found.path();
     alias = as;
     examine(found, now);
     born = found.born() == 0 ? born : found.born();
-    seen = now.truncatedTo(ChronoUnit.HOURS); // or all positions would change with each scan
+    seen = now.truncatedTo(ChronoUnit.HOURS); // otherwise every scan would change all positions
     misses = 0;
     isGone = false;
     isComplete &= FileText.isCompressed(path);
@@ -237,8 +256,10 @@ final class FollowedFile {
     return where.equals(path) || where.equals(alias);
   }
 
-  /** Whether the file still has the text that was read. If not, closes it. */
-  boolean isStill(Present found, Instant now) throws IOException {
+  /**
+   * Whether the file still contains the content that was read. If not, the file is closed.
+   */
+  boolean isStill(ExistingFile found, Instant now) throws IOException {
     if (isOpen() && isReplaced()) {
       stop();
     }
@@ -257,9 +278,9 @@ final class FollowedFile {
     return true;
   }
 
-  private void examine(Present found, Instant now) {
+  private void examine(ExistingFile found, Instant now) {
     if (examined == null || hasChanged) {
-      isFresh = Present.isFresh(found.attributes().lastModifiedTime(), now);
+      isFresh = ExistingFile.isFresh(found.attributes().lastModifiedTime(), now);
     }
     wasSeen = true;
     isScanned = true;
@@ -267,33 +288,33 @@ final class FollowedFile {
     size = FileText.isCompressed(found.path()) ? 0 : found.size();
   }
 
-  private boolean isTextOf(Present found) throws IOException {
+  private boolean isTextOf(ExistingFile found) throws IOException {
     boolean isCompressed = FileText.isCompressed(found.path());
     boolean isAsOld = born == 0 || found.born() == 0 || born == found.born();
     if (!isAsOld || (!isCompressed && found.size() < readTo)) {
       return false;
     }
     if (!Files.isReadable(found.path()) && found.isSameFile()) {
-      return true; // opening it reports the problem
+      return true; // the error is reported when the file is opened
     }
     long trailer = isCompressed && isComplete ? FileText.gzipTrailer(found.path()) : 0;
     if (trailer != 0 && trailer == gzipTrailer) {
-      return true; // saves decompressing all old files at each start
+      return true; // avoids decompressing all old files on every startup
     }
     FileText text = FileText.of(found);
     if (!fingerprint.isIn(text)) {
       return false;
     }
-    isComplete &= gzipTrailer == 0; // else more was appended
+    isComplete &= gzipTrailer == 0; // a changed trailer means that data was appended
     gzipTrailer = isComplete ? trailer : 0;
     if (!isCompressed && fingerprint.tail().bytes() == 0 && readTo > 0) {
-      fingerprint = Fingerprint.of(text, readTo); // positions of older versions have no tail
+      fingerprint = Fingerprint.of(text, readTo); // positions from older versions have no tail
     }
     return true;
   }
 
   /** Whether the inode is the same and only the device number differs, as after a reboot. */
-  boolean hasInodeOf(Present other) {
+  boolean hasInodeOf(ExistingFile other) {
     int device = key.indexOf(',');
     return device > 0 && other.key().endsWith(key.substring(device));
   }
@@ -311,20 +332,21 @@ final class FollowedFile {
   }
 
   /**
-   * Whether it was written to since the previous scan. Then it may have been copied, truncated, and
-   * restarted with all that we know of it, such as a header, or nothing.
+   * Whether the file was written to since the previous scan. If so, it may have been copied,
+   * truncated, and rewritten with identical known content, such as a header or nothing at all.
    */
   boolean hasChanged() {
     return hasChanged;
   }
 
-  void precedes(FollowedFile later) {
-    successor = later;
+  void precedes(FollowedFile retry) {
+    successor = retry;
   }
 
   /**
-   * Whether unread lines may have been lost with the file, such as those written while this pipe
-   * was stopped. The text of an empty file would be found as that of a new one.
+   * Whether unread lines, such as those written while this pipe was stopped, may have been lost
+   * when the file disappeared. False for an empty file, because any content written to it would
+   * be detected as a new file.
    */
   boolean mayBeLost() {
     boolean wasCurrent = !wasSeen && !isRotated();
@@ -342,7 +364,7 @@ final class FollowedFile {
     misses++;
   }
 
-  /** Whether the file was missing twice. Once can be a file that was renamed during the scan. */
+  /** Whether the file was missing in two scans. A single miss may be a rename during the scan. */
   boolean isMissing() {
     return misses > 1;
   }
@@ -351,20 +373,23 @@ final class FollowedFile {
     return isGone;
   }
 
-  /** Whether the file can be forgotten after its deletion, because no copy would be recognized. */
+  /**
+   * Whether this entry can be dropped once the file is deleted, because a copy of it could not
+   * be recognized anyway.
+   */
   boolean isForgettable() {
     return isFormer() || isUnknown();
   }
 
-  /** Gives the file up, unless it comes back. */
+  /** Stops following the file, unless it reappears. */
   void gone() {
     isGone = true;
     recent = EMPTY;
     isComplete = true;
   }
 
-  /** Leaves out what the file has now, but not the space that it has allocated in advance. */
-  void skip(Present found) throws IOException {
+  /** Skips the file's current content, but not preallocated space. */
+  void skip(ExistingFile found) throws IOException {
     isComplete = FileText.isCompressed(path);
     readTo = isComplete ? 0 : found.size();
     if (fingerprint.length() < readTo - Integer.BYTES && Files.isReadable(path)) {
@@ -375,7 +400,10 @@ final class FollowedFile {
     storedTo = readTo;
   }
 
-  /** Whether later files of the log must wait for this one, which keeps lines in order. */
+  /**
+   * Whether the log's newer files must wait until this one has been read, to keep lines in
+   * order.
+   */
   boolean isBehind() {
     return isBehind && !isComplete;
   }
@@ -392,7 +420,7 @@ final class FollowedFile {
     topic = name;
   }
 
-  /** Whether all lines that were read have their receipts. */
+  /** Whether all lines that were read have been acknowledged. */
   boolean isStored() {
     synchronized (unstored) {
       forgetStored();
@@ -401,8 +429,8 @@ final class FollowedFile {
   }
 
   /**
-   * Whether too many lines are stored behind one that is not. After a restart, they would all be
-   * read again.
+   * Whether too many lines have been stored after one that is still pending. After a restart, they
+   * would all be read again.
    */
   boolean isHeldUp() {
     synchronized (unstored) {
@@ -428,9 +456,9 @@ final class FollowedFile {
   }
 
   /**
-   * Opens the file at the position up to which it is stored.
+   * Opens the file and seeks to the end of the stored lines.
    *
-   * @throws NoSuchFileException if it was renamed since it was seen last
+   * @throws NoSuchFileException if it was renamed since it was last seen
    */
   void open() throws IOException {
     if (FileText.isCompressed(path)) {
@@ -441,14 +469,15 @@ final class FollowedFile {
       in = Channels.newInputStream(channel);
     }
     try {
-      Present opened = Present.at(path);
+      ExistingFile opened = ExistingFile.at(path);
       if (opened == null || !opened.key().equals(key)) {
         throw new NoSuchFileException(path.toString());
       }
       goTo(position().offset());
     } catch (IOException e) {
       stop();
-      isBehind = e instanceof NoSuchFileException; // else no other file waits for it
+      isBehind =
+          e instanceof NoSuchFileException; // after other errors, later files do not wait for it
       throw e;
     }
     if (target.withHeaders()) {
@@ -473,7 +502,7 @@ final class FollowedFile {
       first = text.read(0, (int) Math.min(Fingerprint.HEAD_BYTES, fingerprint.length()));
       byte[] last = text.read(before, (int) (from - before));
       if (isReplaced()) {
-        throw new NoSuchFileException(path.toString()); // it was truncated just now
+        throw new NoSuchFileException(path.toString()); // the file has just been truncated
       }
       recent = last;
       channel.position(from);
@@ -515,7 +544,10 @@ final class FollowedFile {
     return channel != null && (channel.size() < textEnd || !fingerprint.isIn(FileText.of(channel)));
   }
 
-  /** Whether NULs that were read have become text, as in a file that is allocated in advance. */
+  /**
+   * Whether NULs that were read earlier have been overwritten with text, as happens in a
+   * preallocated file.
+   */
   private boolean areNulsReplaced() throws IOException {
     if (channel == null || textEnd >= recentEnd) {
       return false;
@@ -526,10 +558,10 @@ final class FollowedFile {
   }
 
   /**
-   * Reads what fits into {@code bytes}, which have room for whole characters.
+   * Reads as much as fits in {@code bytes}, whose length must allow for whole characters.
    *
    * @param items receives the messages
-   * @return whether there was anything, or others no longer have to wait for this file
+   * @return whether anything was read, or later files no longer have to wait for this one
    */
   boolean read(byte[] bytes, List<Item> items) throws IOException {
     boolean wasBehind = isBehind;
@@ -537,13 +569,13 @@ final class FollowedFile {
     // This is checked after the read, so that no truncation is missed.
     if ((count > 0 || textEnd < recentEnd) && isReplaced()) {
       stop();
-      return false; // the next scan finds what it is now, and perhaps a copy
+      return false; // the next scan identifies the new content, and any copy
     } else if (areNulsReplaced()) {
       goTo(readTo);
       return true;
     } else if (count > 0) {
       if (splitter.at() == 0 && count >= first.length) {
-        begin(0, Arrays.copyOf(bytes, count)); // it may have been empty
+        begin(0, Arrays.copyOf(bytes, count)); // the file may have been empty when it was opened
       }
       remember(bytes, count);
       splitter.add(bytes, count, (from, to, line) -> addLine(items, from, to, line));
@@ -564,20 +596,23 @@ final class FollowedFile {
       isComplete = true;
       gzipTrailer = openedTrailer;
     } else if (hasUnfinishedRecord()
-        && isIdle(target.records().patience())
+        && isIdle(target.records().timeout())
         && (isScanned || isMissing() || !mayBeSplit)) { // a scan may find the next file
       joiner.end(records(items));
     }
   }
 
-  /** Completes a container's lines from the next file; returns whether some are incomplete. */
+  /**
+   * Completes a container's split lines from the next file; returns whether any are still
+   * incomplete.
+   */
   private boolean join(ContainerLog container, List<Item> items) {
     for (String stream : container.incomplete()) {
       if (successor != null
           && !successor.isFormer()
           && (successor.isUnread() || successor.joined.containsKey(stream))) {
         try (InputStream rest = FileText.open(successor.path)) {
-          Present opened = Present.at(successor.path);
+          ExistingFile opened = ExistingFile.at(successor.path);
           boolean isSame = opened != null && opened.key().equals(successor.key);
           long end = isSame ? container.complete(stream, recentEnd, rest, records(items)) : 0;
           if (end > 0) {
@@ -595,7 +630,7 @@ final class FollowedFile {
     return readTo == 0 && recentEnd == 0;
   }
 
-  /** Reads whole characters only, so that the end of a line is never divided. */
+  /** Reads whole characters only, so that a line ending is never split. */
   private int fill(byte[] bytes) throws IOException {
     int unit = encoding.lineFeed().length;
     int count = Math.max(0, in.read(bytes));
@@ -624,7 +659,7 @@ final class FollowedFile {
     return joiner != null && joiner.isWaiting();
   }
 
-  /** Takes the last line as complete, although it has no end. */
+  /** Treats the last line as complete even though it has no line ending. */
   void finish(List<Item> items) throws IOException {
     splitter.end((from, next, line) -> addLine(items, from, next, line));
     if (joiner != null) {
@@ -654,12 +689,17 @@ final class FollowedFile {
     }
   }
 
-  /** The number of lines longer than allowed since the last call. */
+  /**
+   * The number of oversized lines since the last call.
+   */
   long takeTooLong() {
     return buffers.stream().mapToLong(LineBuffer::takeTooLong).sum();
   }
 
-  /** Extends the fingerprint by the bytes that were read; the file may have changed since. */
+  /**
+   * Adds the bytes that were read to the fingerprint. The file may have changed since they were
+   * read.
+   */
   private void remember(byte[] bytes, int count) {
     int length = (int) Math.min(recentEnd + count, Fingerprint.HEAD_BYTES);
     if (length > first.length && recentEnd <= first.length) {
@@ -701,7 +741,7 @@ final class FollowedFile {
       receipt.done();
       return;
     }
-    // With the checksum, no two lines share an id even if a replaced file was not recognized.
+    // The checksum keeps line IDs unique even if a file replacement goes undetected.
     CRC32 crc = new CRC32();
     crc.update(line);
     String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
@@ -744,7 +784,7 @@ final class FollowedFile {
     private final long from;
     private final long next;
     private final int length;
-    private volatile byte[] line; // as it was read; null if it was refused, or has its receipt
+    private volatile byte[] line; // as read; null once skipped or acknowledged
     private volatile boolean isStored;
 
     Line(long from, long next, byte[] line) {
@@ -761,16 +801,19 @@ final class FollowedFile {
     }
 
     void done() {
-      line = null; // this may have to wait for a line before it
+      line = null; // this entry may be retained until earlier lines are stored
       isStored = true;
       synchronized (unstored) {
         forgetStored();
       }
     }
 
-    /** While the input closes, the line may wait for the next start, which reads it again. */
+    /**
+     * While the input is closing, the line can be left unacknowledged, because it is reread on
+     * the next run.
+     */
     @Override
-    public boolean later(Duration delay) {
+    public boolean retry(Duration delay) {
       if (!target.savesPositions() || !target.window().isClosed()) {
         return false;
       }
@@ -778,9 +821,12 @@ final class FollowedFile {
       return true;
     }
 
-    /** If the line cannot be kept, as on a full disk, the next start reads it again. */
+    /**
+     * If the line cannot be saved, for example because the disk is full, it is reread on the
+     * next run.
+     */
     @Override
-    public void impossible(String reason) {
+    public void rejected(String reason) {
       String name = "the line at byte " + from + " of " + path;
       if (target.rejects().keep(name, line, reason) || !target.rejects().areWanted()) {
         stored();

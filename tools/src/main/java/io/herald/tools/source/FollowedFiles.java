@@ -22,16 +22,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The logs that match patterns. Finds their files, opens no more than allowed, and reads those of a
- * log in the order in which they were written. For a single thread.
+ * Follows the logs that match a set of patterns. Finds their files, limits the number of open
+ * files, and reads each log's files in the order they were written. Not thread-safe.
  */
 final class FollowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(FollowedFiles.class);
 
-  /** How many problems of a scan are logged one by one. */
+  /** How many problems per scan are logged individually. */
   private static final int WARNINGS_MAX = 10;
 
-  /** How often a scan of a directory is repeated because files were renamed meanwhile. */
+  /** How many times a directory scan is retried because files were renamed during it. */
   private static final int TRIES_MAX = 5;
 
   private final FilePatterns patterns;
@@ -42,30 +42,31 @@ final class FollowedFiles implements AutoCloseable {
   private final int openMax;
 
   /**
-   * By their paths without links, and without what rotation adds to names. These are texts, because
-   * in some locales Java can read paths that it could not write.
+   * Keyed by real path, without rotation suffixes. The keys are strings, because in some locales
+   * Java can read paths that it cannot write.
    */
   private final Map<String, FollowedLog> logs = new LinkedHashMap<>();
 
   private final List<FollowedLog> active = new ArrayList<>(); // with open files
-  private Set<String> problems = new LinkedHashSet<>(); // of this scan
+  private Set<String> problems = new LinkedHashSet<>(); // found in this scan
   private Set<String> previousProblems = Set.of();
   private final LogThrottle longLineWarnings = new LogThrottle();
   private final LogThrottle heldUpWarnings = new LogThrottle();
   private long longLines;
-  private Instant previousScan = Instant.MAX; // never
+  private Instant previousScan = Instant.MAX; // no scan yet
   private boolean isFirstScan = true;
   private boolean hasNews;
-  private int room; // for so many more open files
-  private boolean isCrowded; // files wait for room
+  private int room; // how many more files may be opened
+  private boolean isCrowded; // files are waiting to be opened
 
   /**
    * Creates the reader; the first scan finds the files.
    *
-   * @param topic has the fields {@code file} and {@code name}
-   * @param startsAtEnd whether what the files have at the first scan is left out
+   * @param topic the topic pattern, with the fields {@code file} and {@code name}
+   * @param startsAtEnd whether content that exists at the first scan is skipped
    * @param idle files without new lines for this long are closed
-   * @param openMax how many may be open; others wait until one has been read to its end
+   * @param openMax the maximum number of open files; other files wait until an open one has been
+   * fully read
    */
   FollowedFiles(
       FilePatterns patterns,
@@ -82,7 +83,10 @@ final class FollowedFiles implements AutoCloseable {
     this.openMax = openMax;
   }
 
-  /** Continues from the positions of an earlier process; {@code lastScan}: or earlier. */
+  /**
+   * Resumes from the positions of an earlier process, whose last scan was no earlier than {@code
+   * lastScan}.
+   */
   void restore(List<FilePosition> positions, Instant lastScan) {
     previousScan = lastScan;
     for (FilePosition position : positions) {
@@ -96,7 +100,9 @@ final class FollowedFiles implements AutoCloseable {
     }
   }
 
-  /** Resolves links, as far as the path exists. */
+  /**
+   * Resolves symbolic links in the part of the path that exists.
+   */
   private static Path real(Path path) {
     try {
       return path.toRealPath();
@@ -123,8 +129,8 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   /**
-   * Whether there are new files since the last call. Their positions have to be written before they
-   * are read, so that their lines have the same ids after a crash.
+   * Whether new files have been found since the last call. Their positions must be saved before
+   * the files are read, so that their lines have the same IDs after a crash.
    */
   boolean hasNews() {
     boolean had = hasNews;
@@ -148,7 +154,9 @@ final class FollowedFiles implements AutoCloseable {
     return open;
   }
 
-  /** Returns whether all files were where they are expected, and none waits to be opened. */
+  /**
+   * Scans for files. Returns true if no file has moved and none is waiting to be opened.
+   */
   boolean scan(Instant now) throws IOException {
     FollowedLog.Scan scan =
         new FollowedLog.Scan(
@@ -158,12 +166,12 @@ final class FollowedFiles implements AutoCloseable {
     }
     Set<String> known = new HashSet<>();
     files().forEach(file -> known.add(file.key()));
-    for (Present each : scan.matching().values()) {
+    for (ExistingFile each : scan.matching().values()) {
       if (!known.contains(each.key())) {
         attempt(each.path(), () -> log(each.path().toRealPath()).unsettle(previousScan));
       }
     }
-    Map<Path, FollowedLog.Siblings> directories = new HashMap<>(); // those that were searched
+    Map<Path, FollowedLog.Siblings> directories = new HashMap<>(); // already scanned
     for (FollowedLog log : logs.values()) {
       if (!log.isSettled()) {
         attempt(log.directory(), () -> settle(log, scan, directories));
@@ -187,7 +195,9 @@ final class FollowedFiles implements AutoCloseable {
     return directories.isEmpty() && !isCrowded;
   }
 
-  /** Repeats the search if files are renamed meanwhile. */
+  /**
+   * Repeats the search if files are renamed while it runs.
+   */
   private static void settle(
       FollowedLog log, FollowedLog.Scan scan, Map<Path, FollowedLog.Siblings> directories)
       throws IOException {
@@ -211,7 +221,9 @@ final class FollowedFiles implements AutoCloseable {
     void run() throws IOException;
   }
 
-  /** Logs a failure once; the next scan tries again. */
+  /**
+   * Logs a failure once; the next scan retries.
+   */
   private void attempt(Path path, Attempt attempt) {
     try {
       attempt.run();
@@ -222,7 +234,7 @@ final class FollowedFiles implements AutoCloseable {
     }
   }
 
-  /** Logs each problem once for as long as it lasts. */
+  /** Logs each problem only once while it persists. */
   private void complain() {
     List<String> added = problems.stream().filter(not(previousProblems::contains)).toList();
     added.stream().limit(WARNINGS_MAX).forEach(problem -> LOG.warn("{}", problem));
@@ -233,7 +245,9 @@ final class FollowedFiles implements AutoCloseable {
     problems = new LinkedHashSet<>();
   }
 
-  /** Opens the files in order, so that none is open only to wait for an earlier one. */
+  /**
+   * Opens the files in order, so that no file is held open while it waits for an earlier one.
+   */
   private void open(FollowedLog log) {
     for (FollowedFile file : log.files()) {
       if (file.isToBeOpened()) {
@@ -263,12 +277,12 @@ final class FollowedFiles implements AutoCloseable {
     file.open();
     hasNews |= isNew;
     room--;
-    if (isNew) { // others are opened whenever they grow after a while
+    if (isNew) { // log only once; files are reopened whenever they grow
       LOG.info("reading {} from byte {}", file.path(), file.position().offset());
     }
   }
 
-  /** Reads some lines of an open file; returns whether there was anything. */
+  /** Reads some lines of an open file; returns whether anything was read. */
   boolean read(FollowedFile file, byte[] bytes, List<Item> items) {
     try {
       if (!file.isOpen()) {
@@ -291,7 +305,7 @@ final class FollowedFiles implements AutoCloseable {
       return hasRead;
     } catch (IOException e) {
       attempt(file.path(), file::close);
-      LOG.warn("cannot read {} to its end; retrying when it grows: {}", file.path(), e.toString());
+      LOG.warn("cannot finish reading {}; retrying when it grows: {}", file.path(), e.toString());
     }
     return false;
   }
@@ -312,7 +326,7 @@ final class FollowedFiles implements AutoCloseable {
     if (file.isMissing()) {
       file.finish(items);
     } else if (!file.hasUnfinishedRecord() && (isCrowded || !file.hasUnfinishedLine())) {
-      file.close(); // but an unfinished line is lost if a closed file is deleted
+      file.close(); // closing risks losing a partial line if the file is deleted
     }
   }
 

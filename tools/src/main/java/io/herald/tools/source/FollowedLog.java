@@ -23,19 +23,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A log: the current file and its rotated ones, oldest first. Files are recognized by their inodes
- * and {@link Fingerprint}s instead of their names:
+ * A log: the current file and its rotated files, oldest first. Files are identified by inode and
+ * {@link Fingerprint}, not by name:
  *
  * <pre>
- *   renamed       goes on
- *   deleted       is read to its end if it is open; else the log says what is lost
- *   truncated     begins anew; what was not read goes on in its copy, if there is one
- *   compressed    continues in the .gz that has the same text
- *   came and was  is found by its rotated name, between the files that are known
+ *   renamed       reading continues
+ *   deleted       read to the end if it is open; otherwise the loss is logged
+ *   truncated     read from the start; unread lines come from its copy, if there is one
+ *   compressed    reading continues in the .gz with the same content
+ *   created and   found by its rotated name, between the known files
  *   rotated
  * </pre>
  *
- * For a single thread.
+ * Not thread-safe.
  */
 final class FollowedLog {
   private static final Logger LOG = LoggerFactory.getLogger(FollowedLog.class);
@@ -43,27 +43,31 @@ final class FollowedLog {
   /** How long a deleted file is remembered, because a compressed copy may still appear. */
   private static final Duration MEMORY = Duration.ofDays(1);
 
-  /** A file that has not changed for this long is not being copied. */
+  /**
+   * A file that has not changed for this long is assumed not to be a copy in progress.
+   */
   private static final Duration COPYING = Duration.ofSeconds(10);
 
   /**
    * The result of a scan.
    *
-   * @param patterns what was searched for
-   * @param matching what the patterns match, by key
-   * @param now when it began
-   * @param previous when the last one began; after the first start of all, never
+   * @param patterns the file patterns
+   * @param matching the matching files, by key
+   * @param now when the scan started
+   * @param previous when the previous scan started; "never" on the very first run
    * @param skipsOld whether existing content is skipped
    */
   record Scan(
       FilePatterns patterns,
-      Map<String, Present> matching,
+      Map<String, ExistingFile> matching,
       Instant now,
       Instant previous,
       boolean skipsOld) {
-    /** The name by which a pattern matches a file; null if none does. */
-    Path name(Present file) {
-      Present found = matching.get(file.key());
+    /**
+     * The file's name as matched by a pattern; null if no pattern matches it.
+     */
+    Path name(ExistingFile file) {
+      ExistingFile found = matching.get(file.key());
       return found == null ? null : found.path();
     }
   }
@@ -71,22 +75,23 @@ final class FollowedLog {
   /**
    * The files of a directory.
    *
-   * @param logs by what is common to their names
+   * @param logs by the common stem of their names
    * @param files by key
    * @param changed when the directory was last changed; null if it does not exist
    */
-  record Siblings(Map<String, List<Present>> logs, Map<String, Present> files, FileTime changed) {
+  record Siblings(
+      Map<String, List<ExistingFile>> logs, Map<String, ExistingFile> files, FileTime changed) {
     static Siblings in(Path directory) throws IOException {
       if (!Files.isDirectory(directory)) {
         return new Siblings(Map.of(), Map.of(), null);
       }
-      Present self =
-          Present.of(directory, Files.readAttributes(directory, BasicFileAttributes.class));
+      ExistingFile self =
+          ExistingFile.of(directory, Files.readAttributes(directory, BasicFileAttributes.class));
       Siblings siblings =
           new Siblings(new HashMap<>(), new HashMap<>(), self.attributes().lastModifiedTime());
       try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory)) {
         for (Path path : paths) {
-          Present found = Present.at(path, LinkOption.NOFOLLOW_LINKS);
+          ExistingFile found = ExistingFile.at(path, LinkOption.NOFOLLOW_LINKS);
           if (found != null) {
             String stem = RotatedName.stem(found.name());
             siblings.logs().computeIfAbsent(stem, any -> new ArrayList<>()).add(found);
@@ -100,9 +105,9 @@ final class FollowedLog {
     }
   }
 
-  /** A file that is not read, with the size and time that it had then. */
+  /** A skipped file, with its size and modification time when it was skipped. */
   private record FileVersion(String key, long size, FileTime written) {
-    static FileVersion of(Present file) {
+    static FileVersion of(ExistingFile file) {
       return new FileVersion(file.key(), file.size(), file.attributes().lastModifiedTime());
     }
   }
@@ -112,19 +117,20 @@ final class FollowedLog {
   private final String stem;
   private final List<FollowedFile> files = new ArrayList<>();
   private Set<FileVersion> history = Set.of(); // rotated before the log was first read
-  private final Set<FileVersion> duplicates = new HashSet<>(); // compressed, beside their originals
-  private FileTime listed; // the directory's last change when it was searched; null = not certain
-  private Path name; // by which a pattern knows it; null if it matches only rotated files
+  private final Set<FileVersion> duplicates =
+      new HashSet<>(); // compressed copies whose originals still exist
+  private FileTime listed; // the directory's modification time when scanned; null = uncertain
+  private Path name; // the name that a pattern matches; null if it matches only rotated files
   private boolean isSettled = true;
   private boolean isCalm; // whether nothing has changed since the last scan
   private boolean isCopied;
-  private Instant since; // what was written later is not known yet, unless it is settled
+  private Instant since; // the last scan before the log became unsettled
 
   /**
-   * Has no files yet.
+   * Creates a log without files.
    *
-   * @param directory without links
-   * @param stem what the names of its files have in common
+   * @param directory the real path of its directory
+   * @param stem the common part of its file names
    */
   FollowedLog(FollowedFile.Target target, Path directory, String stem) {
     this.target = target;
@@ -149,20 +155,22 @@ final class FollowedLog {
     return false;
   }
 
-  /** Whether all files are where they were. */
+  /**
+   * Whether no file has moved or been added.
+   */
   boolean isSettled() {
     return isSettled;
   }
 
   /**
-   * Whether a file seems to be being copied. Until that is done, it is unclear which file continues
-   * which.
+   * Whether a copy appears to be in progress. The order of the files cannot be determined until
+   * it completes.
    */
   boolean isCopied() {
     return isCopied;
   }
 
-  /** Marks the log for a search of its files, because one has moved or is new. */
+  /** Marks the log for a rescan because a file has moved or is new. */
   void unsettle(Instant previous) {
     if (isSettled) {
       isSettled = false;
@@ -170,19 +178,19 @@ final class FollowedLog {
     }
   }
 
-  /** Checks that each file is still at its place and has the same text. */
+  /** Checks that each file is still in place and has the same content. */
   void check(Scan scan) throws IOException {
     Instant memory = scan.now().minus(MEMORY);
     files.removeIf(file -> file.isGone() && (file.isForgettable() || file.seen().isBefore(memory)));
     for (int i = 0; i < files.size(); i++) {
       FollowedFile file = files.get(i);
-      Present found = scan.matching().get(file.key());
+      ExistingFile found = scan.matching().get(file.key());
       if (found == null && !file.isFormer() && !file.isGone()) {
-        Present there = Present.at(file.path());
+        ExistingFile there = ExistingFile.at(file.path());
         found = there != null && there.key().equals(file.key()) ? there : null;
       }
       if (found != null && !file.isStill(found, scan.now())) {
-        if (file.isAt(found.path())) { // else another file got its inode
+        if (file.isAt(found.path())) { // otherwise another file has reused its inode
           LOG.info("{} was truncated or replaced; reading it from its beginning", file.path());
         }
         files.set(i, file.former());
@@ -206,10 +214,10 @@ final class FollowedLog {
   /**
    * Finds moved and new files.
    *
-   * @throws NoSuchFileException if files are renamed meanwhile; then it is worth trying again
+   * @throws NoSuchFileException if files are renamed during the search, which can then be retried
    */
   void settle(Scan scan, Siblings siblings) throws IOException {
-    Map<String, Present> there = there(scan, siblings);
+    Map<String, ExistingFile> there = there(scan, siblings);
     findName(scan, there);
     isCalm = true;
     isCopied = false;
@@ -222,25 +230,28 @@ final class FollowedLog {
       files.get(i).precedes(i + 1 < files.size() ? files.get(i + 1) : null);
     }
     FileTime changed = siblings.changed();
-    listed = changed == null || Present.isFresh(changed, scan.now()) ? null : changed;
+    listed = changed == null || ExistingFile.isFresh(changed, scan.now()) ? null : changed;
     since = since.isAfter(scan.now()) ? scan.now() : since;
     isSettled = isCalm;
   }
 
-  /** The existing files by key, in the order of writing; files in other directories come first. */
-  private Map<String, Present> there(Scan scan, Siblings siblings) throws IOException {
-    Map<String, Present> family = new LinkedHashMap<>();
+  /**
+   * The existing files by key, in the order they were written; files in other directories come
+   * first.
+   */
+  private Map<String, ExistingFile> there(Scan scan, Siblings siblings) throws IOException {
+    Map<String, ExistingFile> family = new LinkedHashMap<>();
     RotatedName.oldestFirst(siblings.logs().getOrDefault(stem, List.of()))
         .forEach(each -> family.put(each.key(), each));
-    Map<String, Present> there = new LinkedHashMap<>();
+    Map<String, ExistingFile> there = new LinkedHashMap<>();
     for (FollowedFile file : List.copyOf(files)) {
-      Present elsewhere = scan.matching().get(file.key());
-      Present found = siblings.files().getOrDefault(file.key(), elsewhere);
+      ExistingFile elsewhere = scan.matching().get(file.key());
+      ExistingFile found = siblings.files().getOrDefault(file.key(), elsewhere);
       if (found == null || family.containsKey(file.key())) {
         continue;
       } else if (file.isStill(found, scan.now())) {
         there.put(file.key(), found);
-      } else { // a file of another log has got its inode
+      } else { // a file of another log has reused its inode
         replace(file, file.former());
       }
     }
@@ -248,9 +259,9 @@ final class FollowedLog {
     return there;
   }
 
-  private void findName(Scan scan, Map<String, Present> there) {
+  private void findName(Scan scan, Map<String, ExistingFile> there) {
     for (String key : there.keySet()) {
-      Present matching = scan.matching().get(key);
+      ExistingFile matching = scan.matching().get(key);
       if (matching != null && !RotatedName.isRotated(matching.name())) {
         name = matching.path();
       }
@@ -263,16 +274,16 @@ final class FollowedLog {
   }
 
   /**
-   * Finds the files that we know, and copies of them.
+   * Finds the known files and their copies.
    *
-   * @param unknown receives the keys of the others
-   * @return their keys
+   * @param unknown receives the keys of all other files
+   * @return the keys of the files found
    */
-  private Set<String> findKnown(Scan scan, Map<String, Present> there, Set<String> unknown)
+  private Set<String> findKnown(Scan scan, Map<String, ExistingFile> there, Set<String> unknown)
       throws IOException {
     Set<String> known = new HashSet<>();
     for (FollowedFile file : List.copyOf(files)) {
-      Present found = there.get(file.key());
+      ExistingFile found = there.get(file.key());
       if (found != null && file.isStill(found, scan.now())) {
         known.add(file.key());
         see(file, found, scan);
@@ -280,11 +291,11 @@ final class FollowedLog {
         replace(file, file.former());
       }
     }
-    Map<String, Present> names = new HashMap<>();
+    Map<String, ExistingFile> names = new HashMap<>();
     there.values().forEach(each -> names.put(each.name(), each));
     duplicates.removeIf(each -> !there.containsKey(each.key()));
-    List<Present> others = new ArrayList<>();
-    for (Present each : there.values()) {
+    List<ExistingFile> others = new ArrayList<>();
+    for (ExistingFile each : there.values()) {
       if (known.contains(each.key()) || isBeingCompressed(scan, each, names)) {
         continue;
       }
@@ -298,7 +309,7 @@ final class FollowedLog {
         }
       }
     }
-    for (Present each : others) {
+    for (ExistingFile each : others) {
       if (isShorterCopy(each, scan)) {
         known.add(each.key());
       } else if (isBeingCopied(each, there, scan)) {
@@ -311,8 +322,11 @@ final class FollowedLog {
     return known;
   }
 
-  /** Continues a truncated file in a copy that lacks its last lines, if this is one. */
-  private boolean isShorterCopy(Present found, Scan scan) throws IOException {
+  /**
+   * If the file is a copy of a truncated file and lacks its last lines, continues reading in the
+   * copy.
+   */
+  private boolean isShorterCopy(ExistingFile found, Scan scan) throws IOException {
     for (FollowedFile file : files) {
       if (file.isFormer() && isRotated(found) && !isHistory(found) && mayBeCopy(found, file)) {
         long length = file.lengthOfShorterCopy(FileText.of(found));
@@ -327,11 +341,13 @@ final class FollowedLog {
     return false;
   }
 
-  private void see(FollowedFile file, Present found, Scan scan) {
+  private void see(FollowedFile file, ExistingFile found, Scan scan) {
     isCalm &= !file.seenAt(found, scan.name(found), scan.now());
   }
 
-  /** A copy takes over only when all lines that were read from the original are stored. */
+  /**
+   * Reading switches to a copy only after all lines read from the original have been stored.
+   */
   private boolean isAtRest(FollowedFile original) {
     boolean isAtRest = !original.isOpen() && original.isStored();
     isCalm &= isAtRest;
@@ -339,23 +355,23 @@ final class FollowedLog {
   }
 
   private void findNew(
-      Scan scan, Map<String, Present> there, Set<String> known, Set<String> unknown)
+      Scan scan, Map<String, ExistingFile> there, Set<String> known, Set<String> unknown)
       throws IOException {
     Set<FileVersion> unwanted = new HashSet<>();
-    boolean isLater = known.stream().noneMatch(there::containsKey); // than a known one
-    for (Present each : there.values()) {
+    boolean isLater = known.stream().noneMatch(there::containsKey); // newer than a known file
+    for (ExistingFile each : there.values()) {
       boolean isLost = isLater && isRotatedSince(each);
       isLater |= known.contains(each.key());
       if (!unknown.contains(each.key())) {
         continue;
       }
       if (scan.name(each) == null && (!isLost || isExcluded(scan, each))) {
-        if (isRotated(each)) { // else a pattern may match it in a moment
+        if (isRotated(each)) { // otherwise a pattern may match it shortly
           unwanted.add(FileVersion.of(each));
         }
       } else if (RotatedName.isUnreadable(each.name())) {
         unwanted.add(FileVersion.of(each));
-        LOG.warn("skipping {}: of compressed files, only .gz is supported", each.path());
+        LOG.warn("skipping {}: .gz is the only supported compression format", each.path());
       } else {
         FollowedFile file = FollowedFile.create(target, each, name);
         see(file, each, scan);
@@ -369,14 +385,16 @@ final class FollowedLog {
     history = unwanted;
   }
 
-  /** Checks also the path by which a pattern reaches the directory, which may have links. */
-  private boolean isExcluded(Scan scan, Present file) {
+  /** Also checks the path by which a pattern reaches the directory, which may contain links. */
+  private boolean isExcluded(Scan scan, ExistingFile file) {
     return scan.patterns().isExcluded(file.path())
         || scan.patterns().isExcluded(name.resolveSibling(file.path().getFileName()));
   }
 
-  /** Sorts the existing files by age; missing ones keep their places. */
-  private void sort(Map<String, Present> there) {
+  /**
+   * Sorts the existing files by age; missing files keep their positions in the list.
+   */
+  private void sort(Map<String, ExistingFile> there) {
     Map<String, FollowedFile> known = new HashMap<>();
     files.forEach(file -> known.put(file.key(), file));
     Iterator<FollowedFile> sorted =
@@ -385,9 +403,9 @@ final class FollowedLog {
   }
 
   /** Whether the file is a compressed copy of an original that still exists and is read instead. */
-  private boolean isBeingCompressed(Scan scan, Present found, Map<String, Present> names)
+  private boolean isBeingCompressed(Scan scan, ExistingFile found, Map<String, ExistingFile> names)
       throws IOException {
-    Present original =
+    ExistingFile original =
         FileText.isCompressed(found.path()) ? names.get(RotatedName.unpacked(found.name())) : null;
     if (original == null || (scan.name(original) == null && scan.name(found) != null)) {
       return false;
@@ -407,16 +425,16 @@ final class FollowedLog {
     return true;
   }
 
-  private static boolean isOld(Present file, Scan scan) {
+  private static boolean isOld(ExistingFile file, Scan scan) {
     Instant written = file.attributes().lastModifiedTime().toInstant();
     return scan.skipsOld() || written.plus(COPYING).isBefore(scan.now());
   }
 
   /**
-   * Whether the file seems to be an unfinished copy, after which the original is truncated or
+   * Whether the file appears to be a copy in progress, whose original will then be truncated or
    * deleted.
    */
-  private boolean isBeingCopied(Present found, Map<String, Present> there, Scan scan)
+  private boolean isBeingCopied(ExistingFile found, Map<String, ExistingFile> there, Scan scan)
       throws IOException {
     if (!isRotated(found) || isOld(found, scan) || (scan.name(found) == null && isHistory(found))) {
       return false;
@@ -425,11 +443,11 @@ final class FollowedLog {
     if (FileText.isCompressed(found.path())) {
       return copy.isEmpty() || isCopyOfKnown(found);
     }
-    Present current = there.values().stream().reduce((one, later) -> later).orElseThrow();
+    ExistingFile current = there.values().stream().reduce((one, later) -> later).orElseThrow();
     return !isRotated(current) && current.size() > 0 && copy.isIn(FileText.of(current));
   }
 
-  private boolean isCopyOfKnown(Present found) throws IOException {
+  private boolean isCopyOfKnown(ExistingFile found) throws IOException {
     for (FollowedFile file : files) {
       if (!file.isMissing() && isCopy(found, file)) {
         return true;
@@ -438,8 +456,11 @@ final class FollowedLog {
     return false;
   }
 
-  /** The known file that this one continues: its copy or its new name; null if there is none. */
-  private FollowedFile original(Present found, Map<String, Present> there) throws IOException {
+  /**
+   * The known file that was copied or renamed to this file; null if there is none.
+   */
+  private FollowedFile original(ExistingFile found, Map<String, ExistingFile> there)
+      throws IOException {
     FollowedFile best = null;
     for (FollowedFile file : files) {
       boolean mayBe =
@@ -447,7 +468,7 @@ final class FollowedLog {
               ? !file.isGone()
                   || (FileText.isCompressed(found.path())
                       && !history.contains(FileVersion.of(found)))
-              : file.hasInodeOf(found); // whose device has another number since the last start
+              : file.hasInodeOf(found); // its device number has changed since the last run
       if (mayBe
           && !there.containsKey(file.key())
           && (best == null || file.fingerprint().length() > best.fingerprint().length())
@@ -458,18 +479,18 @@ final class FollowedLog {
     return best;
   }
 
-  private static boolean isCopy(Present found, FollowedFile file) throws IOException {
+  private static boolean isCopy(ExistingFile found, FollowedFile file) throws IOException {
     return mayBeCopy(found, file)
         && !file.fingerprint().isEmpty()
         && (FileText.isCompressed(found.path()) || found.size() >= file.position().offset())
         && file.fingerprint().isIn(FileText.of(found));
   }
 
-  private static boolean mayBeCopy(Present found, FollowedFile file) {
+  private static boolean mayBeCopy(ExistingFile found, FollowedFile file) {
     return RotatedName.mayBeCopy(found.name(), file.path().getFileName().toString());
   }
 
-  private static boolean isRotated(Present file) {
+  private static boolean isRotated(ExistingFile file) {
     return RotatedName.isRotated(file.name());
   }
 
@@ -479,19 +500,19 @@ final class FollowedLog {
   }
 
   /**
-   * Whether the file was rotated since the last scan, so that a pattern would have matched it
-   * before.
+   * Whether the file was rotated since the last scan, in which case its former name matched a
+   * pattern.
    */
-  private boolean isRotatedSince(Present found) {
+  private boolean isRotatedSince(ExistingFile found) {
     Instant written = found.attributes().lastModifiedTime().toInstant();
     return name != null
         && isRotated(found)
         && !isHistory(found)
-        && !written.isBefore(since.minus(Present.TICK));
+        && !written.isBefore(since.minus(ExistingFile.TICK));
   }
 
   /** Whether the file was rotated before this input was first started. */
-  private boolean isHistory(Present found) {
+  private boolean isHistory(ExistingFile found) {
     return since.equals(Instant.MAX) || history.contains(FileVersion.of(found));
   }
 

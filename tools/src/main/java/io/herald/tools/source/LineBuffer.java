@@ -3,8 +3,8 @@ package io.herald.tools.source;
 import java.util.Arrays;
 
 /**
- * Collects the bytes of a line. Longer lines than allowed are truncated or refused, and take no
- * further memory.
+ * Collects the bytes of a line. Lines over the limit are truncated or skipped, and use no
+ * additional memory.
  */
 final class LineBuffer {
   private static final int FIRST_BYTES = 512;
@@ -14,20 +14,20 @@ final class LineBuffer {
   private byte[] bytes = new byte[FIRST_BYTES];
   private int length;
   private boolean isTooLong;
-  private int holeUnit; // 0 = keeps them
+  private int holeUnit; // 0 = holes are not skipped
   private long tooLong;
 
-  /** {@code cuts}: whether the beginning of a line that is too long is kept. */
+  /** {@code cuts} selects whether oversized lines are truncated instead of skipped. */
   LineBuffer(int bytesMax, boolean cuts) {
     this.bytesMax = bytesMax;
     this.cuts = cuts;
   }
 
   /**
-   * Skips NULs at the start of lines. A program that does not open its file for appending leaves
-   * such a hole after the file was truncated, and the hole can be very large.
+   * Skips NULs at the start of lines. If a file is truncated while a program is writing to it
+   * without append mode, the next write leaves a hole of NULs, which can be very large.
    *
-   * @param unit how many bytes a NUL has
+   * @param unit the size of a NUL character in bytes
    */
   LineBuffer withoutHoles(int unit) {
     holeUnit = unit;
@@ -57,7 +57,7 @@ final class LineBuffer {
     return length == 0;
   }
 
-  /** Returns the line and starts the next one; null if it is empty or refused. */
+  /** Returns the line and starts the next one; null if it is empty or skipped. */
   byte[] take() {
     tooLong += isTooLong ? 1 : 0;
     byte[] line = length == 0 || (isTooLong && !cuts) ? null : Arrays.copyOf(bytes, length);
@@ -69,7 +69,9 @@ final class LineBuffer {
     return line;
   }
 
-  /** The number of lines longer than allowed since the last call. */
+  /**
+   * The number of oversized lines since the last call.
+   */
   long takeTooLong() {
     long found = tooLong;
     tooLong = 0;

@@ -6,11 +6,11 @@ import java.nio.charset.Charset;
 import java.util.Arrays;
 
 /**
- * Finds the ends of lines in a file's encoding, and converts lines to UTF-8.
+ * Finds line endings in a file's encoding, and converts lines to UTF-8.
  *
- * @param charset null if lines pass as they are
+ * @param charset null if lines pass through unchanged
  */
-@SuppressWarnings("ArrayRecordComponent") // two are never compared
+@SuppressWarnings("ArrayRecordComponent") // never compared
 record LineEncoding(Charset charset, byte[] lineFeed) {
   private static final LineEncoding UNCHANGED = new LineEncoding(null, new byte[] {'\n'});
   private static final byte[] BYTE_ORDER_MARK = "\uFEFF".getBytes(UTF_8);
@@ -18,8 +18,8 @@ record LineEncoding(Charset charset, byte[] lineFeed) {
   /**
    * The encoding of a file.
    *
-   * @param named as the user says; null = UTF-8, or what the receiver takes for it
-   * @param first what the file begins with: it distinguishes big-endian from little-endian UTF-16;
+   * @param named the configured charset; null passes the bytes through as UTF-8
+   * @param first the file's first bytes, which distinguish big-endian from little-endian UTF-16;
    *     the default is little-endian
    */
   static LineEncoding of(Charset named, byte[] first) {
@@ -36,7 +36,9 @@ record LineEncoding(Charset charset, byte[] lineFeed) {
     return new LineEncoding(exact, "\n".getBytes(exact));
   }
 
-  /** A line in UTF-8. Of a named encoding, the carriage return at its end goes, too. */
+  /**
+   * Converts a line to UTF-8. With an explicit encoding, also removes a trailing carriage return.
+   */
   byte[] utf8(byte[] line, boolean isFirst) {
     int mark = BYTE_ORDER_MARK.length;
     if (charset == null) {

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Passes on lines that cannot be read again, such as those of standard input or syslog.
+ * Forwards lines that cannot be read again, such as those from standard input or syslog.
  * Thread-safe.
  */
 final class LineIntake {
@@ -27,7 +27,10 @@ final class LineIntake {
   private final String run = randomId();
   private final AtomicLong count = new AtomicLong();
 
-  /** Creates an intake; {@code name} is the source in the log, such as "standard input". */
+  /**
+   * Creates an intake; {@code name} identifies the source in log messages, such as "standard
+   * input".
+   */
   LineIntake(String name, LineOptions options, Feed feed) throws IOException {
     this.name = name;
     this.feed = feed;
@@ -36,30 +39,32 @@ final class LineIntake {
     this.rejects = options.rejects();
   }
 
-  /** A random id of 16 hex digits. */
+  /** A random ID of 16 hex digits. */
   static String randomId() {
     return "%016x".formatted(ThreadLocalRandom.current().nextLong());
   }
 
-  /** In nanoseconds since 1970. */
+  /** The current time in nanoseconds since the epoch. */
   static long now() {
     Instant now = Instant.now();
     return now.getEpochSecond() * 1_000_000_000L + now.getNano();
   }
 
-  /** Waits until there is room for another line; returns false when closed. */
+  /** Waits until there is capacity for another line; returns false when closed. */
   boolean awaitRoom() throws InterruptedException {
     return window.awaitRoom();
   }
 
-  /** An item whose body is {@code line}, which is also what the rejects get. */
+  /**
+   * Creates an item with {@code line} as its body. The line is saved if the item is rejected.
+   */
   Item item(String topic, byte[] line) {
     long number = count.incrementAndGet();
     String id = run + "-" + Long.toHexString(number);
     return new Item(topic, id, now(), 1, line, new Line(number, line));
   }
 
-  /** Rejects a line that cannot become an item. */
+  /** Rejects a line that cannot be converted to an item. */
   void reject(byte[] line, String reason) {
     reject(count.incrementAndGet(), line, reason);
   }
@@ -81,7 +86,7 @@ final class LineIntake {
 
   private final class Line implements Receipt {
     private final long number;
-    private final byte[] line; // as it was read, whatever steps have made of it
+    private final byte[] line; // as read, before any steps
 
     Line(long number, byte[] line) {
       this.number = number;
@@ -94,17 +99,17 @@ final class LineIntake {
     }
 
     @Override
-    public void impossible(String reason) {
+    public void rejected(String reason) {
       reject(number, line, reason);
       stored();
     }
   }
 
   /** Stops accepting lines, and returns when all are stored. */
-  void close(Duration patience) {
+  void close(Duration timeout) {
     window.close();
     try {
-      int left = window.awaitEmpty(patience);
+      int left = window.awaitEmpty(timeout);
       if (left > 0) {
         LOG.error("{} lines of {} were not stored", left, name);
       }

@@ -2,7 +2,7 @@ package io.herald.tools.source;
 
 import java.util.Map;
 
-/** Makes messages of lines that belong together. */
+/** Joins related lines into messages. */
 interface LineJoiner {
   /**
    * Adds a line, as in {@link LineSplitter.Lines}; {@code records} receives the messages that it
@@ -10,16 +10,18 @@ interface LineJoiner {
    */
   void add(long from, long next, byte[] line, LineSplitter.Lines records);
 
-  /** Completes what is waiting. */
+  /** Flushes any pending message. */
   void end(LineSplitter.Lines records);
 
-  /** Whether something is waiting for further lines. */
+  /** Whether a message is waiting for more lines. */
   boolean isWaiting();
 
-  /** The offset of the first line that is waiting. */
+  /** The offset of the first pending line. */
   long from();
 
-  /** The headers of the message that {@code records} is receiving. */
+  /**
+   * The headers of the message currently being passed to {@code records}.
+   */
   default Map<String, String> headers() {
     return Map.of();
   }

@@ -10,10 +10,10 @@ final class LineOptions {
   private static final int LINES_BEHIND = 10;
   private static final int ARRAY_MAX = Integer.MAX_VALUE - 8;
 
-  /** What happens to lines longer than --max-line; refused ones are counted in the log. */
+  /** What happens to lines longer than --max-line; skipped ones are counted in the log. */
   enum LongLines {
-    CUT,
-    REFUSE
+    TRUNCATE,
+    SKIP
   }
 
   @Mixin private RankOption rank;
@@ -22,7 +22,7 @@ final class LineOptions {
       names = "--max-in-flight",
       paramLabel = "N",
       defaultValue = "10000",
-      description = "Maximum lines that wait to be stored (default: ${DEFAULT-VALUE}).")
+      description = "Maximum number of lines waiting to be stored (default: ${DEFAULT-VALUE}).")
   private int linesMax;
 
   @Option(
@@ -38,21 +38,21 @@ final class LineOptions {
       defaultValue = "1048576",
       description = {
         "Maximum size of a line, like nsqd's --max-msg-size (default: ${DEFAULT-VALUE}).",
-        "Steps such as add and encode make lines longer, so leave some room below that size."
+        "Steps such as add and encode make lines longer, so allow some headroom."
       })
   private int lineMax;
 
   @Option(
       names = "--long-lines",
       paramLabel = "cut|refuse",
-      defaultValue = "CUT",
-      description = "Whether to truncate (cut) or skip (refuse) longer lines.")
+      defaultValue = "TRUNCATE",
+      description = "Whether to truncate or skip longer lines (default: truncate).")
   private LongLines longLines;
 
   @Option(
       names = "--rejects",
       paramLabel = "FILE",
-      description = "File for lines that a step or the output rejects for good.")
+      description = "File for lines that a step or the output rejects permanently.")
   private Path rejects;
 
   int rank() {
@@ -63,7 +63,9 @@ final class LineOptions {
     return new Window(linesMax, bytesMax);
   }
 
-  /** How many lines may be stored ahead of one that is not. */
+  /**
+   * The maximum number of lines that may be stored after a line that is still pending.
+   */
   long linesBehindMax() {
     return (long) LINES_BEHIND * linesMax;
   }
@@ -73,21 +75,23 @@ final class LineOptions {
   }
 
   /**
-   * A buffer for lines whose characters have {@code unit} bytes.
+   * A buffer for lines with {@code unit} bytes per character.
    *
-   * @param least takes lines of so many bytes, because they contain more than the program's line
+   * @param least the minimum capacity, for formats that add overhead to the program's line
    */
   LineBuffer buffer(int unit, int least) {
     long most = Math.max(least, (long) unit * lineMax);
-    return new LineBuffer((int) Math.min(ARRAY_MAX, most), longLines == LongLines.CUT);
+    return new LineBuffer((int) Math.min(ARRAY_MAX, most), longLines == LongLines.TRUNCATE);
   }
 
-  /** The participle for the log: truncated or skipped. */
+  /** The word for log messages: "truncated" or "skipped". */
   String fateOfLongLines() {
-    return longLines == LongLines.CUT ? "truncated" : "skipped";
+    return longLines == LongLines.TRUNCATE ? "truncated" : "skipped";
   }
 
-  /** Null if rejected lines are not kept. */
+  /**
+   * The file for rejected lines; null if they are not saved.
+   */
   Path rejectsFile() {
     return rejects;
   }

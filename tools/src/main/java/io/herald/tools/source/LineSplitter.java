@@ -2,16 +2,16 @@ package io.herald.tools.source;
 
 import java.util.Arrays;
 
-/** Cuts a stream of bytes into lines. Empty lines are left out, because no message is empty. */
+/** Splits a byte stream into lines. Empty lines are skipped, because messages cannot be empty. */
 final class LineSplitter {
   @FunctionalInterface
   interface Lines {
     /**
-     * A line.
+     * Receives a line.
      *
      * @param from the offset of its first byte
-     * @param next the offset behind its delimiter
-     * @param line without the delimiter; null if it was refused because of its length
+     * @param next the offset after its delimiter
+     * @param line without the delimiter; null if it was skipped because of its length
      */
     void add(long from, long next, byte[] line);
   }
@@ -22,7 +22,10 @@ final class LineSplitter {
   private long at;
   private boolean skips;
 
-  /** {@code delimiter}: as long as the smallest character; no other character contains it. */
+  /**
+   * {@code delimiter} must be as long as the smallest character and must not occur within any other
+   * character.
+   */
   LineSplitter(byte[] delimiter, LineBuffer buffer, long offset) {
     this.delimiter = delimiter;
     this.buffer = buffer;
@@ -35,7 +38,9 @@ final class LineSplitter {
     skips = true;
   }
 
-  /** Adds {@code length} bytes, which are whole characters. */
+  /**
+   * Adds {@code length} bytes, which must end on a character boundary.
+   */
   void add(byte[] bytes, int length, Lines lines) {
     int unit = delimiter.length;
     int from = 0;
@@ -67,7 +72,7 @@ final class LineSplitter {
     return at;
   }
 
-  /** The offset behind the last finished line. */
+  /** The offset after the last complete line. */
   long lineFrom() {
     return lineFrom;
   }

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.function.Predicate;
 
 /**
- * Joins lines that belong together: a first line, and those that follow it until the next first
- * line. Several empty lines within become one.
+ * Joins lines into multiline records. A record extends from a start line to just before the next
+ * start line. Consecutive empty lines are collapsed into one.
  */
 final class RecordJoiner implements LineJoiner {
   private static final byte[] LINE_FEEDS = {'\n', '\n'};
@@ -21,9 +21,9 @@ final class RecordJoiner implements LineJoiner {
   /**
    * Creates a joiner.
    *
-   * @param first whether a line begins a record; is asked once for each, in their order
-   * @param linesMax the most lines of a record; what follows them is the next one
-   * @param buffer cuts or refuses records that are too long
+   * @param first whether a line starts a record; called once per line, in order
+   * @param linesMax the maximum number of lines per record; further lines start the next record
+   * @param buffer truncates or skips records that are too long
    */
   RecordJoiner(Predicate<String> first, int linesMax, LineBuffer buffer) {
     this.first = first;
@@ -36,7 +36,7 @@ final class RecordJoiner implements LineJoiner {
     add(lineFrom, lineNext, line, lineFrom > next, records);
   }
 
-  /** The same, for a caller that knows whether empty lines preceded it. */
+  /** A variant for callers that know whether empty lines preceded this line. */
   void add(
       long lineFrom, long lineNext, byte[] line, boolean isAfterGap, LineSplitter.Lines records) {
     if (line == null) {

@@ -14,7 +14,7 @@ import picocli.CommandLine.Option;
 final class RecordOptions {
   private static final String STACK_TRACES = "";
 
-  /** Takes a value only after =, because the next word may be a file. */
+  /** Accepts a value only after =, because the next argument may be a file. */
   static final class Attached implements IParameterPreprocessor {
     @Override
     @SuppressWarnings("JdkObsolete") // picocli's interface has a Stack
@@ -51,11 +51,10 @@ final class RecordOptions {
       names = "--multiline-wait",
       paramLabel = "DURATION",
       defaultValue = "2s",
-      description =
-          "Deliver the last message when no line has followed for this time (default: 2s).")
-  private Duration patience;
+      description = "Deliver a pending message after this long without a new line (default: 2s).")
+  private Duration timeout;
 
-  /** Joins lines in {@code buffer}; null if each is a message. */
+  /** Joins lines in {@code buffer}; null if each line is a message. */
   RecordJoiner joiner(LineBuffer buffer) {
     if (first == null) {
       return null;
@@ -67,8 +66,10 @@ final class RecordOptions {
     return new RecordJoiner(begins, linesMax, buffer);
   }
 
-  /** How long the last message waits for a further line. */
-  Duration patience() {
-    return patience;
+  /**
+   * How long to wait for a continuation line before the last message is flushed.
+   */
+  Duration timeout() {
+    return timeout;
   }
 }

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes lines that a step or the output rejects for good to a file. They still have the fields
- * that steps were to remove or encrypt, so only its owner may read a new file.
+ * Writes permanently rejected lines to a file. These lines still contain the fields that steps
+ * were supposed to remove or encrypt, so a new file is readable only by its owner.
  */
 final class Rejects implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Rejects.class);
@@ -44,12 +44,12 @@ final class Rejects implements AutoCloseable {
     return channel != null;
   }
 
-  /** Writes a line, which {@code what} names in the log; returns whether it is kept. */
+  /** Writes a line and returns whether it was saved. {@code what} describes the line in the log. */
   synchronized boolean keep(String what, byte[] line, String reason) {
     boolean isKept = channel != null && isWritten(line);
     if (rejections.isDue()) {
       LOG.warn(
-          "rejected {} for good: {}; {}{}",
+          "permanently rejected {}: {}; {}{}",
           what,
           reason,
           isKept
@@ -84,8 +84,8 @@ final class Rejects implements AutoCloseable {
 
   @Override
   public synchronized void close() throws IOException {
-    if (count > 1) { // not each of them was logged
-      LOG.warn("{} lines were rejected in all", count);
+    if (count > 1) { // not every rejected line was logged
+      LOG.warn("{} lines were rejected in total", count);
     }
     if (channel != null) {
       channel.force(false);

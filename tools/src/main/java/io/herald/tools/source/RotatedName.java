@@ -18,11 +18,14 @@ final class RotatedName {
   private static final String COMPRESSED = ".gz";
   private static final Set<String> PACKED = Set.of("gz", "zst", "xz", "bz2", "lz4", "Z", "zip");
 
-  /** A number behind a dot, or what begins like a year and a month. */
+  /** A number after a dot, or a suffix that starts with a year and month. */
   private static final Pattern ENDING =
       Pattern.compile("(?:\\.\\d++|[-_]\\d{4}[-.]?\\d\\d[\\dT:]*+)(?:[._-]\\d[\\dT:]*+)*+$");
 
-  /** Before the extension, only dates: worker-1.log and worker-2.log are two logs. */
+  /**
+   * Before the extension, only a date indicates rotation: worker-1.log and worker-2.log are
+   * separate logs.
+   */
   private static final Pattern DATE_WITHIN =
       Pattern.compile(
           "[._-](?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|\\d\\d-\\d\\d-\\d{4})(?:[T._:-]?\\d++)*+"
@@ -42,7 +45,7 @@ final class RotatedName {
     String unpacked = unpacked(name);
     String stem = ENDING.matcher(unpacked).replaceFirst("");
     stem = DATE_WITHIN.matcher(stem).replaceFirst("");
-    return LETTER.matcher(stem).find() ? stem : unpacked; // such as 10.0.0.7
+    return LETTER.matcher(stem).find() ? stem : unpacked; // keeps names such as 10.0.0.7
   }
 
   static boolean isRotated(String name) {
@@ -53,14 +56,14 @@ final class RotatedName {
     return name.endsWith(COMPRESSED);
   }
 
-  /** Whether it is compressed in a way that we cannot read. */
+  /** Whether the file uses an unsupported compression format. */
   static boolean isUnreadable(String name) {
     return !isCompressed(name) && !unpacked(name).equals(name);
   }
 
   /**
-   * Whether a file of this name can be a copy of the original. Rotation never changes a date, so
-   * the file of another day is another file, even with the same text.
+   * Whether a file of this name can be a copy of the original. Rotation never changes a date, so a
+   * file with a different date is a different file, even if it has the same content.
    */
   static boolean mayBeCopy(String name, String original) {
     Matcher date = DATE.matcher(original);
@@ -72,8 +75,8 @@ final class RotatedName {
     return dot > 0 && PACKED.contains(name.substring(dot + 1)) ? name.substring(0, dot) : name;
   }
 
-  private record Aged(boolean isCurrent, boolean isDated, String name, Present file) {
-    static Aged of(Present file) {
+  private record Aged(boolean isCurrent, boolean isDated, String name, ExistingFile file) {
+    static Aged of(ExistingFile file) {
       return new Aged(
           !isRotated(file.name()),
           YEAR_FIRST.matcher(file.name()).find(),
@@ -82,7 +85,9 @@ final class RotatedName {
     }
   }
 
-  /** The highest number is the oldest, and so is the earliest date. */
+  /**
+   * Oldest first: the highest number or the earliest date.
+   */
   private static final Comparator<Aged> BY_NAME =
       Comparator.comparing(Aged::isDated)
           .thenComparing(
@@ -92,11 +97,10 @@ final class RotatedName {
                       : other.name().compareTo(one.name()));
 
   /**
-   * The files of a log in the order in which they were written: by their dates if all have one,
-   * else by their last change. Where the file system's clock did not tick between two changes,
-   * their names decide.
+   * The files of a log in the order they were written: by the dates in their names if all have one,
+   * otherwise by modification time. Names break ties.
    */
-  static List<Present> oldestFirst(Collection<Present> files) {
+  static List<ExistingFile> oldestFirst(Collection<ExistingFile> files) {
     List<Aged> aged = files.stream().map(Aged::of).toList();
     boolean areDated = aged.stream().allMatch(each -> each.isDated() || each.isCurrent());
     Comparator<Aged> age =

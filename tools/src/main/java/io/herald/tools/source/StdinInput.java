@@ -22,8 +22,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * Reads a message from each line of standard input. The pipe ends with the input, and fails if a
- * line is lost.
+ * Turns each line of standard input into a message. The pipe ends at end of input, and fails if
+ * a line is lost.
  */
 @Command(name = "stdin", description = "Read messages from standard input, one per line.")
 public final class StdinInput implements Input {
@@ -89,7 +89,7 @@ public final class StdinInput implements Input {
       offer(() -> splitter.end(this::addLine));
     } catch (IOException e) {
       feed.fail(new IOException("standard input cannot be read: " + e.getMessage(), e));
-    } catch (RuntimeException | Error e) { // or the pipe would wait forever
+    } catch (RuntimeException | Error e) { // otherwise the pipe would wait forever
       feed.fail(new IOException("stopped reading standard input: " + e, e));
     } catch (InterruptedException e) {
       LOG.debug("interrupted while reading standard input");
@@ -105,9 +105,9 @@ public final class StdinInput implements Input {
     feed.complete();
   }
 
-  /** The thread that reads cannot do it, because it waits for the next line. */
+  /** Uses a timer, because the reader thread is blocked waiting for the next line. */
   private Timer endQuietRecords() {
-    long patience = records.patience().toMillis();
+    long timeout = records.timeout().toMillis();
     Timer timer = new Timer("herald-stdin-records", true);
     timer.schedule(
         new TimerTask() {
@@ -116,13 +116,13 @@ public final class StdinInput implements Input {
             offer(StdinInput.this::endQuietRecord);
           }
         },
-        patience,
-        Math.max(1, patience / 4));
+        timeout,
+        Math.max(1, timeout / 4));
     return timer;
   }
 
   private void endQuietRecord() {
-    if (System.nanoTime() - lastReadNanos > records.patience().toNanos()) {
+    if (System.nanoTime() - lastReadNanos > records.timeout().toNanos()) {
       joiner.end(this::addRecord);
     }
   }
@@ -147,13 +147,15 @@ public final class StdinInput implements Input {
   }
 
   @Override
-  public void close(Duration patience) {
+  public void close(Duration timeout) {
     if (intake != null) {
-      intake.close(patience);
+      intake.close(timeout);
     }
   }
 
-  /** A byte as a shell can pass it: itself, or {@code \n}, {@code \r}, {@code \t}, {@code \0}. */
+  /**
+   * Parses a single byte, given literally or as {@code \n}, {@code \r}, {@code \t} or {@code \0}.
+   */
   static final class Delimiter implements ITypeConverter<Byte> {
     @Override
     public Byte convert(String text) {

@@ -3,7 +3,7 @@ package io.herald.tools.source;
 import java.util.function.Consumer;
 
 /**
- * Finds messages in a stream of syslog (RFC 6587 and 5425). These ways may alternate:
+ * Splits a syslog stream into messages (RFC 6587 and 5425). These framings may be mixed:
  *
  * <pre>
  *   LENGTH SP MESSAGE     octet counting: begins with a digit
@@ -28,7 +28,7 @@ final class SyslogFrames {
   private int digitCount;
   private int left;
 
-  /** Messages that are too long are cut or left out by {@code buffer}. */
+  /** Messages that are too long are truncated or skipped by {@code buffer}. */
   SyslogFrames(LineBuffer buffer, Consumer<byte[]> messages) {
     this.buffer = buffer;
     this.messages = messages;
@@ -47,7 +47,7 @@ final class SyslogFrames {
     }
   }
 
-  /** Ends the input; a last line without a line feed is a message, too. */
+  /** Ends the input; a final line without a line feed also counts as a message. */
   void end() {
     if (phase == Phase.LENGTH) {
       buffer.add(digits, 0, digitCount);
@@ -58,7 +58,7 @@ final class SyslogFrames {
   private int start(byte[] bytes, int at) {
     byte first = bytes[at];
     if (first == '\n' || first == '\r' || first == 0) {
-      return at + 1; // some senders end counted messages with it, too
+      return at + 1; // some senders also append it to octet-counted messages
     }
     left = 0;
     digitCount = 0;

@@ -49,7 +49,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * Receives syslog messages. Syslog has no acknowledgements: while the output is unreachable, TCP
+ * Receives syslog messages. Syslog has no acknowledgments: while the output is unreachable, TCP
  * senders wait, and datagrams are lost once the socket's buffer is full.
  */
 @Command(name = "syslog", description = "Receive syslog messages over UDP, TCP or TLS.")
@@ -63,7 +63,7 @@ public final class SyslogInput implements Input {
 
   private static final List<String> HEADERS = List.of("host", "app", "facility", "severity");
 
-  /** The body of a message: the original line, or its parts. */
+  /** The body of a message: the original line, or its parsed fields. */
   enum Format {
     RAW,
     JSON
@@ -106,7 +106,7 @@ public final class SyslogInput implements Input {
       names = "--format",
       paramLabel = "raw|json",
       defaultValue = "RAW",
-      description = "Pass on the original line, or its parts as JSON (default: raw).")
+      description = "Forward the original line, or its parsed fields as JSON (default: raw).")
   private Format format;
 
   @Option(
@@ -119,7 +119,7 @@ public final class SyslogInput implements Input {
 
   @Option(
       names = "--headers",
-      description = "Give messages the headers host, app, facility and severity.")
+      description = "Add host, app, facility and severity headers to each message.")
   private boolean withHeaders;
 
   @Option(
@@ -141,7 +141,7 @@ public final class SyslogInput implements Input {
   @Mixin private LineOptions options;
 
   private final Set<Socket> senders = ConcurrentHashMap.newKeySet();
-  private final List<AutoCloseable> doors = new ArrayList<>();
+  private final List<AutoCloseable> listeners = new ArrayList<>();
   private final List<InetSocketAddress> addresses = new ArrayList<>();
   private final ZoneId zone = ZoneId.systemDefault();
   private final LogThrottle warnings = new LogThrottle();
@@ -169,30 +169,33 @@ public final class SyslogInput implements Input {
       listen("--tcp", tcp, address -> accept(address, false));
     }
     if (tls != null) {
-      trust = trust(); // reports invalid files at the start
+      trust = trust(); // reports invalid files at startup
       listen("--tls", tls, address -> accept(address, true));
     }
   }
 
-  private interface Door {
+  private interface Listener {
     void open(InetSocketAddress address) throws IOException;
   }
 
-  private static void listen(String option, HostPort address, Door door) throws IOException {
+  private static void listen(String option, HostPort address, Listener listener)
+      throws IOException {
     try {
-      door.open(address.toListen());
+      listener.open(address.toListen());
     } catch (IOException e) {
       throw new IOException(
-          "cannot listen at " + option + "=" + address + ": " + e.getMessage(), e);
+          "cannot listen on " + option + "=" + address + ": " + e.getMessage(), e);
     }
   }
 
-  /** The addresses that it listens on: for UDP, TCP and TLS, if they are used. */
+  /**
+   * The listen addresses for UDP, TCP and TLS, where enabled.
+   */
   List<InetSocketAddress> addresses() {
     return addresses;
   }
 
-  /** Certificates are renewed, so their files are read for each connection. */
+  /** Rereads the TLS files for each connection, to pick up renewed certificates. */
   private Socket encrypted(Socket plain) throws IOException {
     try {
       trust = trust();
@@ -204,8 +207,8 @@ public final class SyslogInput implements Input {
     }
     SSLSocket socket = (SSLSocket) trust.getSocketFactory().createSocket(plain, null, true);
     socket.setNeedClientAuth(clientAuthority != null);
-    plain.setSoTimeout(HANDSHAKE_MILLIS); // or it would count as connected for ever
-    TlsFiles.shakeHands(socket);
+    plain.setSoTimeout(HANDSHAKE_MILLIS); // otherwise a silent client would hold a slot forever
+    TlsFiles.handshake(socket);
     plain.setSoTimeout(0);
     return socket;
   }
@@ -226,13 +229,13 @@ public final class SyslogInput implements Input {
 
   private void receive(InetSocketAddress address) throws IOException {
     DatagramChannel channel = DatagramChannel.open();
-    doors.add(channel);
+    listeners.add(channel);
     channel.setOption(StandardSocketOptions.SO_RCVBUF, udpBuffer);
     channel.bind(address);
     channel.configureBlocking(false);
     addresses.add((InetSocketAddress) channel.getLocalAddress());
     Selector selector = Selector.open();
-    doors.add(selector);
+    listeners.add(selector);
     channel.register(selector, SelectionKey.OP_READ);
     begin("herald-syslog-udp", () -> receive(channel, selector));
   }
@@ -267,22 +270,22 @@ public final class SyslogInput implements Input {
   }
 
   private void accept(InetSocketAddress address, boolean isEncrypted) throws IOException {
-    ServerSocket door = new ServerSocket();
-    doors.add(door);
-    door.setReuseAddress(true);
-    door.bind(address, BACKLOG);
-    addresses.add((InetSocketAddress) door.getLocalSocketAddress());
-    begin("herald-syslog-accept", () -> accept(door, isEncrypted));
+    ServerSocket listener = new ServerSocket();
+    listeners.add(listener);
+    listener.setReuseAddress(true);
+    listener.bind(address, BACKLOG);
+    addresses.add((InetSocketAddress) listener.getLocalSocketAddress());
+    begin("herald-syslog-accept", () -> accept(listener, isEncrypted));
   }
 
-  private void accept(ServerSocket door, boolean isEncrypted) {
-    while (!door.isClosed()) {
+  private void accept(ServerSocket listener, boolean isEncrypted) {
+    while (!listener.isClosed()) {
       try {
-        Socket sender = door.accept();
+        Socket sender = listener.accept();
         if (senders.size() >= connectionsMax) {
           if (warnings.isDue()) {
             LOG.warn(
-                "refused a connection from {}: {} are open, which is the limit (--max-connections)",
+                "refused a connection from {}: the limit of {} is reached (--max-connections)",
                 sender.getRemoteSocketAddress(),
                 connectionsMax);
           }
@@ -292,10 +295,12 @@ public final class SyslogInput implements Input {
         senders.add(sender);
         begin("herald-syslog-tcp", () -> read(sender, isEncrypted));
       } catch (IOException e) {
-        if (!door.isClosed()) { // such as too many open files
+        if (!listener.isClosed()) { // such as too many open files
           if (warnings.isDue()) {
             LOG.warn(
-                "cannot accept connections at {}: {}", door.getLocalSocketAddress(), e.toString());
+                "cannot accept connections at {}: {}",
+                listener.getLocalSocketAddress(),
+                e.toString());
           }
           LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
         }
@@ -392,7 +397,7 @@ public final class SyslogInput implements Input {
     return headers;
   }
 
-  /** Without our name for the network that a link-local address belongs to. */
+  /** The sender's address, without the local scope ID of a link-local address. */
   private static String address(SocketAddress sender) {
     String address = ((InetSocketAddress) sender).getAddress().getHostAddress();
     return address.replaceFirst("%.*", "");
@@ -403,11 +408,11 @@ public final class SyslogInput implements Input {
   }
 
   @Override
-  public void close(Duration patience) {
-    doors.forEach(SyslogInput::close);
+  public void close(Duration timeout) {
+    listeners.forEach(SyslogInput::close);
     senders.forEach(SyslogInput::close);
     if (intake != null) {
-      intake.close(patience);
+      intake.close(timeout);
     }
   }
 

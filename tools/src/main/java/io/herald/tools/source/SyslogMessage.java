@@ -18,25 +18,25 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A line of syslog, of RFC 5424 or of the many forms that RFC 3164 describes:
+ * A syslog line, in RFC 5424 format or one of the many forms that RFC 3164 describes:
  *
  * <pre>
  *   &lt;PRI&gt;1 TIME HOST APP PID MSGID [ID NAME="VALUE"] MESSAGE
  *   &lt;PRI&gt;Dec 19 21:57:34 HOST APP[PID]: MESSAGE
  * </pre>
  *
- * <p>Missing parts are null. Every line is a message: parts that are not recognized stay in the
- * text. The components are the fields of the JSON.
+ * <p>Missing parts are null. Parsing never fails: unrecognized parts remain in the message text.
+ * The components are the JSON fields.
  *
  * @param time in UTC, as in RFC 3339
- * @param host as the sender names itself; its address if it does not
+ * @param host the host name given by the sender, or else its address
  * @param sender the address that the line came from: the host's own or a relay's
  * @param app the program
- * @param pid its process id, or what it takes for one
- * @param msgid the kind of message
+ * @param pid its process ID, as given by the sender
+ * @param msgid the message type
  * @param facility such as {@code daemon}; {@code user} if the line has none
  * @param severity such as {@code err}; {@code notice} if the line has none
- * @param data the structured data: names and values by id
+ * @param data the structured data: key-value pairs by element ID
  * @param message the text
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -52,7 +52,7 @@ public record SyslogMessage(
     Map<String, Map<String, String>> data,
     String message) {
 
-  /** By their number (RFC 5424, 6.2.1). */
+  /** Indexed by number (RFC 5424, 6.2.1). */
   public static final List<String> FACILITIES =
       List.of(
           ("kern user mail daemon auth syslog lpr news uucp cron authpriv ftp ntp security console"
@@ -64,19 +64,22 @@ public record SyslogMessage(
   private static final List<String> MONTHS =
       List.of("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec");
 
-  /** What relays are to assume (RFC 3164, 4.3.3): user.notice. */
+  /** The priority that relays must assume (RFC 3164, 4.3.3): user.notice. */
   private static final int UNSPECIFIED_PRIORITY = 13;
 
   private static final Pattern PRIORITY = Pattern.compile("<(\\d{1,3})>");
 
-  /** A word before a colon can be a program, too; so most zones need Cisco's text behind it. */
+  /**
+   * A word before a colon can also be a program name, so most time zones match only if a Cisco
+   * message follows.
+   */
   private static final String ZONE =
       "(?: (?<zone>(?:UTC|GMT)(?:[+-]\\d{1,2}(?::?\\d{2})?)?(?= ?:)"
           + "|[A-Za-z]{3,9}(?= ?:.{0,99}%[A-Z][\\w-]{0,99}-\\d-[A-Z])"
           + "|[A-Z]{3,4}(?= (?:19|20)\\d{2} )))?";
 
   /**
-   * The year may stand at three places:
+   * The year can appear in three positions:
    *
    * <pre>
    *   Dec 19 21:57:34            2025 Jun 25 11:27:28 GMT:     *Mar  1 18:46:11.123 UTC:
@@ -91,73 +94,82 @@ public record SyslogMessage(
               + ZONE
               + "(?: (?<last>(?:19|20)\\d{2})(?= |:))?(?<colon> ?:)?(?: +|$)");
 
-  /** Some write RFC 5424's version, but not its header. */
+  /** Some senders write the RFC 5424 version without the rest of that header. */
   private static final Pattern ISO_TIME =
       Pattern.compile(
           "(?:1 )?(?<local>\\d{4}-\\d{2}-\\d{2}T[0-9:.]{8,18})(?<offset>Z|[+-]\\d{2}:?\\d{2})?"
               + "(?<colon> ?:)? +");
 
-  /** As Meraki's devices write it: seconds since 1970. */
+  /** Seconds since the epoch, as Meraki devices write it. */
   private static final Pattern EPOCH_TIME = Pattern.compile("(?:1 )?(\\d{10})\\.(\\d{1,9}) +");
 
-  /** Since the device was started, as in {@code 2y10w:}; says nothing about the time. */
+  /** Device uptime, such as {@code 2y10w:}, which does not give the actual time. */
   private static final Pattern UPTIME =
       Pattern.compile("(?:\\d{2}:\\d{2}:\\d{2}|\\d{1,3}[ywd]\\d{1,2}[wdh]): (?=%)");
 
-  /** Where in a large router of Cisco's: {@code RP/0/RP0/CPU0:}. */
+  /** The location within a large Cisco router: {@code RP/0/RP0/CPU0:}. */
   private static final Pattern ROUTER_PART =
       Pattern.compile("[A-Z]{1,9}/\\d[\\w/]{1,30}:(?=[A-Z*.])");
 
   private static final Pattern COUNTER = Pattern.compile("\\d{0,10}:?");
   private static final int DEVICE_WORDS_MAX = 5;
 
-  /** What {@link ZoneId} does not know. Names that can mean several zones are left out. */
+  /** Abbreviations that {@link ZoneId} does not know. Ambiguous ones are omitted. */
   private static final Map<String, String> ZONES =
       Map.of(
           "CEST", "+02:00", "EEST", "+03:00", "EDT", "-04:00", "CDT", "-05:00", "MDT", "-06:00",
           "PDT", "-07:00", "PST", "-08:00");
 
-  /** Devices whose clock is ahead are more frequent than lines that are almost a year old. */
+  /** A device clock that runs ahead is more likely than a line that is almost a year old. */
   private static final Duration AHEAD_MAX = Duration.ofDays(31);
 
-  /** Between one February 29 and the next: 1896 and 1904, 2096 and 2104. */
+  /** The longest gap between leap years: 1896 to 1904, 2096 to 2104. */
   private static final int YEARS_BACK = 8;
 
-  /** Between the priority and everything else. */
+  /**
+   * The separator after the priority.
+   */
   private static final Pattern GAP = Pattern.compile(" +|:(?=[A-Z])");
 
   private static final String LEVEL =
       "(?:emerg|alert|crit|err|error|warning|warn|notice|info|debug) ";
 
-  /** Before the host: {@code user.info}. */
+  /**
+   * A priority name before the host, such as {@code user.info}.
+   */
   private static final Pattern PRIORITY_NAME = Pattern.compile("[a-z]{3,8}\\d?\\." + LEVEL);
 
-  /** Behind the host, as F5 writes it. */
+  /**
+   * A log level after the host, as written by F5 devices.
+   */
   private static final Pattern LEVEL_BEFORE_TAG =
       Pattern.compile(LEVEL + "(?=[^\\s\\[\\]:]{1,128}(?:\\[\\d*])?:)");
 
-  /** AIX says so before the host. */
+  /** AIX writes this before the host. */
   private static final Pattern FORWARDED =
       Pattern.compile("Message forwarded from ([^\\s:]{1,255}): ");
 
   private static final Pattern TAG =
       Pattern.compile("([^\\s\\[\\]:]{1,128})(?:\\[([^\\]\\s]{0,128})]:?|:(?= |$)) ?");
 
-  /** A program with spaces in its name, such as {@code Time Machine[42]:}; only behind the host. */
+  /** A program with spaces in its name, such as {@code Time Machine[42]:}; only after the host. */
   private static final Pattern TAG_OF_WORDS =
       Pattern.compile("((?:[A-Z][\\w.()-]{0,40} ){1,5}[A-Z(][\\w.()-]{0,40})\\[(\\d{1,10})\\]: ?");
 
-  /** Cisco's name for a kind of message, such as {@code %ASA-6-305012}. */
+  /**
+   * A Cisco message mnemonic, such as {@code %ASA-6-305012}.
+   */
   private static final Pattern MNEMONIC = Pattern.compile("(%[^\\s:\\[]{1,127}) ?: ?");
 
   private static final Pattern HOST = Pattern.compile("([^\\s\\[]{0,254}[^\\s\\[:]) (?:: )?");
 
   /**
-   * Reads a line.
+   * Parses a line.
    *
-   * @param now the year that RFC 3164 leaves out is the last one that makes no time far behind it
-   * @param zone where such times are meant
-   * @param sender the address that it came from
+   * @param now determines the year, which RFC 3164 omits: the latest year that does not put the
+   *     time far in the future
+   * @param zone the time zone for timestamps that have none
+   * @param sender the source address
    */
   static SyslogMessage parse(String line, Instant now, ZoneId zone, String sender) {
     Matcher priority = PRIORITY.matcher(line);
@@ -195,7 +207,7 @@ public record SyslogMessage(
     private String pid;
     private String msgid;
     private Map<String, Map<String, String>> data;
-    private boolean isAfterColon; // the time; so no host follows
+    private boolean isAfterColon; // a colon followed the time, so no host follows
 
     Parser(String line, int from, int priority, Instant now, ZoneId zone) {
       this.line = line;
@@ -225,7 +237,10 @@ public record SyslogMessage(
           text.startsWith(BYTE_ORDER_MARK) ? text.substring(1) : text);
     }
 
-    /** RFC 5424. Returns false if it is something else that begins with 1. */
+    /**
+     * Parses an RFC 5424 header. Returns false if the line starts with 1 but is in another
+     * format.
+     */
     private boolean isNewHeader() {
       at += 2;
       String written = word();
@@ -268,7 +283,7 @@ public record SyslogMessage(
         Map<String, Map<String, String>> elements = new LinkedHashMap<>();
         while (line.startsWith("[", at)) {
           if (!isElement(elements)) {
-            at = start; // it stays in the text
+            at = start; // it remains part of the text
             return;
           }
         }
@@ -324,7 +339,9 @@ public record SyslogMessage(
       return null;
     }
 
-    /** RFC 3164, and the many formats that pass for it. */
+    /**
+     * Parses an RFC 3164 header or one of its many nonstandard variants.
+     */
     private void oldHeader() {
       int start = at;
       find(GAP);
@@ -348,7 +365,7 @@ public record SyslogMessage(
       name = name == null ? find(HOST) : name;
       if (name != null) {
         host = name.group(1);
-        isDeviceHeader(); // a relay has put its own header before it
+        isDeviceHeader(); // a relay has prepended its own header
         find(LEVEL_BEFORE_TAG);
         if (!isTag()) {
           hasTag(find(TAG_OF_WORDS));
@@ -357,7 +374,7 @@ public record SyslogMessage(
     }
 
     /**
-     * What Cisco's devices write before the text:
+     * The header that Cisco devices write before the text:
      *
      * <pre>
      *   [COUNTER:] [HOST:] [COUNTER:] [*TASK:] [RP/0/RP0/CPU0:]TIME:

@@ -37,8 +37,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Consumes topics. A message is finished when the output has stored it. One that the output rejects
- * for good goes to the channel's dead-letter topic.
+ * Consumes topics. A message is finished when the output has stored it. A message that the output
+ * rejects permanently goes to the channel's dead-letter topic.
  */
 @Command(name = "topic", description = "Consume messages of one or more topics.")
 public final class TopicInput implements Input {
@@ -46,7 +46,7 @@ public final class TopicInput implements Input {
 
   @Mixin private BrokerOptions from;
 
-  @Parameters(paramLabel = "TOPIC", description = "The same as --topic.")
+  @Parameters(paramLabel = "TOPIC", description = "Same as --topic.")
   private final List<String> named = new ArrayList<>();
 
   @Option(names = "--topic", paramLabel = "TOPIC", description = "Topic to consume; repeatable.")
@@ -55,7 +55,7 @@ public final class TopicInput implements Input {
   @Option(
       names = "--topic-pattern",
       paramLabel = "REGEX",
-      description = "Consume all topics whose names contain a match, including new ones.")
+      description = "Consume all topics whose names match, including new ones.")
   private Pattern pattern;
 
   @Option(
@@ -77,7 +77,7 @@ public final class TopicInput implements Input {
       names = "--max-in-flight",
       paramLabel = "N",
       description = "Maximum messages in flight per topic (default: ${DEFAULT-VALUE}).")
-  private int maxInFlight = 200; // as NSQ's tools
+  private int maxInFlight = 200; // as in the NSQ utilities
 
   @Option(
       names = "--consumer-opt",
@@ -90,12 +90,12 @@ public final class TopicInput implements Input {
   private final String userAgent;
   private final Map<String, Consumer> consumers = new HashMap<>(); // guarded by this
   private final CountDownLatch closed = new CountDownLatch(1);
-  private Duration lookupTimeout = LOOKUPD_POLL_TIMEOUT.fallback();
+  private Duration lookupTimeout = LOOKUPD_POLL_TIMEOUT.defaultValue();
   private ClientSettings settings;
   private final LogThrottle warnings = new LogThrottle();
   private final LongAdder rejected = new LongAdder();
 
-  /** Uses the tool's name as the default channel, as NSQ's tools do. */
+  /** Uses the tool's name as the default channel, as the NSQ utilities do. */
   public TopicInput(String tool) {
     this(tool, tool);
   }
@@ -124,7 +124,7 @@ public final class TopicInput implements Input {
     lookupTimeout = limit;
   }
 
-  /** Never asks for more than {@code count} messages of a topic. */
+  /** Limits the messages requested per topic to {@code count}. */
   public void atMost(int count) {
     maxInFlight = Math.min(maxInFlight, count);
   }
@@ -134,7 +134,7 @@ public final class TopicInput implements Input {
     start(messages -> offer(messages, feed));
   }
 
-  /** Consumes without a pipe; {@code handler} is called by a thread for each topic. */
+  /** Consumes without a pipe; {@code handler} is called on one thread per topic. */
   public void start(BatchHandler handler) {
     check();
     settings =
@@ -174,7 +174,7 @@ public final class TopicInput implements Input {
   private void offer(List<Message> messages, Feed feed) {
     List<Item> items = new ArrayList<>(messages.size());
     for (Message message : messages) {
-      message.answerLater();
+      message.finishLater();
       items.add(
           new Item(
               message.topic(),
@@ -188,7 +188,10 @@ public final class TopicInput implements Input {
     feed.offer(rank.value(), items);
   }
 
-  /** Messages of other topics and other brokers may have the same NSQ id. */
+  /**
+   * Builds a unique ID, because messages from different topics or brokers may have the same NSQ
+   * ID.
+   */
   private static String id(Message message) {
     return message.id() + "-" + Long.toString(message.timestampNanos(), Character.MAX_RADIX);
   }
@@ -206,23 +209,23 @@ public final class TopicInput implements Input {
     }
 
     @Override
-    public boolean later(Duration delay) {
+    public boolean retry(Duration delay) {
       message.requeueWithoutBackoff(delay);
       return true;
     }
 
     @Override
-    public void impossible(String reason) {
+    public void rejected(String reason) {
       rejected.increment();
       if (warnings.isDue()) {
         LOG.warn(
-            "moving message {} of topic {} to the dead letters: {} ({} so far)",
+            "dead-lettering message {} of topic {}: {} ({} so far)",
             message.id(),
             message.topic(),
             reason,
             rejected.sum());
       }
-      message.giveUp(reason);
+      message.deadLetter(reason);
     }
   }
 
@@ -251,12 +254,12 @@ public final class TopicInput implements Input {
   }
 
   @Override
-  public void close(Duration patience) {
+  public void close(Duration timeout) {
     List<Consumer> open;
     synchronized (this) {
       closed.countDown();
       open = List.copyOf(consumers.values());
     }
-    open.parallelStream().forEach(consumer -> consumer.close(patience));
+    open.parallelStream().forEach(consumer -> consumer.close(timeout));
   }
 }

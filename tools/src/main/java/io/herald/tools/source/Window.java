@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * Limits the lines that are read and not stored yet. An input waits while there are too many, so
- * that its memory is bounded.
+ * Limits the number of lines that have been read but not yet stored. An input waits while the
+ * window is full, which bounds its memory.
  */
 final class Window {
   private final int linesMax;
@@ -19,7 +19,7 @@ final class Window {
     this.bytesMax = bytesMax;
   }
 
-  /** Waits until there is room for a line; returns false if the input is closed. */
+  /** Waits until there is capacity for a line; returns false if the input is closed. */
   synchronized boolean awaitRoom() throws InterruptedException {
     while (!isClosed && !hasRoom()) {
       wait();
@@ -27,7 +27,7 @@ final class Window {
     return !isClosed;
   }
 
-  /** Waits until there is room or {@code limit} is over; returns whether there is. */
+  /** Waits up to {@code limit} for capacity; returns whether there is any. */
   synchronized boolean awaitRoom(Duration limit) throws InterruptedException {
     await(() -> isClosed || hasRoom(), limit);
     return !isClosed && hasRoom();
@@ -56,7 +56,7 @@ final class Window {
     bytes += length;
   }
 
-  /** Releases the room of a stored line of {@code length} bytes. */
+  /** Releases the capacity used by a stored line of {@code length} bytes. */
   synchronized void remove(int length) {
     boolean wasFull = !hasRoom();
     lines--;
@@ -66,13 +66,15 @@ final class Window {
     }
   }
 
-  /** Closes the window; threads that wait for room return. */
+  /** Closes the window and wakes waiting threads. */
   synchronized void close() {
     isClosed = true;
     notifyAll();
   }
 
-  /** Waits until all lines have their receipts; returns how many do not after {@code limit}. */
+  /**
+   * Waits up to {@code limit} for all lines to be acknowledged; returns how many are still pending.
+   */
   synchronized int awaitEmpty(Duration limit) throws InterruptedException {
     await(() -> lines == 0, limit);
     return lines;

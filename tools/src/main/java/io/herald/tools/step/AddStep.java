@@ -16,7 +16,8 @@ import picocli.CommandLine.Option;
 /** Adds fields such as the host and the time to JSON messages. Existing fields are kept. */
 @Command(
     name = "add",
-    description = "Add fields to JSON messages. Other text becomes the field message.")
+    description =
+        "Add fields to JSON messages. Other messages are wrapped in a field named" + " message.")
 public final class AddStep implements Step {
   @Option(
       names = "--host",

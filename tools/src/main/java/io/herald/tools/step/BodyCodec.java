@@ -21,7 +21,7 @@ import com.nimbusds.jose.jwk.JWK;
 import com.nimbusds.jose.jwk.JWKSet;
 import com.nimbusds.jose.jwk.OctetKeyPair;
 import com.nimbusds.jose.jwk.OctetSequenceKey;
-import io.herald.tools.pipe.Step.ImpossibleException;
+import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -59,16 +59,16 @@ interface BodyCodec {
   /**
    * Restores a body.
    *
-   * @param bytesMax largest result; a larger one is refused before it takes more memory
-   * @throws IOException if it is something else or damaged
+   * @param bytesMax the maximum decoded size; decoding stops as soon as it is exceeded
+   * @throws IOException if the body is damaged or in another format
    */
-  byte[] decode(byte[] body, int bytesMax) throws IOException, ImpossibleException;
+  byte[] decode(byte[] body, int bytesMax) throws IOException, RejectedException;
 
-  /** Reads all of it, if it is no more than allowed. */
-  static byte[] limited(InputStream in, int bytesMax) throws IOException, ImpossibleException {
+  /** Reads the entire stream, unless it exceeds {@code bytesMax}. */
+  static byte[] limited(InputStream in, int bytesMax) throws IOException, RejectedException {
     byte[] bytes = in.readNBytes(bytesMax);
     if (in.read() >= 0) {
-      throw new ImpossibleException(
+      throw new RejectedException(
           "the decompressed message is larger than --max-bytes=" + bytesMax);
     }
     return bytes;
@@ -85,7 +85,7 @@ interface BodyCodec {
     }
 
     @Override
-    public byte[] decode(byte[] body, int bytesMax) throws IOException, ImpossibleException {
+    public byte[] decode(byte[] body, int bytesMax) throws IOException, RejectedException {
       try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(body))) {
         return limited(in, bytesMax);
       }
@@ -99,7 +99,7 @@ interface BodyCodec {
     }
 
     @Override
-    public byte[] decode(byte[] body, int bytesMax) throws IOException, ImpossibleException {
+    public byte[] decode(byte[] body, int bytesMax) throws IOException, RejectedException {
       try {
         return limited(new ByteArrayInputStream(Base64.getDecoder().decode(body)), bytesMax);
       } catch (IllegalArgumentException e) {
@@ -110,9 +110,9 @@ interface BodyCodec {
 
   final class Zstandard implements BodyCodec {
     /**
-     * Loads the native library, because such an error ends the whole process later on.
+     * Loads the native library up front, because a later failure would terminate the process.
      *
-     * @throws IOException if that is not possible, as where /tmp is mounted noexec
+     * @throws IOException if loading fails, for example because /tmp is mounted noexec
      */
     Zstandard() throws IOException {
       try {
@@ -132,21 +132,24 @@ interface BodyCodec {
     }
 
     @Override
-    public byte[] decode(byte[] body, int bytesMax) throws IOException, ImpossibleException {
+    public byte[] decode(byte[] body, int bytesMax) throws IOException, RejectedException {
       try (InputStream in = new ZstdInputStreamNoFinalizer(new ByteArrayInputStream(body))) {
         return limited(in, bytesMax);
       }
     }
   }
 
-  /** What {@code encode} and {@code decode} know: RFC 1952, 8878, 4648 (chapter 4) and 7516. */
+  /**
+   * The formats that {@code encode} and {@code decode} support: RFC 1952, 8878, 4648 (section 4)
+   * and 7516.
+   */
   enum Coding {
     GZIP,
     ZSTD,
     BASE64,
     JWE;
 
-    /** {@code keys} and {@code kid} are for {@link #JWE}; without a kid, it takes the first key. */
+    /** {@code keys} and {@code kid} are for {@link #JWE}; without a kid, the first key is used. */
     BodyCodec codec(Path keys, String kid) throws IOException {
       if (this == JWE && keys == null) {
         throw new IOException("jwe needs --keys");
@@ -161,11 +164,11 @@ interface BodyCodec {
   }
 
   /**
-   * Encrypted messages in the compact form of RFC 7516, which libraries of all languages read and
-   * write. Each message has a key of its own (A256GCM), which is encrypted with ours:
+   * Encrypted messages in the compact form of RFC 7516, which has libraries in all major languages.
+   * Each message has its own content key (A256GCM), which is wrapped with the configured key:
    *
    * <pre>
-   *   AES key      A128KW, A192KW, A256KW by its length
+   *   AES key      A128KW, A192KW, A256KW depending on its length
    *   RSA key      RSA-OAEP-256
    *   EC key       ECDH-ES+A256KW
    * </pre>
@@ -176,7 +179,7 @@ interface BodyCodec {
     private final String kid;
     private List<JweKey> keys;
     private FileTime readAt;
-    private JWEEncrypter encrypter; // when first needed
+    private JWEEncrypter encrypter; // created lazily
     private JWEHeader header;
 
     Jwe(Path file, String kid) throws IOException {
@@ -184,7 +187,7 @@ interface BodyCodec {
       this.kid = kid;
       read();
       if (kid != null && keys.stream().noneMatch(key -> kid.equals(key.kid()))) {
-        throw new IOException(file + " has no key with the id " + kid);
+        throw new IOException(file + " has no key with the ID " + kid);
       }
     }
 
@@ -230,9 +233,9 @@ interface BodyCodec {
     }
 
     @Override
-    public byte[] decode(byte[] body, int bytesMax) throws IOException, ImpossibleException {
+    public byte[] decode(byte[] body, int bytesMax) throws IOException, RejectedException {
       if (body.length > 2L * bytesMax + 10_000) {
-        throw new ImpossibleException("the message is larger than --max-bytes=" + bytesMax);
+        throw new RejectedException("the message is larger than --max-bytes=" + bytesMax);
       }
       JWEObject object;
       try {
@@ -241,22 +244,22 @@ interface BodyCodec {
         throw new IOException("it is not a JWE: " + e.getMessage(), e);
       }
       if (object.getHeader().getCompressionAlgorithm() != null) {
-        throw new ImpossibleException(
+        throw new RejectedException(
             "compression within a JWE (zip) is not supported; compress messages before you encrypt"
                 + " them");
       }
       return decrypted(object);
     }
 
-    private byte[] decrypted(JWEObject object) throws IOException, ImpossibleException {
+    private byte[] decrypted(JWEObject object) throws IOException, RejectedException {
       String wanted = object.getHeader().getKeyID();
       List<JweKey> possible = possible(wanted);
       if (possible.isEmpty() && !Files.getLastModifiedTime(file).equals(readAt)) {
-        read(); // keys were changed
+        read(); // the keys may have been rotated
         possible = possible(wanted);
       }
       if (possible.isEmpty()) {
-        throw new ImpossibleException("no key in " + file + " has the id " + wanted);
+        throw new RejectedException("no key in " + file + " has the ID " + wanted);
       }
       String problem = null;
       for (JweKey key : possible) {
@@ -270,7 +273,7 @@ interface BodyCodec {
       throw new IOException(problem);
     }
 
-    /** Keys without an id, as in PEM files, may be any. */
+    /** Keys without an ID, as in PEM files, match any ID. */
     private List<JweKey> possible(String wanted) {
       return keys.stream()
           .filter(key -> key.toDecrypt() != null)
@@ -278,7 +281,10 @@ interface BodyCodec {
           .toList();
     }
 
-    /** {@code kid} is null if it has none, and so is what the key cannot be used for. */
+    /**
+     * {@code kid} is null if the key has no ID; {@code toEncrypt} or {@code toDecrypt} is null if
+     * the key cannot be used for that purpose.
+     */
     private record JweKey(String kid, Key toEncrypt, Key toDecrypt) {
       private static final Pattern PEM =
           Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END [A-Z0-9 ]+-----");
@@ -348,13 +354,16 @@ interface BodyCodec {
                 ? factory.generatePrivate(spec)
                 : factory.generatePublic(spec);
           } catch (InvalidKeySpecException e) {
-            continue; // of the other kind
+            continue; // try the other key type
           }
         }
         throw new InvalidKeySpecException("neither RSA nor EC");
       }
 
-      /** An RSA key knows its public half; to encrypt for an EC key, its public key is needed. */
+      /**
+       * An RSA private key contains its public key; encrypting with an EC key requires the public
+       * key itself.
+       */
       private static Key publicKey(PrivateKey key) throws GeneralSecurityException {
         return key instanceof RSAPrivateCrtKey rsa
             ? KeyFactory.getInstance("RSA")

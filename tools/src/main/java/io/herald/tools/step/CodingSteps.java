@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
 public final class CodingSteps {
   private CodingSteps() {}
 
-  /** Compresses or encrypts messages, such as before they leave a site. */
+  /** Compresses or encrypts messages, for example before they leave a site. */
   @Command(name = "encode", description = "Compress or encrypt messages.")
   public static final class EncodeStep implements Step {
     @Parameters(paramLabel = "CODING", description = "gzip, zstd, base64, or jwe to encrypt.")
@@ -32,7 +32,7 @@ public final class CodingSteps {
     @Option(
         names = "--kid",
         paramLabel = "ID",
-        description = "For jwe: id of the key to use (default: the first one).")
+        description = "For jwe: ID of the key to use (default: the first one).")
     private String kid;
 
     private BodyCodec codec;
@@ -43,18 +43,18 @@ public final class CodingSteps {
     }
 
     @Override
-    public Optional<Item> apply(Item item) throws ImpossibleException {
+    public Optional<Item> apply(Item item) throws RejectedException {
       try {
         return Optional.of(item.withBody(codec.encode(item.body())));
       } catch (IOException e) {
-        throw new ImpossibleException("cannot be encoded: " + e.getMessage());
+        throw new RejectedException("cannot be encoded: " + e.getMessage());
       }
     }
   }
 
   /**
-   * Decompresses or decrypts messages. Those that cannot be decoded are rejected for good, with the
-   * reason.
+   * Decompresses or decrypts messages. Messages that cannot be decoded are rejected permanently,
+   * with the reason.
    */
   @Command(name = "decode", description = "Decompress or decrypt messages.")
   public static final class DecodeStep implements Step {
@@ -74,7 +74,7 @@ public final class CodingSteps {
         names = "--keys",
         paramLabel = "FILE",
         description =
-            "For jwe: keys as JWK, JWK set or PEM; reloaded when a message has a new key id.")
+            "For jwe: keys as JWK, JWK set or PEM; reloaded when a message has a new" + " key ID.")
     private Path keys;
 
     private BodyCodec codec;
@@ -86,12 +86,12 @@ public final class CodingSteps {
     }
 
     @Override
-    public Optional<Item> apply(Item item) throws ImpossibleException {
+    public Optional<Item> apply(Item item) throws RejectedException {
       try {
         return Optional.of(item.withBody(codec.decode(item.body(), bytesMax)));
       } catch (IOException e) {
         String name = coding.name().toLowerCase(Locale.ROOT);
-        throw new ImpossibleException("cannot be decoded as " + name + ": " + e.getMessage());
+        throw new RejectedException("cannot be decoded as " + name + ": " + e.getMessage());
       }
     }
   }

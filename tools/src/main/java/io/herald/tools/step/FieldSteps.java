@@ -8,7 +8,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Steps that choose among the fields of JSON messages. */
+/** Steps that select fields of JSON messages. */
 public final class FieldSteps {
   private FieldSteps() {}
 
@@ -22,7 +22,7 @@ public final class FieldSteps {
     private List<String> fields;
 
     @Override
-    public Optional<Item> apply(Item item) throws ImpossibleException {
+    public Optional<Item> apply(Item item) throws RejectedException {
       ObjectNode whole = JsonBody.require(item);
       ObjectNode kept = JsonBody.empty();
       for (String field : fields) {
@@ -32,7 +32,7 @@ public final class FieldSteps {
     }
   }
 
-  /** Removes fields from JSON messages, such as passwords. */
+  /** Removes fields, such as passwords, from JSON messages. */
   @Command(name = "drop", description = "Remove fields from JSON messages.")
   public static final class DropStep implements Step {
     @Parameters(
@@ -42,7 +42,7 @@ public final class FieldSteps {
     private List<String> fields;
 
     @Override
-    public Optional<Item> apply(Item item) throws ImpossibleException {
+    public Optional<Item> apply(Item item) throws RejectedException {
       ObjectNode object = JsonBody.require(item);
       for (String field : fields) {
         new JsonPath(field).remove(object);

@@ -18,8 +18,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Passes only messages that meet conditions. Expressions are those of RE2, whose time is linear in
- * the length of the message.
+ * Passes only messages that meet all conditions. Regular expressions use RE2, which runs in time
+ * linear in the message length.
  */
 @Command(name = "filter", description = "Pass only messages that meet all conditions.")
 public final class FilterStep implements Step {
@@ -33,10 +33,13 @@ public final class FilterStep implements Step {
   @Option(
       names = "--field-match",
       paramLabel = "NAME=REGEX",
-      description = "The value of the JSON field contains a match.")
+      description = "The value of the JSON field matches this regular expression.")
   private final List<String> fieldMatches = new ArrayList<>();
 
-  @Option(names = "--match", paramLabel = "REGEX", description = "The message contains a match.")
+  @Option(
+      names = "--match",
+      paramLabel = "REGEX",
+      description = "The message matches this regular expression.")
   private final List<String> matches = new ArrayList<>();
 
   @Option(names = "--not", description = "Invert the filter: pass the other messages.")
@@ -44,7 +47,7 @@ public final class FilterStep implements Step {
 
   private final List<Predicate<ObjectNode>> ofObject = new ArrayList<>();
   private final List<Pattern> ofBody = new ArrayList<>();
-  private final Set<String> keys = new HashSet<>(); // of the conditions' fields
+  private final Set<String> keys = new HashSet<>(); // the keys used in conditions
 
   @Override
   public void start() {
@@ -89,13 +92,13 @@ public final class FilterStep implements Step {
   }
 
   @Override
-  public Optional<Item> apply(Item item) throws ImpossibleException {
+  public Optional<Item> apply(Item item) throws RejectedException {
     return meetsAll(item) == isInverted ? Optional.empty() : Optional.of(item);
   }
 
-  private boolean meetsAll(Item item) throws ImpossibleException {
+  private boolean meetsAll(Item item) throws RejectedException {
     if (!ofBody.isEmpty()) {
-      String text = item.text(); // of bytes, RE2 misreads what follows one that is no UTF-8
+      String text = item.text(); // on raw bytes, RE2 misreads whatever follows invalid UTF-8
       if (!ofBody.stream().allMatch(pattern -> pattern.matcher(text).find())) {
         return false;
       }

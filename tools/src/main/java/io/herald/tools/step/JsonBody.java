@@ -12,7 +12,7 @@ import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.Step.ImpossibleException;
+import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,17 +22,17 @@ import java.util.regex.Pattern;
 
 /** Reads and writes bodies as JSON objects. Numbers keep all their digits. */
 public final class JsonBody {
-  /** The field for a body that is no JSON object. */
+  /** The field for a body that is not a JSON object. */
   static final String TEXT_FIELD = "message";
 
-  /** How an object begins, also behind a byte order mark and in UTF-16. */
+  /** Matches the start of an object, even after a byte order mark or in UTF-16. */
   private static final Pattern OBJECT_START =
       Pattern.compile("[\\x00-\\x20\\uFEFF\\uFFFD]*+\\{[\\x00-\\x20]*+\"");
 
   /** A token takes up to 50 bytes of heap, so a large message of tiny objects could fill it. */
   private static final int TOKENS_MAX = 1 << 20;
 
-  /** Escapes make a text up to six times as long. */
+  /** Escaping can make a string up to six times as long. */
   private static final int BYTES_MAX = 32 << 20;
 
   private static final ObjectMapper JSON =
@@ -64,7 +64,7 @@ public final class JsonBody {
       at++;
     }
     if (at == body.length || body[at] != '{') {
-      return null; // lines of text cost no exception
+      return null; // avoids an exception for plain text lines
     }
     try {
       JsonNode node = reader.readValue(body);
@@ -74,31 +74,34 @@ public final class JsonBody {
     }
   }
 
-  /** The object, for steps that remove fields: they must not pass what they cannot see into. */
-  static ObjectNode require(Item item) throws ImpossibleException {
+  /**
+   * Returns the object for steps that remove fields, which must not forward content that they
+   * cannot inspect.
+   */
+  static ObjectNode require(Item item) throws RejectedException {
     ObjectNode object = item.isWrapped() ? null : find(item);
     if (object == null) {
-      throw new ImpossibleException("the message is not a JSON object");
+      throw new RejectedException("the message is not a JSON object");
     }
     return object;
   }
 
   /**
-   * The object, for steps that pass or drop a message by its fields; null for plain text.
+   * Returns the object for steps that filter messages by their fields; null for plain text.
    *
    * @param names the keys that the step looks at
-   * @throws ImpossibleException if the message is damaged JSON, or has two values for such a key
+   * @throws RejectedException if the message is malformed JSON, or has two values for such a key
    */
-  static ObjectNode unambiguous(Item item, Set<String> names) throws ImpossibleException {
+  static ObjectNode unambiguous(Item item, Set<String> names) throws RejectedException {
     ObjectNode unique = find(item, STRICT); // so most messages are parsed once
     ObjectNode object = unique == null ? find(item) : unique;
     if (object == null || item.isWrapped()) {
       String text = object == null ? item.text() : object.path(TEXT_FIELD).asText();
       if (OBJECT_START.matcher(text).lookingAt()) {
-        throw new ImpossibleException("the message is not valid JSON");
+        throw new RejectedException("the message is not valid JSON");
       }
     } else if (unique == null && repeatsAny(item.body(), names)) {
-      throw new ImpossibleException("the message has two values for a field of the filter");
+      throw new RejectedException("the message has two values for a field of the filter");
     }
     return object;
   }
@@ -126,7 +129,7 @@ public final class JsonBody {
   /**
    * Writes JSON.
    *
-   * @throws IllegalArgumentException if it has more than 32 MiB
+   * @throws IllegalArgumentException if the result exceeds 32 MiB
    */
   public static byte[] bytes(Object object) {
     ByteArrayOutputStream json =
@@ -143,7 +146,7 @@ public final class JsonBody {
       JSON.writeValue(json, object);
       return json.toByteArray();
     } catch (IOException e) {
-      // Without its cause: the pipe takes an IOException for an unreachable destination.
+      // Omit the cause, because the pipe treats an IOException as an unreachable destination.
       throw new IllegalArgumentException("cannot write JSON: " + e.getMessage());
     }
   }

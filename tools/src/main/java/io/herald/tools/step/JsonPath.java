@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * A field of a JSON object: {@code level}, or {@code http.status} within another. Fields whose own
- * names have dots are found, too.
+ * A field of a JSON object: {@code level}, or {@code http.status} for a nested field. Also finds
+ * fields whose names contain dots.
  *
  * @param name as the user writes it
  */
@@ -28,8 +28,8 @@ public record JsonPath(String name) {
   }
 
   /**
-   * Removes the field wherever the name can mean it: nested, with dots in keys, and in each element
-   * of an array on the way.
+   * Removes every field that the name can refer to: nested fields, keys with dots, and fields in
+   * each element of an array along the path.
    */
   void remove(ObjectNode root) {
     remove(root, name);
@@ -47,7 +47,7 @@ public record JsonPath(String name) {
     }
   }
 
-  /** Copies the field to the same place of another object. */
+  /** Copies the field to the same path in another object. */
   void copy(ObjectNode from, ObjectNode to) {
     isCopied(from, to, name);
   }

@@ -10,10 +10,12 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Limits the rate of messages; those behind a waiting one wait, too. */
-@Command(name = "limit", description = "Limit the rate of messages; the others wait.")
+/** Limits the message rate; a delayed message also delays later ones. */
+@Command(name = "limit", description = "Limit the message rate by delaying messages.")
 public final class LimitStep implements Step {
-  /** After a pause, the messages of so much time may pass at once. */
+  /**
+   * After an idle period, a burst may contain as many messages as the rate allows in this time.
+   */
   private static final long CREDIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   @Parameters(paramLabel = "RATE", description = "Messages per second, such as 1000 or 0.5.")

@@ -11,10 +11,10 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * Passes a random part of the messages. The id decides, so that a redelivered message is treated
- * alike.
+ * Passes a random sample of the messages. Sampling is based on the ID, so a redelivered message
+ * gets the same result.
  */
-@Command(name = "sample", description = "Pass only a random part of the messages.")
+@Command(name = "sample", description = "Pass only a random sample of the messages.")
 public final class SampleStep implements Step {
   private static final double CRC_VALUES = 1L << 32;
 
@@ -35,7 +35,7 @@ public final class SampleStep implements Step {
   @Parameters(
       paramLabel = "PART",
       converter = Share.class,
-      description = "Part to pass, such as 10% or 0.1.")
+      description = "Fraction to pass, such as 10%% or 0.1.")
   private double share;
 
   @Override

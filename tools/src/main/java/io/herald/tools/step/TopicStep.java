@@ -12,7 +12,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Changes the topic of messages, for outputs with topics. */
+/**
+ * Changes the topic of messages, for outputs that use the topic.
+ */
 @Command(name = "topic", description = "Rename topics, for example by a JSON field.")
 public final class TopicStep implements Step {
   private static final String OLD = "topic";
@@ -26,7 +28,7 @@ public final class TopicStep implements Step {
   @Option(
       names = "--match",
       paramLabel = "REGEX",
-      description = "Rename only topics that match as a whole; {1} is the first group.")
+      description = "Rename only topics whose whole name matches; {1} is the first group.")
   private Pattern pattern;
 
   @Override

@@ -14,19 +14,19 @@ public final class Collected implements Output {
   private final int batchMax;
   private final CompletableFuture<?> opened;
 
-  /** Takes everything at once. */
+  /** Accepts everything immediately. */
   public Collected() {
     this(1_000, CompletableFuture.completedFuture(null));
   }
 
-  /** Takes so many at a time, and none is safe before {@code opened} completes. */
+  /** Accepts {@code batchMax} items at a time; none is durable until {@code opened} completes. */
   public Collected(int batchMax, CompletableFuture<?> opened) {
     this.batchMax = batchMax;
     this.opened = opened;
   }
 
   @Override
-  public CompletionStage<List<Refusal>> write(List<Item> written) {
+  public CompletionStage<List<Failure>> write(List<Item> written) {
     return opened.thenApply(
         open -> {
           synchronized (items) {
@@ -41,7 +41,7 @@ public final class Collected implements Output {
     return batchMax;
   }
 
-  /** What has come so far. */
+  /** The items received so far. */
   public List<Item> items() {
     synchronized (items) {
       return List.copyOf(items);
@@ -53,7 +53,7 @@ public final class Collected implements Output {
     return items().stream().map(item -> new String(item.body(), UTF_8)).toList();
   }
 
-  /** Waits for so many items. */
+  /** Waits for {@code count} items. */
   public List<Item> await(int count) {
     return Await.until(count + " items", this::items, all -> all.size() >= count);
   }

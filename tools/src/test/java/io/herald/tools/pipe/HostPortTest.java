@@ -32,7 +32,7 @@ class HostPortTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "host", "host:", "host:x", "host:65536", "host:-1"})
-  void othersAreRefused(String text) {
+  void invalidAddressesAreRejected(String text) {
     assertThatThrownBy(() -> read(text)).isInstanceOf(TypeConversionException.class);
   }
 

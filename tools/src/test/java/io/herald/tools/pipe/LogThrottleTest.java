@@ -28,7 +28,7 @@ class LogThrottleTest {
   }
 
   @Test
-  void aProblemAfterAMinuteWithoutOneIsNews() {
+  void aProblemAfterAQuietMinuteIsLoggedImmediately() {
     assertThat(throttle.isDue(0)).isTrue();
     assertThat(throttle.isDue(SECOND / 2)).isFalse();
     assertThat(throttle.isDue(70 * SECOND)).isTrue();

@@ -36,7 +36,7 @@ class PipeTest {
     system.terminate();
   }
 
-  /** Offers some items at once, in pieces of one. */
+  /** Offers several items immediately, one per batch. */
   private record Some(int rank, String name, int count, Receipt receipt) implements Input {
     @Override
     public void start(Feed feed) {
@@ -48,10 +48,10 @@ class PipeTest {
     }
 
     @Override
-    public void close(Duration patience) {}
+    public void close(Duration timeout) {}
   }
 
-  /** Lets one item pass in each span of time. */
+  /** Passes one item per interval. */
   private static final class Delaying implements Step {
     private final long start = System.nanoTime();
     private final Duration each;
@@ -74,7 +74,7 @@ class PipeTest {
   }
 
   @Test
-  void whatIsMoreUrgentGoesFirstAndThePipeEndsWithTheLastInput() throws Exception {
+  void urgentItemsGoFirstAndThePipeEndsWithTheLastInput() throws Exception {
     CompletableFuture<Void> opened = new CompletableFuture<>();
     Collected output = new Collected(10, opened);
     Input urgent =
@@ -86,7 +86,7 @@ class PipeTest {
           }
 
           @Override
-          public void close(Duration patience) {}
+          public void close(Duration timeout) {}
         };
     Input inputs = MergedInput.of(List.of(new Some(5, "slow", 100, Receipt.NONE), urgent));
     try (Pipe pipe = Pipe.start(system, inputs, List.of(), output)) {
@@ -121,7 +121,7 @@ class PipeTest {
     Receipt receipt =
         new Receipt() {
           @Override
-          public boolean later(Duration delay) {
+          public boolean retry(Duration delay) {
             givenBack.incrementAndGet();
             return true;
           }
@@ -149,7 +149,7 @@ class PipeTest {
           }
 
           @Override
-          public void close(Duration patience) {}
+          public void close(Duration timeout) {}
         };
     Collected output = new Collected();
     try (Pipe pipe = Pipe.start(system, failing, List.of(), output)) {
@@ -160,18 +160,18 @@ class PipeTest {
     }
   }
 
-  /** Each item goes back to where it comes from, and would come again much later. */
+  /** Each item is returned to its source and would be redelivered much later. */
   @Test
-  void anOutputThatRefusesEverythingIsAskedLessAndLess() throws Exception {
+  void anOutputThatFailsEverythingIsRetriedWithBackoff() throws Exception {
     AtomicInteger asked = new AtomicInteger();
     AtomicBoolean isBusy = new AtomicBoolean(true);
     Output busy =
         new Output() {
           @Override
-          public CompletionStage<List<Refusal>> write(List<Item> items) {
+          public CompletionStage<List<Failure>> write(List<Item> items) {
             asked.incrementAndGet();
             return CompletableFuture.completedStage(
-                isBusy.get() ? List.of(new Refusal(items.get(0), "busy", false)) : List.of());
+                isBusy.get() ? List.of(new Failure(items.get(0), "busy", false)) : List.of());
           }
 
           @Override
@@ -187,7 +187,7 @@ class PipeTest {
     Receipt requeued =
         new Receipt() {
           @Override
-          public boolean later(Duration delay) {
+          public boolean retry(Duration delay) {
             return true;
           }
         };
@@ -202,28 +202,28 @@ class PipeTest {
     }
   }
 
-  /** Items are from 1970: a pipe is behind while they wait, and not because none follows. */
+  /** The items date from 1970: a pipe lags while they are waiting, but not when it is idle. */
   @Test
   void aPipeIsBehindOnlyWhileSomethingWaits() throws Exception {
     CompletableFuture<Void> opened = new CompletableFuture<>();
     Collected output = new Collected(10, opened);
     try (Pipe pipe = Pipe.start(system, new Some(0, "", 5, Receipt.NONE), List.of(), output)) {
-      Await.until("it is behind", pipe::stats, stats -> stats.behindNanos() > 0);
+      Await.until("it is behind", pipe::stats, stats -> stats.lagNanos() > 0);
       opened.complete(null);
       pipe.ended().toCompletableFuture().join();
-      assertThat(pipe.stats().behindNanos()).isZero();
+      assertThat(pipe.stats().lagNanos()).isZero();
     }
   }
 
   @Test
-  void anOutputThatLacksANativeLibraryIsAskedAgain() throws Exception {
+  void anOutputThatLacksANativeLibraryIsRetried() throws Exception {
     List<String> stored = new CopyOnWriteArrayList<>();
     Output output =
         new BlockingOutput() {
           private boolean isComplete;
 
           @Override
-          protected List<Refusal> store(List<Item> items) {
+          protected List<Failure> store(List<Item> items) {
             if (!isComplete) {
               isComplete = true;
               throw new UnsatisfiedLinkError("/tmp is mounted noexec");
@@ -239,7 +239,7 @@ class PipeTest {
   }
 
   @Test
-  void anOutputThatCannotBeginIsClosed() {
+  void anOutputThatCannotOpenIsClosed() {
     AtomicBoolean isClosed = new AtomicBoolean();
     Output output =
         new Output() {
@@ -249,7 +249,7 @@ class PipeTest {
           }
 
           @Override
-          public CompletionStage<List<Refusal>> write(List<Item> items) {
+          public CompletionStage<List<Failure>> write(List<Item> items) {
             return CompletableFuture.completedStage(List.of());
           }
 

@@ -22,7 +22,7 @@ class TopicPatternTest {
   }
 
   @Test
-  void aPatternThatCanBeNoNameIsRefused() {
+  void aPatternThatCannotFormAValidNameIsRejected() {
     assertThatIllegalArgumentException().isThrownBy(() -> new TopicPattern("a b"));
     assertThatIllegalArgumentException().isThrownBy(() -> new TopicPattern("a.{b"));
     assertThatIllegalArgumentException().isThrownBy(() -> new TopicPattern(""));

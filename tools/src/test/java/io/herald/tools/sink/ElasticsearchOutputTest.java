@@ -20,13 +20,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What Elasticsearch answers in trouble; a real one is in multi-jvm-tests. */
+/** Elasticsearch error responses; multi-jvm-tests uses a real server. */
 class ElasticsearchOutputTest {
   private static final int LARGEST = 500;
 
   private final List<String> documents = new ArrayList<>(); // guarded by this
   private final AtomicInteger busy = new AtomicInteger();
-  private final AtomicReference<String> strange = new AtomicReference<>(); // the next answer
+  private final AtomicReference<String> strange = new AtomicReference<>(); // the next response
   private HttpServer server;
   private volatile String authorization;
 
@@ -80,7 +80,7 @@ class ElasticsearchOutputTest {
   }
 
   @Test
-  void largeRequestsAreHalvedAndBusyNodesAskedAgain() throws Exception {
+  void largeRequestsAreHalvedAndBusyNodesRetried() throws Exception {
     busy.set(7);
     Map<String, String> impossible =
         new NumberedInput(300, i -> "{\"n\":\r\n" + i + "}").moveTo(output("--user=me:secret"));
@@ -97,7 +97,7 @@ class ElasticsearchOutputTest {
   }
 
   @Test
-  void whatIsNoJsonIsRefusedOrWrapped() throws Exception {
+  void nonJsonIsRejectedOrWrapped() throws Exception {
     assertThat(new NumberedInput(1, i -> "{} {}").moveTo(output())).containsKey("{} {}");
     assertThat(new NumberedInput(1, i -> "say \"hi\"").moveTo(output("--wrap", "--api-key=k")))
         .isEmpty();
@@ -108,17 +108,17 @@ class ElasticsearchOutputTest {
         .contains("\"message\":\"say \\\"hi\\\"\"", "\"@timestamp\":\"2025-12-19T22:01:02Z\"");
   }
 
-  /** Such as a proxy or a load balancer that answers for it. */
+  /** For example, a proxy or load balancer that responds in its place. */
   @ParameterizedTest
   @ValueSource(strings = {"", "{}", "<html>Please log in</html>"})
-  void whoeverElseIsPleasedHasStoredNothing(String answer) throws Exception {
+  void successFromAnotherServerDoesNotCountAsStored(String answer) throws Exception {
     strange.set(answer);
     assertThat(new NumberedInput(3, i -> "{}").moveTo(output())).isEmpty();
     assertThat(documents).hasSize(3);
   }
 
   @Test
-  void aDocumentThatIsTooLargeIsGivenUp() throws Exception {
+  void aDocumentThatIsTooLargeIsRejected() throws Exception {
     String large = "{\"text\":\"" + "x".repeat(LARGEST) + "\"}";
     assertThat(new NumberedInput(3, i -> i == 1 ? large : "{}").moveTo(output()))
         .containsEntry(large, "413 too large");

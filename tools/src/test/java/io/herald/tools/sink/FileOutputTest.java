@@ -34,7 +34,7 @@ class FileOutputTest {
   }
 
   @Test
-  void aFileThatCannotBeCompletedDoesNotKeepTheOthersFromIt() throws Exception {
+  void aFileThatCannotBeCompletedDoesNotBlockTheOthers() throws Exception {
     Path complete = directory.resolve("complete");
     FileOutput output =
         NumberedInput.with(
@@ -54,7 +54,7 @@ class FileOutputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {".", "..", "../x", "a/../../x"})
-  void noTopicLeadsOutOfTheDirectory(String topic) throws Exception {
+  void noTopicEscapesTheDirectory(String topic) throws Exception {
     Path inner = Files.createDirectories(directory.resolve("a/b"));
     FileOutput output =
         NumberedInput.with(

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Servers that answer, but do not take a message. */
+/** Servers that respond but do not accept a message. */
 class HttpOutputTest {
   private final Queue<String> stored = new ConcurrentLinkedQueue<>();
   private final AtomicInteger redirects = new AtomicInteger();
@@ -81,7 +81,7 @@ class HttpOutputTest {
   /** Java follows the first three with a GET, which has no body. */
   @ParameterizedTest
   @ValueSource(ints = {301, 302, 303, 307, 308})
-  void aMessageIsStoredOnlyByWhoeverGotIt(int status) throws Exception {
+  void aMessageIsStoredOnlyIfTheServerReceivedIt(int status) throws Exception {
     redirect = status;
     redirects.set(2);
     assertThat(new NumberedInput(5, i -> "message " + i).moveTo(output("/old"))).isEmpty();
@@ -89,7 +89,7 @@ class HttpOutputTest {
         .containsExactlyInAnyOrder("message 0", "message 1", "message 2", "message 3", "message 4");
   }
 
-  /** Java sends neither by itself, and refuses names such as {@code my_web_1} or this one. */
+  /** Java sends neither automatically, and rejects names such as {@code my_web_1} or this one. */
   @Test
   void theServerGetsTheUserOfItsUrlWhateverItsName() throws Exception {
     String url = "http://ann:secret@127.1:" + server.getAddress().getPort();
@@ -99,7 +99,7 @@ class HttpOutputTest {
   }
 
   @Test
-  void headersGoAlongIfHttpCanCarryThem() throws Exception {
+  void headersAreForwardedIfValidInHttp() throws Exception {
     HttpOutput output = output("/");
     output.open();
     output
@@ -113,9 +113,9 @@ class HttpOutputTest {
     assertThat(headers).containsEntry("X-nsqext-tenant", List.of("shop 1"));
   }
 
-  /** Java's own limit ends with the headers of an answer. */
+  /** The JDK's timeout only covers the response headers. */
   @Test
-  void aServerThatStopsInTheMiddleOfItsAnswerIsAskedAgain() throws Exception {
+  void aServerThatStallsMidResponseIsRetried() throws Exception {
     stalls.set(1);
     String url = "http://127.0.0.1:" + server.getAddress().getPort();
     HttpOutput output =
@@ -128,7 +128,7 @@ class HttpOutputTest {
   }
 
   @Test
-  void aMessageThatTheServerCannotUnderstandIsGivenUp() throws Exception {
+  void aMessageThatTheServerCannotUnderstandIsRejected() throws Exception {
     assertThat(new NumberedInput(3, i -> i == 1 ? "bad" : "good").moveTo(output("/")))
         .containsOnlyKeys("bad")
         .containsValue("got status code 400");
@@ -148,7 +148,7 @@ class HttpOutputTest {
 
   @ParameterizedTest
   @CsvSource({"http://127.0.0.1:1/, connection refused", "http://nowhere.invalid/, unknown host"})
-  void whyAServerCannotBeReachedIsSaidInWords(String url, String problem) throws Exception {
+  void connectionFailuresHaveReadableMessages(String url, String problem) throws Exception {
     HttpOutput output = NumberedInput.with(new HttpOutput("test"), "--post=" + url);
     assertThat(problem(output)).isEqualTo(url + ": " + problem);
   }

@@ -53,7 +53,7 @@ class MetricsOutputTest {
   }
 
   @Test
-  void aFieldWithManyValuesFillsNoMemory() throws Exception {
+  void aHighCardinalityFieldUsesBoundedMemory() throws Exception {
     MetricsOutput output =
         NumberedInput.with(
             new MetricsOutput(registry), "--count=clicks", "--label=user=user", "--max-series=2");

@@ -18,14 +18,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
-/** Items with the numbers from 0 on, and what became of them. */
+/** Offers items numbered from 0 and records their outcomes. */
 final class NumberedInput implements Input {
   private static final int PORTION = 100;
   private static final long START_NANOS = 1_766_181_662_000_000_000L;
 
   private final int count;
   private final IntFunction<String> bodies;
-  private final Map<String, String> impossible = new ConcurrentHashMap<>(); // reason by body
+  private final Map<String, String> rejected = new ConcurrentHashMap<>(); // reason by body
 
   NumberedInput(int count, IntFunction<String> bodies) {
     this.count = count;
@@ -65,8 +65,8 @@ final class NumberedInput implements Input {
   private Receipt receipt(String body) {
     return new Receipt() {
       @Override
-      public void impossible(String reason) {
-        impossible.put(body, reason);
+      public void rejected(String reason) {
+        rejected.put(body, reason);
       }
     };
   }
@@ -82,9 +82,9 @@ final class NumberedInput implements Input {
     } finally {
       system.terminate();
     }
-    return impossible;
+    return rejected;
   }
 
   @Override
-  public void close(Duration patience) {}
+  public void close(Duration timeout) {}
 }

@@ -88,7 +88,7 @@ class SyslogOutputTest {
   void nothingIsLostWhenTheServerBreaksConnections() throws Exception {
     try (Server server = new Server(local(), 3)) {
       SyslogOutput output =
-          NumberedInput.with(new SyslogOutput(), "--tcp=" + server.address(), "--repeat=1m");
+          NumberedInput.with(new SyslogOutput(), "--tcp=" + server.address(), "--resend=1m");
       assertThat(new NumberedInput(MESSAGES, i -> "line " + i).moveTo(output)).isEmpty();
       assertThat(server.received.stream().map(SyslogOutputTest::body).collect(Collectors.toSet()))
           .isEqualTo(
@@ -96,9 +96,9 @@ class SyslogOutputTest {
     }
   }
 
-  /** The receiver's socket takes some megabytes that nobody reads; then the writer waits. */
+  /** The receiver's socket buffers a few unread megabytes; then the writer blocks. */
   @Test
-  void aServerThatStopsReadingIsGivenUpWhenThePipeCloses() throws Exception {
+  void aServerThatStopsReadingIsAbandonedWhenThePipeCloses() throws Exception {
     try (ServerSocket server = local()) {
       SyslogOutput output =
           NumberedInput.with(new SyslogOutput(), "--tcp=127.0.0.1:" + server.getLocalPort());

@@ -36,7 +36,7 @@ class TarOutputTest {
 
   @ParameterizedTest
   @EnumSource
-  void whatWasSafeIsThereAfterACrashAtAnyByte(Compression compression) throws Exception {
+  void durableEntriesSurviveACrashAtAnyByte(Compression compression) throws Exception {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     Path path = directory.resolve("a.tar");
@@ -82,10 +82,10 @@ class TarOutputTest {
     assertThat(bodies(path, Compression.NONE)).hasSize(5);
   }
 
-  /** A topic may be called so, and a broker can send any 16 bytes as an id. */
+  /** These are valid topic names, and a broker can send any 16 bytes as an ID. */
   @ParameterizedTest
   @CsvSource({"..,x", ".,x", "../../etc,x", "t,/../../../../etc"})
-  void noEntryLeadsOutOfTheArchive(String topic, String id) {
+  void noEntryEscapesTheArchive(String topic, String id) {
     Item item = NumberedInput.item(0, "x", Receipt.NONE);
     Item odd = new Item(topic, id, item.timestampNanos(), 1, item.body(), Receipt.NONE);
     Path inArchive = Path.of(TarArchive.Entry.of(odd).name());
@@ -144,7 +144,7 @@ class TarOutputTest {
   }
 
   @Test
-  void whatACrashHasLeftIsCompletedAtTheNextStart() throws Exception {
+  void archivesLeftByACrashAreCompletedAtTheNextStart() throws Exception {
     Path part = directory.resolve("old.tar.gz.part");
     try (TarArchive archive = TarArchive.create(part, Compression.GZIP)) {
       archive.append(entries(0, 10));

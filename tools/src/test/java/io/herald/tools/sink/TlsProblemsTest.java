@@ -22,7 +22,7 @@ import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An operator reads what is wrong with a server's certificate, not the names of Java's classes. */
+/** Certificate errors describe the problem instead of naming Java classes. */
 class TlsProblemsTest {
   private final TestCertificates authority = TestCertificates.create("ours");
   private final TestIdentity good = authority.issue("server", KeyKind.EC_P256);
@@ -30,7 +30,7 @@ class TlsProblemsTest {
   @TempDir private Path directory;
 
   @Test
-  void theyAreSaidInASentence() throws Exception {
+  void certificateErrorsAreReadable() throws Exception {
     assertThat(problem(good, authority, "localhost")).isEmpty();
     assertThat(problem(good, TestCertificates.create("another"), "localhost"))
         .startsWith("its certificate is signed by an unknown CA");
@@ -104,7 +104,7 @@ class TlsProblemsTest {
       SSLParameters parameters = socket.getSSLParameters();
       parameters.setEndpointIdentificationAlgorithm("HTTPS");
       socket.setSSLParameters(parameters);
-      Throwable failure = catchThrowable(() -> TlsFiles.shakeHands(socket));
+      Throwable failure = catchThrowable(() -> TlsFiles.handshake(socket));
       return failure == null ? "" : failure.getMessage();
     }
   }

@@ -23,7 +23,7 @@ class BrokerOptionsTest {
   }
 
   @Test
-  void anybodyWhoNamesNoNodeIsToldHowToIfNoneRunsHere() {
+  void explainsHowToChooseANodeIfNoneRunsLocally() {
     BrokerOptions nothingGiven = BrokerOptions.of(List.of(), List.of());
     nothingGiven.orNodesOf("127.0.0.1:1", "127.0.0.1:1");
     assertThatThrownBy(nothingGiven::requireRunning)

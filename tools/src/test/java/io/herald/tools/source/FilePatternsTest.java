@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Which files patterns find, and what they say about those that cannot be read. */
+/** Which files patterns match, and how unreadable files are reported. */
 @Tag("fast")
 class FilePatternsTest {
   @TempDir private Path root;
@@ -36,7 +36,7 @@ class FilePatternsTest {
     FilePatterns patterns =
         new FilePatterns(
             List.of(root + "/" + pattern), List.of(excludes), List.of(root.resolve("positions")));
-    return patterns.find(problems::add).values().stream().map(Present::name).sorted().toList();
+    return patterns.find(problems::add).values().stream().map(ExistingFile::name).sorted().toList();
   }
 
   @ParameterizedTest
@@ -85,7 +85,7 @@ class FilePatternsTest {
         .satisfiesExactlyInAnyOrder(
             problem -> assertThat(problem).contains("bad.fifo: not a regular file"),
             problem -> assertThat(problem).contains("bad.link: its target is missing"),
-            problem -> assertThat(problem).contains("bad.xz: of compressed files"));
+            problem -> assertThat(problem).contains("bad.xz: .gz is the only supported"));
   }
 
   @Test

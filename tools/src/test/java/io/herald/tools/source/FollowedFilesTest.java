@@ -58,7 +58,7 @@ class FollowedFilesTest {
   private final List<Item> items = new ArrayList<>();
   private Instant lastScan = Instant.now();
 
-  /** What {@code from files} has, as far as it concerns the files themselves. */
+  /** The file-related options of {@code from files}. */
   @Command
   private static final class Options {
     @Mixin private LineOptions lines;
@@ -97,7 +97,7 @@ class FollowedFilesTest {
         OPEN_MAX);
   }
 
-  /** Another process goes on. */
+  /** Simulates a new process that resumes from the saved positions. */
   private FollowedFiles restart(FollowedFiles before, String pattern, String... more)
       throws IOException {
     before.close();
@@ -171,7 +171,7 @@ class FollowedFilesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {CRI, DOCKER})
-  void whatAContainerHasWrittenComesAsItWasWritten(String log) throws IOException {
+  void containerOutputIsReconstructed(String log) throws IOException {
     FollowedFiles files = follow("*.log", false);
     write("app.log", log);
     assertThat(lines(files))
@@ -199,7 +199,7 @@ class FollowedFilesTest {
     assertThat(items.get(0).id()).as("so its repeat is recognized").isEqualTo(id);
   }
 
-  /** Else the last stack trace of a stream would come days later, when the file ends. */
+  /** Otherwise a stream's last stack trace would be delivered days later, when the file ends. */
   @Test
   void aBusyStreamOfAContainerDoesNotKeepTheOtherWaiting() throws IOException {
     FollowedFiles files = follow("*.log", false, "--multiline");
@@ -227,7 +227,7 @@ class FollowedFilesTest {
 
   /** Many programs begin each log with the same text. */
   @Test
-  void anOlderShorterLogIsNoCopyOfATruncatedOne() throws IOException {
+  void anOlderShorterLogIsNotACopyOfATruncatedOne() throws IOException {
     String banner = "=".repeat(Fingerprint.HEAD_BYTES) + "\n";
     FollowedFiles files = follow("app.log", false);
     write("app.log.1", banner + "old\n");
@@ -266,7 +266,7 @@ class FollowedFilesTest {
   }
 
   @Test
-  void theFileOfAnotherDayIsNoCopyEvenWithTheSameText() throws IOException {
+  void aFileFromAnotherDayIsNotACopyEvenWithTheSameText() throws IOException {
     FollowedFiles files = follow("*.csv", false);
     write("data-20261219.csv", "1\n");
     lines(files);
@@ -318,7 +318,7 @@ class FollowedFilesTest {
   /** As Log4j's MemoryMappedFileAppender does. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void spaceThatIsAllocatedInAdvanceIsReadWhenItIsFilled(boolean startsAtEnd) throws IOException {
+  void preallocatedSpaceIsReadWhenItIsFilled(boolean startsAtEnd) throws IOException {
     FollowedFiles files = follow("app.log", startsAtEnd);
     write("app.log", "1\n" + "\0".repeat(10_000));
     assertThat(lines(files)).hasSize(startsAtEnd ? 0 : 1);
@@ -420,7 +420,7 @@ class FollowedFilesTest {
   }
 
   @Test
-  void aFileThatWasRotatedWhileNobodyReadIsReadToItsEnd() throws IOException {
+  void aFileRotatedWhileThePipeWasStoppedIsReadToItsEnd() throws IOException {
     FollowedFiles before = follow("app.log", false);
     write("app.log", "1\n");
     lines(before);
@@ -440,7 +440,7 @@ class FollowedFilesTest {
     }
   }
 
-  /** The middle file has never had the name that the pattern matches while anybody looked. */
+  /** The middle file never had the matching name during a scan. */
   @ParameterizedTest
   @CsvSource({
     "app.log.2, app.log.1, true",
@@ -463,7 +463,7 @@ class FollowedFilesTest {
     rotate(older);
     write("app.log", "3\n4\n");
     rotate(newer);
-    FileTime tick = FileTime.from(Instant.now()); // some clocks of file systems have long ones
+    FileTime tick = FileTime.from(Instant.now()); // some file systems have coarse timestamps
     Files.setLastModifiedTime(directory.resolve(older), tick);
     Files.setLastModifiedTime(directory.resolve(newer), tick);
     write("app.log", "5\n");
@@ -473,7 +473,7 @@ class FollowedFilesTest {
     assertThat(lines(restart(files, "app.log"))).isEmpty();
   }
 
-  /** As Kubernetes has it. */
+  /** As in Kubernetes. */
   @Test
   void aLogIsFollowedThroughALink() throws IOException {
     Files.createDirectories(directory.resolve("pods/a"));
@@ -500,7 +500,7 @@ class FollowedFilesTest {
     assertThat(items).extracting(Item::topic).containsOnly("web");
   }
 
-  /** Some file systems do it at each start. */
+  /** Some file systems get a new device number at each boot. */
   @Test
   void aDeviceWithAnotherNumberHasTheSameFiles() throws IOException {
     FollowedFiles before = follow("app.log*", false);
@@ -580,7 +580,7 @@ class FollowedFilesTest {
   }
 
   @Test
-  void whatCannotBeFoundAnyMoreIsNamedOnce() throws IOException {
+  void lostDataIsReportedOnce() throws IOException {
     ListAppender<ILoggingEvent> warnings =
         new ListAppender<>() {
           @Override
@@ -615,7 +615,7 @@ class FollowedFilesTest {
           .filteredOn(
               text -> !text.endsWith("truncated or replaced; reading it from its beginning"))
           .satisfiesExactly(
-              text -> assertThat(text).contains("app.log.1.xz: of compressed files"),
+              text -> assertThat(text).contains("app.log.1.xz: .gz is the only supported"),
               text -> assertThat(text).contains("app.log was deleted").contains("to byte 4,"));
     } finally {
       log.detachAppender(warnings);
@@ -713,7 +713,7 @@ class FollowedFilesTest {
   /** As logrotate does with copytruncate, whether the pattern matches the copy or not. */
   @ParameterizedTest
   @ValueSource(strings = {"app.log", "app.log*"})
-  void aTruncatedFileBeginsAnewAndItsCopyIsReadToItsEnd(String pattern) throws IOException {
+  void aTruncatedFileIsReadFromTheStartAndItsCopyToItsEnd(String pattern) throws IOException {
     FollowedFiles files = follow(pattern, false);
     write("app.log", "first 1\nsecond 2\n");
     lines(files);
@@ -740,14 +740,14 @@ class FollowedFilesTest {
   }
 
   @Test
-  void whatWasNotStoredComesAgainWithTheSameId() throws IOException {
+  void unstoredLinesAreRedeliveredWithTheSameId() throws IOException {
     FollowedFiles before = follow("app.log", false);
     write("app.log", "1\n2\n3\n4\n");
     before.scan(Instant.now());
     List<Item> first = new ArrayList<>();
     before.read(before.open().get(0), new byte[64], first);
     first.get(0).receipt().stored();
-    first.get(2).receipt().stored(); // 2 is still on its way
+    first.get(2).receipt().stored(); // 2 is still in flight
 
     FollowedFiles after = restart(before, "app.log");
     assertThat(lines(after)).containsExactly("2", "3", "4");
@@ -768,7 +768,7 @@ class FollowedFilesTest {
 
   /** As a program does that was started with {@code > app.log}, and not with {@code >>}. */
   @Test
-  void aProgramThatDoesNotAppendLeavesAHoleBehindWhatWasTruncated() throws IOException {
+  void aProgramThatDoesNotAppendLeavesAHoleAfterTruncation() throws IOException {
     FollowedFiles files = follow("app.log", false);
     try (FileChannel log = FileChannel.open(directory.resolve("app.log"), CREATE, WRITE)) {
       log.write(ByteBuffer.wrap("before\n".getBytes(UTF_8)));
@@ -814,14 +814,14 @@ class FollowedFilesTest {
   }
 
   @Test
-  void aRejectedLineThatCannotBeKeptComesAgainAfterARestart() throws IOException {
+  void aRejectedLineThatCannotBeSavedIsRereadAfterARestart() throws IOException {
     assumeTrue(Files.exists(Path.of("/dev/full")));
     FollowedFiles files = follow("app.log", false, "--rejects=/dev/full");
     write("app.log", "good\nbad\n");
     files.scan(Instant.now());
     files.read(files.open().get(0), new byte[64], items);
     items.get(0).receipt().stored();
-    items.get(1).receipt().impossible("no JSON");
+    items.get(1).receipt().rejected("no JSON");
     FollowedFiles after = restart(files, "app.log");
     assertThat(lines(after)).containsExactly("bad");
   }
@@ -846,7 +846,7 @@ class FollowedFilesTest {
 
   /** Such as other logs in the same directory, which are rotated meanwhile. */
   @Test
-  void filesThatVanishDuringAScanDisturbNobody() throws Exception {
+  void filesThatVanishDuringAScanAreHarmless() throws Exception {
     FollowedFiles files = follow("app.log", false);
     write("app.log", "1\n");
     files.scan(Instant.now());
@@ -879,7 +879,7 @@ class FollowedFilesTest {
     assertThat(lines(files)).containsExactly("1");
   }
 
-  /** Often it says why the program has ended. */
+  /** That line often explains why the program exited. */
   @Test
   void anUnfinishedLastLineIsNotLostWithAFileThatIsDeletedMuchLater() throws IOException {
     FollowedFiles files = follow("app.log", false);

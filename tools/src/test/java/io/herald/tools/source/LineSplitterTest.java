@@ -28,7 +28,7 @@ class LineSplitterTest {
   }
 
   @Test
-  void linesAreTheSameInWhateverPiecesTheyCome() {
+  void linesDoNotDependOnChunkBoundaries() {
     for (int piece = 1; piece < 12; piece++) {
       lines.clear();
       LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(100, true), 1_000);
@@ -42,7 +42,7 @@ class LineSplitterTest {
   }
 
   @Test
-  void aLineThatIsTooLongIsCutOrRefused() {
+  void aLineThatIsTooLongIsTruncatedOrSkipped() {
     split(new LineSplitter(LINE_FEED, new LineBuffer(3, true), 0), "abc\nabcdef\nx\n", 2);
     assertThat(lines).containsExactly("0-4 abc", "4-11 abc", "11-13 x");
 
@@ -54,7 +54,7 @@ class LineSplitterTest {
   }
 
   @Test
-  void theRestOfALineThatHadBegunBeforeIsLeftOut() {
+  void theRestOfAnEarlierLineIsSkipped() {
     LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(100, true), 7);
     splitter.skipRestOfLine();
     split(splitter, "rest\nwhole\n", 3);

@@ -41,9 +41,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 /**
- * Real files that are rotated at random moments, in all the ways that logrotate has, while the
- * reader reads, is killed, or does not run: every line arrives in its order, and has one id. All
- * files of a log may have the same header, and the writer may leave holes of NULs. {@code
+ * Real files that are rotated at random moments, in every way that logrotate supports, while the
+ * reader reads, is killed, or does not run: every line arrives in order and has one ID. All files
+ * of a log may have the same header, and the writer may leave holes of NULs. {@code
  * -Dherald.rotation.seed=N} repeats a round.
  */
 @Tag("fast")
@@ -63,8 +63,8 @@ class RotationTest {
 
   /**
    * Whether the header is written with the rotation, and not with the first line. A file of which
-   * only the header is known looks like all others: its lines may come out of order, and repeats
-   * with other ids.
+   * only the header is known looks like all others: its lines may come out of order, and duplicates
+   * may have different IDs.
    */
   private boolean isHeaderEarly;
 
@@ -78,13 +78,13 @@ class RotationTest {
   private int written;
   private int rotations;
 
-  private final List<String> steps = new ArrayList<>(); // for people
+  private final List<String> steps = new ArrayList<>(); // for failure messages
 
   private FollowedFiles files; // null while it does not run
   private List<FilePosition> saved;
   private Instant savedAt;
   private final List<Item> unstored = new ArrayList<>();
-  private final List<String> received = new ArrayList<>(); // without repeats
+  private final List<String> received = new ArrayList<>(); // without duplicates
   private final Map<String, String> ids = new HashMap<>(); // by line
   private final Map<String, String> lines = new HashMap<>(); // by id
 
@@ -167,7 +167,7 @@ class RotationTest {
     }
     for (int idle = 0; idle < 5; ) { // at most so many files are opened with each look
       int before = received.size();
-      look(Instant.now().plusSeconds(idle == 0 ? 0 : 20)); // no copy is in the making any longer
+      look(Instant.now().plusSeconds(idle == 0 ? 0 : 20)); // no copy is still in progress
       read(Integer.MAX_VALUE);
       idle = received.size() > before ? 0 : idle + 1;
     }
@@ -322,7 +322,7 @@ class RotationTest {
     look(Instant.now());
   }
 
-  /** In good order or by kill -9. */
+  /** Stops gracefully or simulates kill -9. */
   private void stop() throws IOException {
     if (random.nextBoolean()) {
       store(Integer.MAX_VALUE);

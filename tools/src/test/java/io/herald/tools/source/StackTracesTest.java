@@ -92,7 +92,7 @@ class StackTracesTest {
   }
 
   @Test
-  void ordinaryLinesAreMessagesOfTheirOwn() {
+  void ordinaryLinesAreSeparateMessages() {
     String lines = "Error: a\nError: b\nstarted (ok)\nstopped (ok)\n{\"a\":1}\n";
     assertThat(join(new StackTraces(), 100, lines)).hasSize(5);
   }

@@ -8,7 +8,7 @@ import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Collected;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
-import io.herald.tools.pipe.Output.Refusal;
+import io.herald.tools.pipe.Output.Failure;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Pipe;
 import io.herald.tools.pipe.Step;
@@ -57,7 +57,7 @@ class StdinInputTest {
   }
 
   @Test
-  void eachLineIsAMessageAlsoTheLastWithoutItsEnd() throws Exception {
+  void eachLineIsAMessageEvenWithoutAFinalLineFeed() throws Exception {
     assertThat(run("a\n\nb\r\nc", List.of(), "--topic=x"))
         .extracting(Item::text)
         .containsExactly("a", "b\r", "c");
@@ -103,7 +103,7 @@ class StdinInputTest {
     Step refusing =
         item -> {
           if (item.text().equals("bad")) {
-            throw new Step.ImpossibleException("it is bad");
+            throw new Step.RejectedException("it is bad");
           }
           return Optional.of(item);
         };
@@ -121,15 +121,15 @@ class StdinInputTest {
     Output refusing =
         items ->
             CompletableFuture.completedStage(
-                items.stream().map(item -> new Refusal(item, "too large", true)).toList());
+                items.stream().map(item -> new Failure(item, "too large", true)).toList());
     Path rejects = directory.resolve("rejects");
     run("one\ntwo\n", List.of(encoding), refusing, "--rejects=" + rejects);
     assertThat(Files.readString(rejects)).isEqualTo("one\ntwo\n");
   }
 
   @Test
-  void aLineThatIsTooLongIsCutOrLeftOutAndThePipeFails() {
-    assertThatThrownBy(() -> run("ab\nabcd\n", List.of(), "--max-line=3", "--long-lines=refuse"))
+  void aLineThatIsTooLongIsTruncatedOrSkippedAndThePipeFails() {
+    assertThatThrownBy(() -> run("ab\nabcd\n", List.of(), "--max-line=3", "--long-lines=skip"))
         .hasMessageContaining("1 lines were longer than --max-line");
   }
 }

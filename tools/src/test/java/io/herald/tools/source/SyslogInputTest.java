@@ -104,7 +104,7 @@ class SyslogInputTest {
   }
 
   @Test
-  void sendersNeedACertificateIfAnAuthorityIsNamed() throws Exception {
+  void sendersNeedACertificateIfACaIsConfigured() throws Exception {
     TestCertificates authority = TestCertificates.create("ca");
     authority.writeCa(directory.resolve("ca.pem"));
     authority.issue("herald", KeyKind.EC_P256).writeTo(directory);
@@ -126,12 +126,12 @@ class SyslogInputTest {
         assertThat(message.get("sender").asText()).isEqualTo("127.0.0.1");
         assertThat(message.get("host").asText()).isEqualTo("127.0.0.1"); // the line names none
       }
-      try (Socket stranger =
+      try (Socket untrusted =
           authority.clientContext().getSocketFactory().createSocket("127.0.0.1", port)) {
-        stranger.getOutputStream().write("13 <11>app: text".getBytes(UTF_8));
-        assertThat(stranger.getInputStream().read()).isEqualTo(-1);
+        untrusted.getOutputStream().write("13 <11>app: text".getBytes(UTF_8));
+        assertThat(untrusted.getInputStream().read()).isEqualTo(-1);
       } catch (IOException refused) {
-        assertThat(refused).isNotNull(); // whether its write or its read hears of it first
+        assertThat(refused).isNotNull(); // either the write or the read may fail first
       }
       assertThat(syslog.output().items()).hasSize(1);
     }

@@ -80,7 +80,7 @@ class SyslogMessageTest {
   }
 
   @Test
-  void aTimeWithoutAZoneIsMeantHere() {
+  void aTimeWithoutAZoneIsLocal() {
     ZoneId berlin = ZoneId.of("Europe/Berlin");
     String[] lines = {
       "<13>Aug  1 12:00:00 h a: m",

@@ -25,7 +25,7 @@ import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Receipt;
 import io.herald.tools.pipe.Step;
-import io.herald.tools.pipe.Step.ImpossibleException;
+import io.herald.tools.pipe.Step.RejectedException;
 import io.herald.tools.step.CodingSteps.DecodeStep;
 import io.herald.tools.step.CodingSteps.EncodeStep;
 import java.io.IOException;
@@ -74,10 +74,10 @@ class CodingTest {
     assertThat(decode(packed, coding)).asString(UTF_8).isEqualTo(TEXT);
     assertThat(decode(packed, coding, "--max-bytes=2300")).hasSize(2_300);
     assertThatThrownBy(() -> decode(packed, coding, "--max-bytes=2299"))
-        .isInstanceOf(ImpossibleException.class)
+        .isInstanceOf(RejectedException.class)
         .hasMessageContaining("larger than --max-bytes=2299");
     assertThatThrownBy(() -> decode("{not packed}".getBytes(UTF_8), coding))
-        .isInstanceOf(ImpossibleException.class)
+        .isInstanceOf(RejectedException.class)
         .hasMessageContaining("cannot be decoded as " + coding);
   }
 
@@ -109,7 +109,7 @@ class CodingTest {
     DecodeStep step = new DecodeStep();
     assertThat(apply(step, first, "jwe", changing)).asString(UTF_8).isEqualTo(TEXT);
     assertThatThrownBy(() -> step.apply(item(second)))
-        .isInstanceOf(ImpossibleException.class)
+        .isInstanceOf(RejectedException.class)
         .hasMessageContaining("2026");
     keys("changing", new JWKSet(List.of(now)).toString(false));
     Files.setLastModifiedTime(directory.resolve("changing"), FileTime.fromMillis(1));
@@ -128,7 +128,7 @@ class CodingTest {
         .isEqualTo(TEXT);
     secret[secret.length / 2] ^= 1;
     assertThatThrownBy(() -> decode(secret, "jwe", "--keys=" + directory.resolve("private.pem")))
-        .isInstanceOf(ImpossibleException.class);
+        .isInstanceOf(RejectedException.class);
   }
 
   @Test

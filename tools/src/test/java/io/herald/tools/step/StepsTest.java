@@ -10,7 +10,7 @@ import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Receipt;
 import io.herald.tools.pipe.Step;
-import io.herald.tools.pipe.Step.ImpossibleException;
+import io.herald.tools.pipe.Step.RejectedException;
 import io.herald.tools.step.FieldSteps.DropStep;
 import io.herald.tools.step.FieldSteps.KeepStep;
 import java.util.Optional;
@@ -56,7 +56,7 @@ class StepsTest {
     "--match=(?i)ERROR, true",
     "--match=warn, false",
   })
-  void filterLetsThosePassThatMeetTheCondition(String option, boolean passes) throws Exception {
+  void filterPassesMatchingMessages(String option, boolean passes) throws Exception {
     assertThat(step(new FilterStep(), option).apply(item(JSON)).isPresent()).isEqualTo(passes);
     assertThat(step(new FilterStep(), option, "--not").apply(item(JSON)).isPresent())
         .isEqualTo(!passes);
@@ -64,14 +64,14 @@ class StepsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"error", "(?i)ERROR", "^.*error$"})
-  void filterFindsWhatStandsBehindABrokenCharacter(String regex) throws Exception {
+  void filterMatchesAfterAMalformedCharacter(String regex) throws Exception {
     byte[] latin = "caf\u00e9 error".getBytes(ISO_8859_1);
     Item item = new Item("orders", "id", 1, 1, latin, Receipt.NONE);
     assertThat(step(new FilterStep(), "--match=" + regex).apply(item)).contains(item);
   }
 
   @Test
-  void filterWantsAllConditions() throws Exception {
+  void filterRequiresAllConditions() throws Exception {
     Step both = step(new FilterStep(), "--field=level=error", "--match=path");
     assertThat(both.apply(item(JSON))).isPresent();
     assertThat(both.apply(item("{\"level\":\"error\"}"))).isEmpty();
@@ -98,11 +98,11 @@ class StepsTest {
     assertThat(changed(step(new DropStep(), "level", "http.path", "a.b", "missing"), JSON))
         .isEqualTo("{\"n\":1.10,\"http\":{\"status\":500}}");
     assertThatThrownBy(() -> step(new KeepStep(), "n").apply(item("[1]")))
-        .isInstanceOf(ImpossibleException.class);
+        .isInstanceOf(RejectedException.class);
   }
 
   @Test
-  void aSampleIsAsLargeAsWantedAndRepeatsHaveTheSameFate() throws Exception {
+  void aSampleHasTheRequestedSizeAndIsStableAcrossRedeliveries() throws Exception {
     Step tenth = step(new SampleStep(), "10%");
     long passed =
         IntStream.range(0, 10_000)
@@ -120,13 +120,13 @@ class StepsTest {
   private static boolean isPassed(Step step, Item item) {
     try {
       return step.apply(item).isPresent();
-    } catch (ImpossibleException e) {
+    } catch (RejectedException e) {
       throw new AssertionError(e);
     }
   }
 
   @Test
-  void aLimitDelaysWhatIsTooMuch() throws Exception {
+  void aLimitDelaysExcessMessages() throws Exception {
     LimitStep limit = step(new LimitStep(), "10");
     for (int i = 0; i < 30; i++) {
       assertThat(limit.apply(item("x"))).isPresent();
@@ -147,7 +147,7 @@ class StepsTest {
   }
 
   @Test
-  void whereAMessageComesFromIsAdded() throws Exception {
+  void sourceFieldsAreAdded() throws Exception {
     Step add = step(new AddStep(), "--time", "--topic=from", "--field=site=b");
     assertThat(changed(add, "plain \"text\""))
         .isEqualTo(

@@ -25,7 +25,7 @@ public final class ChangingCluster implements AutoCloseable {
   private static final int HEAP_MEBIBYTES = 256;
   private static final int REPLICAS = 3;
 
-  /** On a busy machine, a start fails if the other nodes take the node for dead meanwhile. */
+  /** On a busy machine, a start fails if the other nodes declare the node dead in the meantime. */
   private static final int EXITS_MAX = 2;
 
   private final Path directory = WorkDirectory.create();
@@ -46,7 +46,7 @@ public final class ChangingCluster implements AutoCloseable {
     return List.copyOf(nodes);
   }
 
-  /** A path beside the data directories, which is deleted with them. */
+  /** A path next to the data directories that is deleted with them. */
   public Path file(String name) {
     return directory.resolve(name);
   }
@@ -80,13 +80,13 @@ public final class ChangingCluster implements AutoCloseable {
     }
   }
 
-  /** The same, and it is never started again. */
+  /** Like {@link #wipe}, but the node is never restarted. */
   public void discard(ReplicaNode node) throws IOException {
     nodes.remove(node);
     wipe(node);
   }
 
-  /** Starts all nodes that do not run, without waiting for them. */
+  /** Starts all stopped nodes without waiting for them. */
   public void startStopped() throws Exception {
     for (ReplicaNode node : nodes) {
       if (!node.isAlive()) {
@@ -128,7 +128,7 @@ public final class ChangingCluster implements AutoCloseable {
     return placementProblem();
   }
 
-  /** Looks at the disks, because a node's report could be wrong. Meant for up to four nodes. */
+  /** Inspects the disks, because a node's report could be wrong. Meant for up to four nodes. */
   private Optional<String> placementProblem() {
     Map<String, Long> replicas =
         nodes.stream()

@@ -18,8 +18,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 
 /**
- * One node of a cluster over all its lives: the same name, addresses and data. Calls that change
- * its state come from one thread, the others from any.
+ * A cluster node that keeps its name, addresses and data across restarts. One thread changes its
+ * state; any thread may query it.
  */
 public final class ClusterNode implements AutoCloseable {
   private static final Duration END_LIMIT = Duration.ofMinutes(1);
@@ -53,7 +53,7 @@ public final class ClusterNode implements AutoCloseable {
     this.clock = clock;
   }
 
-  /** From 0. */
+  /** The zero-based index. */
   public int index() {
     return index;
   }
@@ -81,27 +81,27 @@ public final class ClusterNode implements AutoCloseable {
     return new HttpProbe(addresses.lookupHttp());
   }
 
-  /** What is between clients and this node. */
+  /** The proxy between clients and this node. */
   public FaultProxy proxy() {
     return proxy.orElseThrow(() -> new IllegalStateException(this + " has no proxy"));
   }
 
-  /** What is between this node and Cassandra. */
+  /** The proxy between this node and Cassandra. */
   public FaultProxy wayToCassandra() {
     return wayToCassandra.orElseThrow(() -> new IllegalStateException(this + " has no Cassandra"));
   }
 
-  /** What can fail under it. */
+  /** Its fault-injecting disk. */
   public PowerDisk disk() {
     return disk.orElseThrow(() -> new IllegalStateException(this + " has a disk that works"));
   }
 
-  /** What it takes for the time. */
+  /** Its adjustable clock. */
   public OwnClock clock() {
     return clock.orElseThrow(() -> new IllegalStateException(this + " has the machine's clock"));
   }
 
-  /** True if it says that it can serve. */
+  /** True if it reports that it is ready. */
   public boolean isReady() throws InterruptedException {
     try {
       return http().get("/ready").status() == HttpURLConnection.HTTP_OK;
@@ -110,12 +110,12 @@ public final class ClusterNode implements AutoCloseable {
     }
   }
 
-  /** How many members it sees that are up and reachable, itself among them. */
+  /** The number of members that it sees as up and reachable, including itself. */
   public int membersUp() throws InterruptedException {
     return members("up", true);
   }
 
-  /** How many nodes it misses that are members no more. */
+  /** The number of former members that it reports as lost. */
   public int lost() throws InterruptedException {
     return members("lost", false);
   }
@@ -133,7 +133,7 @@ public final class ClusterNode implements AutoCloseable {
     }
   }
 
-  /** How many partitions it owns; none if it does not answer. */
+  /** The number of partitions that it owns; 0 if it does not respond. */
   public int partitions() throws InterruptedException {
     String own = NodeAddresses.text(addresses.tcp());
     try {
@@ -148,7 +148,7 @@ public final class ClusterNode implements AutoCloseable {
     return 0;
   }
 
-  /** Asks it to leave, as an operator would, and waits for the end. */
+  /** Drains the node as an operator would, and waits for it to exit. */
   public void drain() throws Exception {
     isLeaving = true;
     lookup().post("/cluster/drain");
@@ -173,18 +173,18 @@ public final class ClusterNode implements AutoCloseable {
     isPaused = false;
   }
 
-  /** True if it ends by itself within the limit. */
+  /** True if it exits within the limit. */
   public boolean endsWithin(Duration limit) throws Exception {
     return Await.isMetWithin(limit, () -> !process.isAlive());
   }
 
-  /** SIGTERM, and waits for the end; fails unless it ends by itself and in peace. */
+  /** Sends SIGTERM and waits; fails unless the node exits cleanly. */
   public void stop() {
     terminate();
     awaitPeace();
   }
 
-  /** SIGTERM, without waiting for the end. */
+  /** Sends SIGTERM without waiting. */
   public void terminate() {
     isLeaving = true;
     process.signalTerminate();
@@ -214,13 +214,13 @@ public final class ClusterNode implements AutoCloseable {
     isPaused = false;
   }
 
-  /** True if its process is there and not paused. */
+  /** True if its process is alive and not paused. */
   public boolean isRunning() {
     BrokerProcess current = process;
     return current != null && current.isAlive() && !isPaused;
   }
 
-  /** True if it runs and has not been told to stop. */
+  /** True if it is running and not shutting down. */
   public boolean isServing() {
     return isRunning() && !isLeaving;
   }
@@ -230,7 +230,9 @@ public final class ClusterNode implements AutoCloseable {
     return isRunning() ? new ProcessUsage(process.pid()).residentBytes() : 0;
   }
 
-  /** What stack traces in the log of its present life begin with, and lack of memory. */
+  /**
+   * The first lines of the stack traces and the out-of-memory errors logged since its last start.
+   */
   public List<String> loggedFailures() {
     if (process == null) {
       return List.of();
@@ -244,7 +246,7 @@ public final class ClusterNode implements AutoCloseable {
     return lives.stream().map(BrokerProcess::log).collect(Collectors.joining("\n"));
   }
 
-  /** The end of the log of its present life. */
+  /** The tail of its log since its last start. */
   public String logTail() {
     return process == null ? this + " was never started" : process.logTail();
   }

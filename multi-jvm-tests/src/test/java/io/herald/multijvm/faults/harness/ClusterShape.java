@@ -5,17 +5,18 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Which nodes a fault needs.
+ * The cluster that a fault needs.
  *
- * @param nodeCount how many
- * @param isJoined false: they do not know of each other
- * @param isProxied true: clients reach each node through a {@link FaultProxy}
- * @param hasCassandra true: one Cassandra keeps everything, and each node reaches it through a
- *     proxy of its own
- * @param isInNamespaces true: each node has a network of its own that can be cut; root only
- * @param isOnPowerDisk true: each keeps its data on a {@link PowerDisk}
- * @param hasOwnClocks true: each has an {@link OwnClock}
- * @param flags more flags for each node
+ * @param nodeCount the number of nodes
+ * @param isJoined whether the nodes form a cluster
+ * @param isProxied whether clients reach each node through a {@link FaultProxy}
+ * @param hasCassandra whether all data is in one Cassandra, which each node reaches through a
+ *     separate proxy
+ * @param isInNamespaces whether each node has a network namespace that can be cut off; requires
+ *     root
+ * @param isOnPowerDisk whether each node stores its data on a {@link PowerDisk}
+ * @param hasOwnClocks whether each node has an {@link OwnClock}
+ * @param flags additional flags for each node
  */
 public record ClusterShape(
     String name,
@@ -27,14 +28,14 @@ public record ClusterShape(
     boolean isOnPowerDisk,
     boolean hasOwnClocks,
     List<String> flags) {
-  /** A silent node is downed about 6 s after it was heard last. */
+  /** An unresponsive node is downed about 6 s after its last heartbeat. */
   private static final List<String> QUICK_DOWNING =
       List.of("--cluster-failure-after=3s", "--cluster-stable-after=3s");
 
   /**
-   * A silent node's partitions are taken about 9 s after it was heard last, and one that comes back
-   * soon gets some. With leases of 4 s, nodes lost them now and then in a build, because Cassandra
-   * has the processor to share.
+   * An unresponsive node's partitions fail over about 9 s after its last heartbeat, and a node that
+   * returns soon gets some back. With 4 s leases, nodes occasionally lost them during builds,
+   * because Cassandra competes for the CPU.
    */
   private static final List<String> QUICK_TAKEOVER =
       List.of(
@@ -49,13 +50,13 @@ public record ClusterShape(
   public static final ClusterShape ONE =
       new ClusterShape("one node", 1, false, false, false, false, List.of());
 
-  /** The same; clients go through a proxy. */
+  /** One node that clients reach through a proxy. */
   public static final ClusterShape ONE_PROXIED =
       new ClusterShape("one node behind a proxy", 1, false, true, false, false, List.of());
 
   /**
-   * One node that loses nothing when the power of its disk is cut. In each round it begins several
-   * segments and deletes some.
+   * One node that must lose nothing in a power cut. In each round, it creates several segments and
+   * deletes some.
    */
   public static final ClusterShape ONE_POWERED =
       new ClusterShape(
@@ -73,27 +74,27 @@ public record ClusterShape(
               "--retention-age=0s",
               "--retention-check-interval=200ms"));
 
-  /** Three nodes with stores of their own, which do not know of each other, as nsqds do. */
+  /** Three independent nodes that do not form a cluster, like nsqd instances. */
   public static final ClusterShape THREE_ALONE =
       new ClusterShape("three nodes alone", 3, false, false, false, false, List.of());
 
-  /** Three nodes with stores of their own that find each other: placement local. */
+  /** A cluster of three independent nodes (local placement). */
   public static final ClusterShape THREE_LOCAL =
       new ClusterShape("three local nodes", 3, true, false, false, false, QUICK_DOWNING);
 
-  /** Two of them. */
+  /** A cluster of two independent nodes. */
   public static final ClusterShape TWO_LOCAL =
       new ClusterShape("two local nodes", 2, true, false, false, false, QUICK_DOWNING);
 
-  /** Five of them. */
+  /** A cluster of five independent nodes. */
   public static final ClusterShape FIVE_LOCAL =
       new ClusterShape("five local nodes", 5, true, false, false, false, QUICK_DOWNING);
 
-  /** One node that keeps everything in Cassandra. */
+  /** One node with the Cassandra store. */
   public static final ClusterShape ONE_CASSANDRA =
       new ClusterShape("one node on Cassandra", 1, false, false, true, false, List.of());
 
-  /** Two nodes that keep everything in Cassandra; a partition moves only when its node ends. */
+  /** Two nodes with the Cassandra store; a partition moves only when its node stops. */
   public static final ClusterShape TWO_SHARDED =
       new ClusterShape(
           "two sharded nodes",
@@ -104,38 +105,38 @@ public record ClusterShape(
           false,
           List.of("--cluster-stable-after=3s", "--lease-duration=6s", "--rebalance-interval=1h"));
 
-  /** Three nodes that keep everything in Cassandra: placement sharded. */
+  /** Three nodes with the Cassandra store (sharded placement). */
   public static final ClusterShape THREE_SHARDED =
       new ClusterShape("three sharded nodes", 3, true, false, true, false, QUICK_TAKEOVER);
 
-  /** The same, each in a network namespace. */
+  /** Three independent nodes, each in a network namespace. */
   public static final ClusterShape THREE_LOCAL_PARTED =
       new ClusterShape("three local nodes, apart", 3, true, false, false, true, QUICK_DOWNING);
 
-  /** The same, each in a network namespace. */
+  /** Three nodes with the Cassandra store, each in a network namespace. */
   public static final ClusterShape THREE_SHARDED_PARTED =
       new ClusterShape("three sharded nodes, apart", 3, true, false, true, true, QUICK_TAKEOVER);
 
-  /** Two of them. */
+  /** Two nodes with the Cassandra store, each in a network namespace. */
   public static final ClusterShape TWO_SHARDED_PARTED =
       new ClusterShape("two sharded nodes, apart", 2, true, false, true, true, QUICK_TAKEOVER);
 
-  /** Three nodes, each with a copy of everything. */
-  public static final ClusterShape THREE_COPIES =
-      new ClusterShape("three copies", 3, true, false, false, false, List.of(COPIES));
+  /** Three nodes with the replicated store. */
+  public static final ClusterShape THREE_REPLICATED =
+      new ClusterShape("three replicas", 3, true, false, false, false, List.of(COPIES));
 
-  /** Five nodes that share three copies of everything. */
-  public static final ClusterShape FIVE_COPIES =
-      new ClusterShape("five nodes, three copies", 5, true, false, false, false, List.of(COPIES));
+  /** Five nodes with the replicated store and three replicas of everything. */
+  public static final ClusterShape FIVE_REPLICATED =
+      new ClusterShape("five nodes, three replicas", 5, true, false, false, false, List.of(COPIES));
 
-  /** Three copies, each in a network namespace. */
-  public static final ClusterShape THREE_COPIES_PARTED =
-      new ClusterShape("three copies, apart", 3, true, false, false, true, List.of(COPIES));
+  /** Three replicated nodes, each in a network namespace. */
+  public static final ClusterShape THREE_REPLICATED_PARTED =
+      new ClusterShape("three replicas, apart", 3, true, false, false, true, List.of(COPIES));
 
-  /** The same, each on a disk of its own, whose power can be cut. */
-  public static final ClusterShape THREE_COPIES_POWERED =
+  /** Three replicated nodes, each on a separate disk whose power can be cut. */
+  public static final ClusterShape THREE_REPLICATED_POWERED =
       new ClusterShape(
-          "three copies, power can be cut",
+          "three replicas, power can be cut",
           3,
           true,
           false,
@@ -145,10 +146,10 @@ public record ClusterShape(
           false,
           List.of(COPIES, "--segment-bytes=1MiB", "--cluster-failure-after=8s"));
 
-  /** The same, each with a clock of its own. */
-  public static final ClusterShape THREE_COPIES_TIMED =
+  /** Three replicated nodes, each with a separate clock. */
+  public static final ClusterShape THREE_REPLICATED_TIMED =
       new ClusterShape(
-          "three copies, own clocks", 3, true, false, false, false, false, true, List.of(COPIES));
+          "three replicas, own clocks", 3, true, false, false, false, false, true, List.of(COPIES));
 
   public ClusterShape {
     flags = List.copyOf(flags);
@@ -165,7 +166,7 @@ public record ClusterShape(
     this(name, nodeCount, isJoined, isProxied, hasCassandra, isInNamespaces, false, false, flags);
   }
 
-  /** The same with more flags for each node. */
+  /** Returns a copy with additional flags for each node. */
   public ClusterShape with(List<String> more) {
     List<String> all = Stream.concat(flags.stream(), more.stream()).toList();
     return new ClusterShape(
@@ -180,17 +181,17 @@ public record ClusterShape(
         all);
   }
 
-  /** Whether all nodes have the same topics, so that any of them can take over. */
+  /** Whether all nodes share their topics, so that partitions can fail over to any node. */
   public boolean isShared() {
-    return hasCassandra || keepsCopies();
+    return hasCassandra || isReplicated();
   }
 
   /** Whether each message is on the disks of several nodes. */
-  public boolean keepsCopies() {
+  public boolean isReplicated() {
     return flags.contains(COPIES);
   }
 
-  /** Why this machine cannot have such nodes; empty if it can. */
+  /** Why this machine cannot run such a cluster; empty if it can. */
   public Optional<String> obstacle() {
     if (isInNamespaces && !Namespaces.arePossible()) {
       return Optional.of("only root may make network namespaces");

@@ -9,7 +9,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 
-/** What the tests have in C++. It is compiled when it is first needed. */
+/** A C++ test helper that is compiled on first use. */
 final class CppProgram {
   private static final Path SOURCES = Path.of("src", "test", "cpp");
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -19,8 +19,8 @@ final class CppProgram {
   /**
    * The compiled program.
    *
-   * @param name of the source file, without .cc
-   * @param options for the compiler; a shell reads them
+   * @param name the source file name without .cc
+   * @param options compiler options, which are interpreted by a shell
    */
   static synchronized Path of(String name, String options) throws Exception {
     Path source = SOURCES.resolve(name + ".cc");
@@ -34,7 +34,7 @@ final class CppProgram {
       if (compiler.awaitEnd(LIMIT) != 0) {
         throw new AssertionError("cannot compile " + compiler.logTail());
       }
-      Files.move(made, program, StandardCopyOption.ATOMIC_MOVE); // never half of one
+      Files.move(made, program, StandardCopyOption.ATOMIC_MOVE); // never expose a partial binary
     }
     return program;
   }

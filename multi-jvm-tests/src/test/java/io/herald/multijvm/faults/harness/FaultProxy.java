@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A TCP proxy that can delay, slow down, cut into pieces, silence and break what passes, on all its
- * connections at once, whether they exist already or not.
+ * A TCP proxy that can delay, throttle, fragment, drop and reset traffic on all existing and future
+ * connections.
  *
  * <pre>
  *   client ─► address() ─► ProxiedConnection (rules) ─► target
@@ -29,12 +29,12 @@ public final class FaultProxy implements Closeable {
   private volatile ProxyRules rules = ProxyRules.OPEN;
   private volatile boolean isRefusing;
 
-  /** Listens at a free port of 127.0.0.1. */
+  /** Listens on a free loopback port. */
   public FaultProxy(InetSocketAddress target) throws IOException {
     this(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), target);
   }
 
-  /** Listens where it is told to. */
+  /** Listens on the given address. */
   public FaultProxy(InetSocketAddress address, InetSocketAddress target) throws IOException {
     this.target = target;
     this.listener = new ServerSocket();
@@ -48,7 +48,7 @@ public final class FaultProxy implements Closeable {
     return (InetSocketAddress) listener.getLocalSocketAddress();
   }
 
-  /** From now on bytes pass like this. */
+  /** Applies these rules from now on. */
   public void rules(ProxyRules now) {
     rules = now;
   }
@@ -57,18 +57,18 @@ public final class FaultProxy implements Closeable {
     return rules;
   }
 
-  /** Ends all connections with RST, wherever in the middle of a frame they are. */
+  /** Resets all connections, even in the middle of a frame. */
   public void cut() {
     connections.forEach(ProxiedConnection::reset);
   }
 
-  /** Ends all connections, and new ones at once, until {@link #heal}. */
+  /** Closes all connections, including new ones, until {@link #heal}. */
   public void refuse() {
     isRefusing = true;
     cut();
   }
 
-  /** As if there was no proxy. */
+  /** Passes all traffic unchanged again. */
   public void heal() {
     isRefusing = false;
     rules = ProxyRules.OPEN;
@@ -83,7 +83,7 @@ public final class FaultProxy implements Closeable {
       try {
         connect(listener.accept());
       } catch (IOException closed) {
-        // By close(), or this one client has gone already.
+        // The proxy was closed, or this client has already disconnected.
       }
     }
   }

@@ -14,8 +14,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Reads in Cassandra itself who has written and who has owned what: the ownerships again and again
- * while a round lasts, the events when it is over. Does nothing where there is no Cassandra.
+ * Reads writers and owners directly from Cassandra: it polls ownership during a round and reads the
+ * events afterward. Does nothing without Cassandra.
  */
 public final class FencingWatch implements AutoCloseable {
   private static final Duration LOOK = Duration.ofMillis(250);
@@ -28,7 +28,7 @@ public final class FencingWatch implements AutoCloseable {
   private final FutureTask<Void> looking = new FutureTask<>(this::look, null);
   private volatile boolean isOver;
 
-  /** Begins to look. */
+  /** Starts polling. */
   public FencingWatch(TestCluster cluster, History history) {
     this.session =
         cluster.shape().hasCassandra()
@@ -63,7 +63,7 @@ public final class FencingWatch implements AutoCloseable {
     }
   }
 
-  /** Faults take Cassandra away, a busy one times out, and a failed round closes the session. */
+  /** A read can fail because of a fault, a timeout, or a failed round that closed the session. */
   private Optional<RuntimeException> read(String query, Consumer<Row> reader) {
     try {
       session.orElseThrow().execute(query).forEach(reader);
@@ -73,7 +73,7 @@ public final class FencingWatch implements AutoCloseable {
     }
   }
 
-  /** Looks at every event that there is. */
+  /** Checks all stored events. */
   public void end() throws InterruptedException, ExecutionException {
     isOver = true;
     looking.get();

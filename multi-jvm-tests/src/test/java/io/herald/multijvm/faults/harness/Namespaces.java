@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A network namespace for each node, on one bridge, which is in a namespace of its own. Routes into
- * nothing part nodes from each other; clients in the test's own namespace still reach all of them.
+ * A network namespace for each node, connected by a bridge in a separate namespace. Blackhole
+ * routes isolate nodes from each other, while clients in the test's own namespace still reach all
+ * of them.
  *
  * <pre>
  *   node0 ── veth ──┐
@@ -25,7 +26,7 @@ public final class Namespaces implements AutoCloseable {
 
   private static final AtomicInteger CREATED = new AtomicInteger();
 
-  private final int number = CREATED.incrementAndGet(); // clusters may be tested side by side
+  private final int number = CREATED.incrementAndGet(); // clusters may be tested in parallel
   private final String run = "hf" + ProcessHandle.current().pid() + "-" + number;
   private final String bridge = run + "b";
   private final String network =
@@ -36,13 +37,13 @@ public final class Namespaces implements AutoCloseable {
     this.nodeCount = nodeCount;
   }
 
-  /** True if this process may make network namespaces: most are not root. */
+  /** True if this process may create network namespaces, which requires root. */
   public static boolean arePossible() {
     String probe = "hfprobe" + ProcessHandle.current().pid();
     return ip("netns", "add", probe) == 0 && ip("netns", "del", probe) == 0;
   }
 
-  /** Makes the networks of some nodes. */
+  /** Creates the namespaces for this many nodes. */
   public static Namespaces create(int nodeCount) throws IOException {
     Namespaces namespaces = new Namespaces(nodeCount);
     try {
@@ -104,17 +105,17 @@ public final class Namespaces implements AutoCloseable {
         new InetSocketAddress(host, CLUSTER_PORT));
   }
 
-  /** What a command must be put behind to run where this node runs. */
+  /** The command prefix that runs a program in this node's namespace. */
   public List<String> wrapper(int node) {
     return List.of("ip", "netns", "exec", name(node));
   }
 
-  /** Nothing that one node sends reaches the other; the way back is open. */
+  /** Drops all traffic from one node to another, but not in the opposite direction. */
   public void block(int from, int to) throws IOException {
     must("-n", name(from), "route", "add", "blackhole", host(to) + "/32");
   }
 
-  /** All reach all again. */
+  /** Restores full connectivity. */
   public void heal() {
     for (int i = 0; i < nodeCount; i++) {
       ip("-n", name(i), "route", "flush", "type", "blackhole");

@@ -4,7 +4,7 @@ import io.herald.multijvm.LaunchOptions;
 import io.herald.testkit.FreePort;
 import java.net.InetSocketAddress;
 
-/** Where one node listens, in all its lives. */
+/** A node's listen addresses, which are stable across restarts. */
 record NodeAddresses(
     InetSocketAddress tcp,
     InetSocketAddress http,

@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The clock of one node, which can be set; {@code ownclock.cc} describes how. With Debian's
- * libfaketime, a JVM wakes too early from each wait, and never sleeps.
+ * An adjustable clock for one node; see {@code ownclock.cc}. Debian's libfaketime is unsuitable,
+ * because it makes a JVM wake early from every wait and never sleep.
  */
 public final class OwnClock implements AutoCloseable {
   private final Path file;
@@ -21,21 +21,21 @@ public final class OwnClock implements AutoCloseable {
     this.file = file;
   }
 
-  /** Why there can be none on this machine; empty if there can. */
+  /** Why this is unavailable on this machine; empty if it is available. */
   static Optional<String> obstacle() {
     return CppProgram.succeeds("g++", "--version")
         ? Optional.empty()
         : Optional.of("not installed: g++");
   }
 
-  /** A clock that is right. */
+  /** Creates a clock with no offset. */
   static OwnClock create() throws IOException {
     OwnClock clock = new OwnClock(Files.createTempFile("herald-clock", ""));
     clock.set(Duration.ZERO);
     return clock;
   }
 
-  /** What a command must be put behind to have this clock. */
+  /** The command prefix that runs a program with this clock. */
   List<String> wrapper() throws Exception {
     Path library = CppProgram.of("ownclock", "-shared -fPIC");
     return List.of("env", "LD_PRELOAD=" + library, "OWN_CLOCK=" + file);

@@ -14,17 +14,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A disk in memory that fails on command and whose power can be cut; {@code powerdisk.cc} describes
- * it. It is compiled when it is first needed.
+ * An in-memory disk that fails or loses power on command; see {@code powerdisk.cc}, which is
+ * compiled on first use.
  */
 public final class PowerDisk implements AutoCloseable {
   private static final Path DEVICE = Path.of("/dev/fuse");
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
-  /** So few that the node's commit log has 2 MiB and is emptied again and again. */
+  /** Small enough that the node's commit log is 2 MiB and is emptied frequently. */
   static final long SMALL_BYTES = 64L << 20;
 
-  /** Enough for the logs of three copies. */
+  /** Enough for the logs of the replicated store. */
   static final long LARGE_BYTES = 2L << 30;
 
   /** More commands for each disk, such as {@code perdir 0}. */
@@ -40,7 +40,7 @@ public final class PowerDisk implements AutoCloseable {
     this.bytes = bytes;
   }
 
-  /** Why there can be none on this machine; empty if there can. */
+  /** Why this is unavailable on this machine; empty if it is available. */
   public static Optional<String> obstacle() {
     if (!Files.isWritable(DEVICE)) {
       return Optional.of("this machine has no " + DEVICE + " for this user");
@@ -51,7 +51,7 @@ public final class PowerDisk implements AutoCloseable {
         : Optional.of("not installed: g++ pkg-config libfuse3-dev fuse3");
   }
 
-  /** An empty disk of so many bytes. */
+  /** Mounts an empty disk of this size. */
   static PowerDisk mount(long bytes) throws Exception {
     Path path = Files.createTempDirectory("herald-power-disk"); // where no build deletes it
     Path program = CppProgram.of("powerdisk", "$(pkg-config fuse3 --cflags --libs)");
@@ -72,12 +72,12 @@ public final class PowerDisk implements AutoCloseable {
     return path.resolve(".ctl");
   }
 
-  /** Gives it commands. */
+  /** Sends commands to the disk. */
   public void order(String... commands) throws IOException {
     Files.writeString(control(), String.join("\n", commands));
   }
 
-  /** Power is back, and nothing fails any more. */
+  /** Restores power and clears all faults. */
   public void heal() throws IOException {
     List<String> commands = new ArrayList<>(List.of("on", "readonly 0", "failed lost"));
     for (String fault : List.of("eiofsync", "eiowrite", "fsyncms", "writems")) {
@@ -92,7 +92,7 @@ public final class PowerDisk implements AutoCloseable {
     return report().startsWith("power on");
   }
 
-  /** What has happened to it until now. */
+  /** A report of what has happened to the disk so far. */
   public String report() throws IOException {
     return Files.readString(control(), UTF_8);
   }

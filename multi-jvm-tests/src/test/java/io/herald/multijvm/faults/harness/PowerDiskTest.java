@@ -79,7 +79,7 @@ class PowerDiskTest {
   }
 
   @Test
-  void aNameIsThereIfAllDirectoriesAboveItWereFsynced() throws IOException {
+  void aNameSurvivesIfAllParentDirectoriesWereFsynced() throws IOException {
     Path directory = Files.createDirectories(disk.path().resolve("a/b"));
     Files.createFile(directory.resolve("c"));
     sync(directory);
@@ -136,7 +136,7 @@ class PowerDiskTest {
   }
 
   @Test
-  void whatIsOpenOutlivesItsName() throws IOException {
+  void anOpenFileOutlivesItsName() throws IOException {
     try (FileChannel channel = open(file)) {
       write(channel, "old", 0);
       Path other = Files.writeString(disk.path().resolve("other"), "another");
@@ -147,7 +147,7 @@ class PowerDiskTest {
   }
 
   @Test
-  void aFullDiskHasRoomAgainWhenAFileIsDeleted() throws IOException {
+  void aFullDiskHasSpaceAgainWhenAFileIsDeleted() throws IOException {
     Files.write(file, new byte[8192]);
     disk.order("room 0");
     Path other = disk.path().resolve("other");

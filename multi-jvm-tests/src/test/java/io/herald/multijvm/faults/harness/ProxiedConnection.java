@@ -49,7 +49,7 @@ final class ProxiedConnection {
         socket.setSoLinger(true, 0);
         socket.close();
       } catch (IOException e) {
-        // It has been closed already.
+        // Already closed.
       }
     }
   }

@@ -3,20 +3,20 @@ package io.herald.multijvm.faults.harness;
 import java.time.Duration;
 
 /**
- * How bytes pass a {@link FaultProxy}.
+ * The traffic rules of a {@link FaultProxy}.
  *
- * @param delay how long each read waits before it is written; less passes then, too
- * @param bytesPerSecond at most so many in each direction of a connection; 0 for no bound
- * @param pieceBytes longest write, of 1 to so many bytes by chance; 0 for no bound
- * @param toServer false: nothing of what clients say arrives
- * @param toClient false: nothing of what the server says arrives
+ * @param delay the delay between each read and its write, which also reduces throughput
+ * @param bytesPerSecond the rate limit for each direction of a connection; 0 = unlimited
+ * @param pieceBytes the maximum size of the randomly sized writes; 0 = unlimited
+ * @param toServer whether client data reaches the server
+ * @param toClient whether server data reaches the client
  */
 public record ProxyRules(
     Duration delay, long bytesPerSecond, int pieceBytes, boolean toServer, boolean toClient) {
-  /** As if there was no proxy. */
+  /** Passes all traffic unchanged. */
   public static final ProxyRules OPEN = new ProxyRules(Duration.ZERO, 0, 0, true, true);
 
-  /** Nothing passes, and nobody is told. */
+  /** Silently blocks all traffic. */
   public static final ProxyRules SILENT = new ProxyRules(Duration.ZERO, 0, 0, false, false);
 
   public static ProxyRules delayed(Duration delay) {
@@ -31,7 +31,7 @@ public record ProxyRules(
     return new ProxyRules(Duration.ZERO, 0, pieceBytes, true, true);
   }
 
-  /** Only clients are heard, or only the server. */
+  /** Passes traffic in one direction only. */
   public static ProxyRules oneWay(boolean toServer) {
     return new ProxyRules(Duration.ZERO, 0, 0, toServer, !toServer);
   }

@@ -53,7 +53,10 @@ public final class ReplicaNode {
     return standalone;
   }
 
-  /** Returns at once. The proxies exist only while it runs, so a stopped node refuses peers. */
+  /**
+   * Returns immediately. The proxies exist only while the node runs, so connections to a stopped
+   * node are refused.
+   */
   void start(ProxyRules rules) throws Exception {
     closeProxies();
     for (int port = 0; port < 2; port++) { // Akka Cluster and Raft
@@ -88,7 +91,7 @@ public final class ReplicaNode {
     return !processes.isEmpty() && process().isAlive();
   }
 
-  /** Sends SIGKILL or SIGTERM, and returns at once. */
+  /** Sends SIGKILL or SIGTERM and returns immediately. */
   public void signal(boolean isKill) {
     isSignalled = true;
     if (isAlive()) {
@@ -97,7 +100,7 @@ public final class ReplicaNode {
     }
   }
 
-  /** Whether it has got a signal since its latest start. */
+  /** Whether it has been signaled since its last start. */
   public boolean isSignalled() {
     return isSignalled;
   }
@@ -109,7 +112,7 @@ public final class ReplicaNode {
     return code;
   }
 
-  /** What other nodes have as a seed, and operator commands as an argument. */
+  /** The address used as a seed by other nodes and as an argument in operator commands. */
   public String clusterAddress() {
     return NodeAddresses.text(addresses.cluster());
   }
@@ -131,7 +134,7 @@ public final class ReplicaNode {
     return new HttpProbe(addresses.lookupHttp());
   }
 
-  /** Whether {@code /ready} answers 200. */
+  /** Whether {@code /ready} returns 200. */
   public boolean isReady() throws InterruptedException {
     try {
       return http().get("/ready").status() == 200;
@@ -141,11 +144,12 @@ public final class ReplicaNode {
   }
 
   /**
-   * Why it is not a ready member of exactly these nodes with all replicas in sync, if it is not.
+   * Empty if it is a ready member of exactly these nodes with all replicas in sync; otherwise, the
+   * reason.
    */
   Optional<String> problem(List<ReplicaNode> members) throws InterruptedException {
     try {
-      HttpProbe.Answer ready = http().get("/ready");
+      HttpProbe.Response ready = http().get("/ready");
       if (ready.status() != 200) {
         return Optional.of(name + " is not ready: " + ready.text());
       }
@@ -159,7 +163,7 @@ public final class ReplicaNode {
       boolean isComplete =
           listed.size() == members.size()
               && members.stream().map(ReplicaNode::clusterAddress).allMatch(up::contains)
-              && http().get("/metrics").text().contains("\nherald_complete_copies 3");
+              && http().get("/metrics").text().contains("\nherald_in_sync_replicas 3");
       return isComplete ? Optional.empty() : Optional.of(name + " lists " + listed);
     } catch (IOException closed) {
       return Optional.of(name + " does not answer: " + closed);
@@ -197,7 +201,7 @@ public final class ReplicaNode {
         .toList();
   }
 
-  /** With {@link File}, which tolerates that a running node deletes files meanwhile. */
+  /** Uses {@link File}, which tolerates concurrent deletions by a running node. */
   private static long bytes(File file) {
     return file.isDirectory() ? list(file).mapToLong(ReplicaNode::bytes).sum() : file.length();
   }
@@ -206,7 +210,7 @@ public final class ReplicaNode {
     return Stream.ofNullable(directory.listFiles()).flatMap(Stream::of);
   }
 
-  /** The end of its latest log, and the files of the earlier ones. */
+  /** The tail of its latest log and the paths of the earlier ones. */
   String logs() {
     List<Path> files = processes.stream().map(ChildProcess::log).toList();
     String tail = processes.isEmpty() ? "" : process().logTail();

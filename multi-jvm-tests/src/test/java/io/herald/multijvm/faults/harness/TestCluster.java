@@ -24,16 +24,16 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 
-/** Some nodes that outlive their processes: each has a name, addresses and data of its own. */
+/** A set of nodes, each of which keeps its name, addresses and data across restarts. */
 public final class TestCluster implements AutoCloseable {
   private static final Duration UP_LIMIT = Duration.ofMinutes(10);
   private static final int HEAP_MEBIBYTES = 256;
 
-  /** Limits of a node that a busy machine comes near: the harness has its own. */
-  private static final List<String> PATIENT =
+  /** Raises the node timeouts that a busy machine could hit; the harness enforces separate ones. */
+  private static final List<String> LONG_TIMEOUTS =
       List.of("--cluster-join-timeout=10m", "--drain-timeout=30s");
 
-  /** Why a start fails that may work next time; the second one is a machine that stood still. */
+  /** Transient startup failures. The second is caused by a stalled machine. */
   private static final Pattern PASSING =
       Pattern.compile("the cluster removed this node|cannot enqueue after timer shutdown");
 
@@ -56,12 +56,12 @@ public final class TestCluster implements AutoCloseable {
             : Optional.empty();
   }
 
-  /** Starts nodes, with a Cassandra of their own if they need one; returns when all are ready. */
+  /** Starts the nodes, with a dedicated Cassandra if needed, and waits until all are ready. */
   public static TestCluster start(ClusterShape shape) throws Exception {
     return start(shape, Optional.empty());
   }
 
-  /** The same in a new keyspace of a Cassandra that others use, too, and that must stay whole. */
+  /** Starts the nodes in a new keyspace of a shared Cassandra, which must not be disrupted. */
   public static TestCluster start(ClusterShape shape, SharedCassandra shared) throws Exception {
     return start(shape, Optional.of(shared.process()));
   }
@@ -113,7 +113,7 @@ public final class TestCluster implements AutoCloseable {
     for (NodeAddresses seed : shape.isJoined() ? all : List.<NodeAddresses>of()) {
       options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.cluster()));
     }
-    for (String flag : shape.isShared() ? PATIENT : List.<String>of()) {
+    for (String flag : shape.isShared() ? LONG_TIMEOUTS : List.<String>of()) {
       options = options.with(flag);
     }
     for (String flag : shape.flags()) {
@@ -141,7 +141,7 @@ public final class TestCluster implements AutoCloseable {
     return new ClusterNode(index, addresses, options, proxy, wayToCassandra, disk, clock);
   }
 
-  /** Does not exist yet, nor do all of its parents. */
+  /** Neither the path nor all of its parents exist yet. */
   private Path dataPath(int index, Optional<PowerDisk> disk) {
     return disk.map(root -> root.path().resolve("srv").resolve("herald"))
         .orElse(directory)
@@ -162,17 +162,17 @@ public final class TestCluster implements AutoCloseable {
     return List.copyOf(nodes);
   }
 
-  /** Those that run and are not paused. */
+  /** The nodes that are running and not paused. */
   public List<ClusterNode> running() {
     return nodes.stream().filter(ClusterNode::isRunning).toList();
   }
 
-  /** Any of all nodes. */
+  /** A random node. */
   public ClusterNode any(Random random) {
     return nodes.get(random.nextInt(nodes.size()));
   }
 
-  /** Any of those that own partitions now; any of all if none says so. */
+  /** A random node that owns partitions, or any node if none reports owning one. */
   public ClusterNode anyOwner(Random random) throws InterruptedException {
     List<ClusterNode> owners = new ArrayList<>();
     for (ClusterNode node : running()) {
@@ -183,14 +183,14 @@ public final class TestCluster implements AutoCloseable {
     return owners.isEmpty() ? any(random) : owners.get(random.nextInt(owners.size()));
   }
 
-  /** SIGKILL to all that have a process. */
+  /** Sends SIGKILL to all live nodes. */
   public void killAll() {
     nodes.stream().filter(ClusterNode::isRunning).forEach(ClusterNode::kill9);
   }
 
   /**
-   * Starts those that do not run, as a supervisor would: side by side, because the first seed waits
-   * for the others before it begins a cluster.
+   * Starts all stopped nodes, as a supervisor would. They start in parallel, because the first seed
+   * waits for the others before it forms a cluster.
    */
   public void startMissing() throws Exception {
     List<Callable<Void>> starts = new ArrayList<>();
@@ -213,31 +213,31 @@ public final class TestCluster implements AutoCloseable {
     }
   }
 
-  /** The one that keeps everything; not to be broken if it is shared. */
+  /** The cluster's Cassandra. Do not disrupt it if it is shared. */
   public CassandraProcess cassandra() {
     return cassandra.orElseThrow(() -> new IllegalStateException(shape + " has no Cassandra"));
   }
 
-  /** Where it keeps everything. */
+  /** The cluster's keyspace. */
   public String keyspace() {
     return keyspace;
   }
 
-  /** What can part the nodes. */
+  /** The network, for partitioning the nodes. */
   public Namespaces network() {
     return network.orElseThrow(() -> new IllegalStateException(shape + " has no network"));
   }
 
-  /** Waits until each running node says that it is ready, and knows exactly those that run. */
+  /** Waits until each running node is ready and lists exactly the running nodes. */
   public void awaitUp() throws Exception {
     Await.until(this::state, UP_LIMIT, this::isUp);
   }
 
   /**
-   * What is not the same on all nodes that keep copies. A log that a disk has damaged may be
-   * noticed only now, and is mended at once.
+   * The differences between replicas. A log damaged by a disk fault may only be detected now, and
+   * is repaired immediately.
    */
-  public Set<String> copyDifferences() throws Exception {
+  public Set<String> replicaDifferences() throws Exception {
     Set<String> differences = compareCopies();
     return differences.stream().anyMatch(each -> each.contains("is damaged; copying it"))
         ? compareCopies()
@@ -246,24 +246,24 @@ public final class TestCluster implements AutoCloseable {
 
   private Set<String> compareCopies() throws Exception {
     Set<String> differences = new LinkedHashSet<>();
-    for (ClusterNode node : shape.keepsCopies() ? nodes : List.<ClusterNode>of()) {
-      node.http().get("/verify/copies?begin=true");
+    for (ClusterNode node : shape.isReplicated() ? nodes : List.<ClusterNode>of()) {
+      node.http().get("/verify/replicas?start=true");
       Await.until(
           node::logTail,
           UP_LIMIT,
-          () -> node.http().get("/verify/copies").json().path("complete").asBoolean());
-      for (JsonNode each : node.http().get("/verify/copies").json().path("differences")) {
+          () -> node.http().get("/verify/replicas").json().path("complete").asBoolean());
+      for (JsonNode each : node.http().get("/verify/replicas").json().path("differences")) {
         differences.add(each.toString());
       }
     }
     return differences;
   }
 
-  /** Waits until those that run have given up those that do not, and say who is missing. */
-  public void awaitGivenUp() throws Exception {
+  /** Waits until the running nodes have removed the stopped ones and report them as lost. */
+  public void awaitRemoved() throws Exception {
     List<ClusterNode> left = running();
     Await.until(
-        () -> "the others are given up: " + state(),
+        () -> "the others are removed: " + state(),
         UP_LIMIT,
         () -> {
           for (ClusterNode node : left) {
@@ -275,9 +275,7 @@ public final class TestCluster implements AutoCloseable {
         });
   }
 
-  /**
-   * Starts what has ended, as a supervisor would, until all nodes are there and know each other.
-   */
+  /** Restarts exited nodes, as a supervisor would, until all nodes are up and have joined. */
   public void recover() throws Exception {
     Await.until(
         this::state,
@@ -316,9 +314,9 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /**
-   * Where a topic's consumers must connect, as lookup says: any running node knows all producers;
-   * nodes that do not know of each other are asked one by one, as stock consumers do with several
-   * nsqlookupds.
+   * The addresses that a topic's consumers must connect to, according to lookup. In a cluster, any
+   * running node lists all producers. Unclustered nodes are queried one by one, as stock consumers
+   * do with several nsqlookupd instances.
    */
   public Set<InetSocketAddress> producers(String topic, Random random) throws InterruptedException {
     List<ClusterNode> known = running();
@@ -336,7 +334,7 @@ public final class TestCluster implements AutoCloseable {
                   producer.get("broadcast_address").asText(), producer.get("tcp_port").asInt()));
         }
       } catch (IOException e) {
-        // It has just been stopped; the next question goes to another.
+        // The node has just stopped; query another one.
       }
     }
     return producers;

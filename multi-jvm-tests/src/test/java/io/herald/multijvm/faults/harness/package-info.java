@@ -1,6 +1,6 @@
 /**
- * What faults are made with: {@link io.herald.multijvm.faults.harness.TestCluster} is a few nodes
- * that can be killed, paused, stopped and started again at the same addresses, {@link
- * io.herald.multijvm.faults.harness.FaultProxy} a network that can be spoiled.
+ * The fault injection harness. {@link io.herald.multijvm.faults.harness.TestCluster} runs nodes
+ * that can be killed, paused, stopped and restarted at the same addresses, and {@link
+ * io.herald.multijvm.faults.harness.FaultProxy} disrupts their network traffic.
  */
 package io.herald.multijvm.faults.harness;

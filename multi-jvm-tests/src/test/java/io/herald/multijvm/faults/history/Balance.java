@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import static io.herald.multijvm.faults.history.Invariant.I7_BALANCED;
 
-import io.herald.multijvm.faults.history.Books.Account;
+import io.herald.multijvm.faults.history.FinalCounts.Account;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.TreeSet;
@@ -11,20 +11,20 @@ import java.util.TreeSet;
 final class Balance {
   private Balance() {}
 
-  static void check(History history, Books books, Violations violations) {
-    for (Account account : books.accounts()) {
+  static void check(History history, FinalCounts counts, Violations violations) {
+    for (Account account : counts.accounts()) {
       if (account.left() != 0) {
         violations.add(I7_BALANCED, "not empty at the end: " + account);
       }
     }
-    if (!books.areComplete()) {
+    if (!counts.areComplete()) {
       return;
     }
     Set<String> topics = new TreeSet<>();
     history.sends().forEach(send -> topics.add(send.topic()));
     for (String topic : topics) {
       long counted =
-          books.accounts().stream()
+          counts.accounts().stream()
               .filter(account -> account.isTopic() && account.topic().equals(topic))
               .mapToLong(Account::messageCount)
               .sum();
@@ -35,7 +35,9 @@ final class Balance {
     }
   }
 
-  /** Messages that were acknowledged, and those without an OK that came all the same. */
+  /**
+   * The number of messages that were acknowledged, or delivered without having been acknowledged.
+   */
   private static long stored(History history, String topic) {
     Set<Long> stored = new HashSet<>();
     for (ChannelHistory channel : history.channels()) {

@@ -24,7 +24,7 @@ final class ChannelHistory {
     consumedFrom = Math.min(consumedFrom, time);
   }
 
-  /** When its first consumer came. */
+  /** When its first consumer subscribed. */
   synchronized long consumedFrom() {
     return consumedFrom;
   }
@@ -40,7 +40,7 @@ final class ChannelHistory {
     return key;
   }
 
-  /** True if this message must come to this channel. */
+  /** True if this message must be delivered to this channel. */
   boolean isOwed(Send send) {
     return send.topic().equals(key.topic()) && send.invokedAt() >= existsFrom;
   }
@@ -49,7 +49,7 @@ final class ChannelHistory {
     return receipts.containsKey(id);
   }
 
-  /** Different messages that came. */
+  /** The number of distinct messages delivered. */
   int size() {
     return receipts.size();
   }

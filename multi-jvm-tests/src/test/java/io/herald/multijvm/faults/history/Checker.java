@@ -10,7 +10,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 
-/** Holds a history against all invariants. All who record must have ended. */
+/** Checks a history against all invariants. Recording must have stopped. */
 public final class Checker {
   private final Limits limits;
 
@@ -18,14 +18,14 @@ public final class Checker {
     this.limits = limits;
   }
 
-  /** Checks what was seen, and what the nodes say when all is quiet. */
-  public Report check(History history, Books books) {
+  /** Checks the recorded history and the counts that the idle nodes report. */
+  public Report check(History history, FinalCounts counts) {
     Violations violations = new Violations();
     StoredOnce.check(history, violations);
     Redeliveries redeliveries = new Redeliveries(history, limits, violations);
     redeliveries.check();
     new Timeliness(history, limits, violations).check();
-    Balance.check(history, books, violations);
+    Balance.check(history, counts, violations);
     new Recovery(history, limits, violations).check();
     Orderliness.check(history, limits, violations);
     return new Report(
@@ -47,7 +47,7 @@ public final class Checker {
         .sum();
   }
 
-  /** Of the topic that had to wait longest. */
+  /** The longest gap of any topic. */
   private static Duration longestGap(History history) {
     Map<String, List<Long>> oks =
         history.sends().stream()

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.multijvm.faults.history.Books.Account;
+import io.herald.multijvm.faults.history.FinalCounts.Account;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The checker finds what is planted, and nothing in a history as it should be. */
+/** The checker detects injected violations, and reports none for a valid history. */
 class CheckerTest {
   private static final ChannelKey CHANNEL = new ChannelKey("topic", "channel");
   private static final Duration MESSAGE_TIMEOUT = Duration.ofMinutes(1);
@@ -49,7 +49,7 @@ class CheckerTest {
   }
 
   @Test
-  void aHistoryAsItShouldBeHasNoViolations() {
+  void aValidHistoryHasNoViolations() {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 100);
     now += 100;
@@ -84,21 +84,21 @@ class CheckerTest {
   }
 
   @Test
-  void whatWasSentBeforeAChannelExistedIsNotOwedToIt() {
+  void messagesSentBeforeAChannelExistedAreNotExpectedOnIt() {
     now++;
     history.channelExists(new ChannelKey("topic", "later"));
     assertThat(check().violations()).isEmpty();
   }
 
   @Test
-  void anUnansweredMessageMayBeMissing() {
+  void anUnconfirmedMessageMayBeMissing() {
     history.unknown(invoke(1, 0), "reset");
     assertThat(check().violations()).isEmpty();
     assertThat(check().unknown()).isEqualTo(1);
   }
 
   @Test
-  void aRefusedMessageMayNotBeStoredUnlessTheRefusalSaysSo() {
+  void aRejectedMessageMustNotBeStoredUnlessTheErrorAllowsIt() {
     Send unknown = invoke(1, 0);
     finish(receive(unknown));
     history.failed(unknown, "E_PUB_FAILED it is unknown whether this is stored: it broke");
@@ -110,7 +110,7 @@ class CheckerTest {
   }
 
   @Test
-  void aMessageThatNobodySentIsFound() {
+  void anUnsentMessageIsFound() {
     byte[] body = new StampedMessage(StampedMessage.id(9, 9), 0, "topic").body(random);
     assertThat(history.received(session, "m9", 1, body)).isEmpty();
     assertViolation("I2_EXPECTED");
@@ -173,7 +173,7 @@ class CheckerTest {
   }
 
   @Test
-  void finsThatNodesStoodStillOverUntilTheyWereKilledAreNeitherSettledNorTooMany() {
+  void finsSentDuringAStallBeforeAKillAreNeitherSettledNorCountedAsExcess() {
     List<Receipt> received = List.of(receive(publish()), receive(publish()), receive(publish()));
     received.forEach(this::finish);
     now += 3000;
@@ -186,7 +186,7 @@ class CheckerTest {
   }
 
   @Test
-  void aFinMayCrossATimeoutUnlessItHasBeenHeard() {
+  void aFinMayRaceWithATimeoutUnlessItWasProcessed() {
     session = history.opened(CHANNEL, Duration.ofSeconds(1));
     Send slow = publish();
     now += 1000;
@@ -200,7 +200,7 @@ class CheckerTest {
   }
 
   @Test
-  void aFinMayCrossAMoveUnlessItHasBeenHeard() {
+  void aFinMayRaceWithAMoveUnlessItWasProcessed() {
     Receipt heard = finish(receive(publish()));
     work(10);
     Receipt crossing = finish(receive(publish()));
@@ -213,7 +213,7 @@ class CheckerTest {
   }
 
   @Test
-  void troubleThatNobodyPlannedExcusesADuplicateButNoLateMessage() {
+  void anUnplannedDisruptionExcusesADuplicateButNotALateMessage() {
     Send deferred = publish(1, now + 1000);
     Receipt finished = finish(receive(publish()));
     history.troubled(now, now + 20_000, "lease expired");
@@ -250,7 +250,7 @@ class CheckerTest {
   }
 
   @Test
-  void aMessageThatSomebodyHoldsMayNotComeAgain() {
+  void anInFlightMessageMustNotBeRedelivered() {
     Receipt held = receive(publish());
     now += 1000;
     finish(receive(held.id(), held.messageId(), 2));
@@ -258,7 +258,7 @@ class CheckerTest {
   }
 
   @Test
-  void whatIsHeldMayComeAgainWhenItsPartitionHasMoved() {
+  void anInFlightMessageMayBeRedeliveredWhenItsPartitionHasMoved() {
     Receipt held = receive(publish());
     Fencing fencing = new Fencing(history);
     fencing.owned("partition|another/0", 1, now);
@@ -274,7 +274,7 @@ class CheckerTest {
   }
 
   @Test
-  void aTimedOutMessageMayComeAgain() {
+  void aTimedOutMessageMayBeRedelivered() {
     Receipt held = receive(publish());
     now += MESSAGE_TIMEOUT.toMillis();
     finish(receive(held.id(), held.messageId(), 2));
@@ -306,7 +306,7 @@ class CheckerTest {
   }
 
   @Test
-  void aRequeuedMessageThatComesTooEarlyIsFound() {
+  void aRequeuedMessageThatArrivesTooEarlyIsFound() {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 1000);
     now += 900;
@@ -315,7 +315,7 @@ class CheckerTest {
   }
 
   @Test
-  void attemptsThatDoNotRiseAreFound() {
+  void attemptsThatDoNotIncreaseAreFound() {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 0);
     finish(receive(requeued.id(), requeued.messageId(), 1));
@@ -325,20 +325,20 @@ class CheckerTest {
   @Test
   void aMessageLeftAtTheEndIsFound() {
     Account account = new Account("node0", "topic", "channel", 0, 0, 1, 200);
-    Report report = check(new Books(List.of(account, topic(200)), true));
+    Report report = check(new FinalCounts(List.of(account, topic(200)), true));
     assertThat(report.violations()).anyMatch(text -> text.startsWith("I7_BALANCED: not empty"));
   }
 
   @Test
-  void aCounterThatIsWrongIsFound() {
-    Report report = check(new Books(List.of(topic(150), topic(51)), true));
+  void aWrongCounterIsFound() {
+    Report report = check(new FinalCounts(List.of(topic(150), topic(51)), true));
     assertThat(report.violations())
         .containsExactly("I7_BALANCED: topic counts 201, stored are 200");
-    assertThat(check(new Books(List.of(topic(51)), false)).violations()).isEmpty();
+    assertThat(check(new FinalCounts(List.of(topic(51)), false)).violations()).isEmpty();
   }
 
   @Test
-  void publishingThatDoesNotGoOnIsFound() {
+  void publishingThatDoesNotResumeIsFound() {
     kill();
     for (int i = 0; i < 70; i++) {
       now += 500;
@@ -367,7 +367,7 @@ class CheckerTest {
   }
 
   @Test
-  void whatAFaultFoundItselfIsReported() {
+  void aViolationFoundByAFaultIsReported() {
     history.found(Invariant.I11_REMEMBERED, "t1 is there again");
     assertViolation("I11_REMEMBERED: t1 is there again");
   }
@@ -446,10 +446,10 @@ class CheckerTest {
   }
 
   private Report check() {
-    return check(new Books(List.of(), false));
+    return check(new FinalCounts(List.of(), false));
   }
 
-  private Report check(Books books) {
-    return new Checker(LIMITS).check(history, books);
+  private Report check(FinalCounts counts) {
+    return new Checker(LIMITS).check(history, counts);
   }
 }

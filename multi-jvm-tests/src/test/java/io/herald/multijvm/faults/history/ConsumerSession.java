@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import java.time.Duration;
 
-/** One connection of a consumer. What it holds when it ends belongs to nobody. */
+/** One consumer connection. Its in-flight messages are released when it closes. */
 public final class ConsumerSession {
   private final int number;
   private final ChannelKey channel;
@@ -38,7 +38,7 @@ public final class ConsumerSession {
     return openedAt;
   }
 
-  /** When it ended, ms since 1970; as late as can be while it has not. */
+  /** When it closed, in epoch milliseconds; the maximum value while it is open. */
   long closedAt() {
     return closedAt;
   }

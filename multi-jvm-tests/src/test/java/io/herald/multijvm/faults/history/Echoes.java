@@ -7,9 +7,9 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
- * When the nodes are known to have been at work. FIN, REQ and TOUCH have no answer, and on a busy
- * machine the time that has passed says little. But if a message is published after a moment and
- * comes to a consumer, then the store, the partition and the connection have all had their turn.
+ * Infers when the nodes were making progress. FIN, REQ and TOUCH have no response, and elapsed time
+ * proves little on a busy machine. But if a message published after some instant reaches a consumer
+ * (an echo), the store, the partition and the connection have all run since then.
  */
 final class Echoes {
   private static final int OFFSET_DIGITS = 12;
@@ -21,7 +21,7 @@ final class Echoes {
     }
   }
 
-  /** By the time of a publish: when the first message came that was published then or later. */
+  /** For each publish time, the first arrival of a message published at or after it. */
   private final Map<Way, NavigableMap<Long, Long>> arrivals = new HashMap<>();
 
   Echoes(History history) {
@@ -44,8 +44,8 @@ final class Echoes {
   }
 
   /**
-   * When the first message that was published after this time came the same way as the receipt; as
-   * late as can be if none did.
+   * The first arrival, on the receipt's route, of a message published after this time; the maximum
+   * value if there was none.
    */
   long after(long time, Receipt receipt) {
     Map.Entry<Long, Long> first = arrivals.get(Way.of(receipt)).higherEntry(time);
@@ -53,8 +53,8 @@ final class Echoes {
   }
 
   /**
-   * When the channel had heard the answer to a receipt, at the latest. The first echo shows that
-   * the consumer has sent it, the second one that the node has read it.
+   * The time by which the channel must have processed the consumer's reply to a delivery. The first
+   * echo shows that the consumer sent it, and the second that the node read it.
    */
   long heardAt(Receipt receipt) {
     return after(after(receipt.saidAt(), receipt), receipt);

@@ -1,6 +1,6 @@
 package io.herald.multijvm.faults.history;
 
-/** From the beginning of a fault until everything is as it should be again. */
+/** The period from the start of a fault until full recovery. */
 public final class FaultWindow {
   private final String name;
   private final long beganAt;

@@ -6,9 +6,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * I8: only one writer has given a sequence number of a segment away, and nothing goes back to an
- * owner before. Tells the history when a partition goes from one owner to the next. Not for several
- * threads.
+ * I8: each sequence number of a segment has only one writer, and ownership never reverts to an
+ * earlier owner. Records ownership changes in the history. Not thread-safe.
  */
 public final class Fencing {
   private static final String PARTITION = "partition|";
@@ -24,7 +23,7 @@ public final class Fencing {
     this.history = history;
   }
 
-  /** An event of a segment, as it is stored. */
+  /** Records a stored segment event. */
   public void stored(String persistenceId, long sequenceNr, String writer) {
     String before = writers.putIfAbsent(persistenceId + " " + sequenceNr, writer);
     if (before != null && !before.equals(writer)) {
@@ -35,10 +34,10 @@ public final class Fencing {
   }
 
   /**
-   * What is owned has had so many owners.
+   * Records the ownership epoch of a topic or partition.
    *
    * @param key {@code partition|topic/index}, or {@code topic|topic}
-   * @param lookedAt when that was asked, ms since 1970
+   * @param lookedAt the query time, in epoch milliseconds
    */
   public void owned(String key, long epoch, long lookedAt) {
     Seen before = ownerships.put(key, new Seen(epoch, lookedAt));
@@ -55,7 +54,7 @@ public final class Fencing {
     }
   }
 
-  /** How much was looked at. */
+  /** Summarizes how much was checked. */
   @Override
   public String toString() {
     return writers.size()

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What fencing must prevent is found when it is planted. */
+/** Injected fencing violations are detected. */
 class FencingTest {
   private static final String KEY = "partition|topic/0";
 
@@ -30,7 +30,7 @@ class FencingTest {
   }
 
   @Test
-  void writersThatFollowEachOtherAreAsTheyShouldBe() {
+  void successiveWritersAreValid() {
     fencing.stored("segment|topic|1|0|0", 1, "first");
     fencing.stored("segment|topic|1|0|0", 2, "second");
     fencing.stored("segment|topic|1|0|1", 1, "second");
@@ -50,7 +50,7 @@ class FencingTest {
   }
 
   @Test
-  void anEpochThatFallsIsFound() {
+  void aDecreasingEpochIsFound() {
     fencing.owned(KEY, 3, 10);
     fencing.owned(KEY, 2, 20);
     assertThat(history.findings())

@@ -1,4 +1,4 @@
 package io.herald.multijvm.faults.history;
 
-/** Something that is wrong, as the one who saw it says. */
+/** A violation, as reported by its observer. */
 record Finding(Invariant invariant, String text) {}

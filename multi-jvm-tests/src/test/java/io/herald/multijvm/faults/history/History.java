@@ -18,8 +18,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * Everything that happened in one round, as those who took part saw it. Each event goes to a file
- * as well, so that a failure can be read afterwards.
+ * Everything that the participants observed in one round. Each event is also written to a file for
+ * analyzing failures.
  */
 public final class History implements AutoCloseable {
   private record HandOver(String topic, long from, long to) {}
@@ -34,7 +34,7 @@ public final class History implements AutoCloseable {
   private final Queue<FaultWindow> windows = new ConcurrentLinkedQueue<>();
   private final Queue<HandOver> handOvers = new ConcurrentLinkedQueue<>();
   private final Queue<Trouble> troubles = new ConcurrentLinkedQueue<>();
-  private final Queue<String> strangers = new ConcurrentLinkedQueue<>();
+  private final Queue<String> foreignMessages = new ConcurrentLinkedQueue<>();
   private final Queue<String> errorFrames = new ConcurrentLinkedQueue<>();
   private final Queue<Finding> findings = new ConcurrentLinkedQueue<>();
   private final AtomicLong residentMax = new AtomicLong();
@@ -42,8 +42,8 @@ public final class History implements AutoCloseable {
   private final AtomicInteger sessions = new AtomicInteger();
 
   /**
-   * @param file where the events go
-   * @param clock ms since 1970, the one that the nodes have too
+   * @param file the event log
+   * @param clock the nodes' clock, in epoch milliseconds
    */
   public History(Path file, LongSupplier clock) throws IOException {
     this.clock = clock;
@@ -61,14 +61,14 @@ public final class History implements AutoCloseable {
     return send;
   }
 
-  /** OK came: from now on the broker must deliver it. */
+  /** Records an OK. The broker must now deliver the message. */
   public void ok(Send send) {
     send.end(Outcome.OK, now());
     acknowledged.addAndGet(send.count());
     file.add(send.endedAt(), "ok", send);
   }
 
-  /** An error frame came. */
+  /** Records an error frame. */
   public void failed(Send send, String frame) {
     boolean isRefused = !frame.contains(ErrorCode.OUTCOME_UNKNOWN);
     send.end(isRefused ? Outcome.FAILED : Outcome.UNKNOWN, now());
@@ -76,7 +76,7 @@ public final class History implements AutoCloseable {
     file.add(send.endedAt(), "fail " + frame, send);
   }
 
-  /** No answer will come. */
+  /** Records that no response will arrive. */
   public void unknown(Send send, String why) {
     send.end(Outcome.UNKNOWN, now());
     file.add(send.endedAt(), "unknown " + why, send);
@@ -98,20 +98,20 @@ public final class History implements AutoCloseable {
     return session;
   }
 
-  /** A consumer's connection has been ended by the broker, or is about to be by itself. */
+  /** The broker has closed a consumer's connection, or the consumer is about to. */
   public void closed(ConsumerSession session, String why) {
     session.close(now());
     file.add(session.closedAt(), "end of consumer " + session.number(), why);
   }
 
-  /** A message came. Nothing if it is none of ours. */
+  /** Records a delivery. Returns empty if this test did not send the message. */
   public Optional<Receipt> received(
       ConsumerSession session, String messageId, int attempt, byte[] body) {
     long now = now();
     Optional<StampedMessage> message = StampedMessage.decode(body);
     if (message.isEmpty() || isStrange(message.get(), session.channel())) {
-      strangers.add(session.channel() + ": " + messageId + " " + message);
-      file.add(now, "stranger", messageId + " " + message);
+      foreignMessages.add(session.channel() + ": " + messageId + " " + message);
+      file.add(now, "foreign", messageId + " " + message);
       return Optional.empty();
     }
     long id = message.get().id();
@@ -143,7 +143,7 @@ public final class History implements AutoCloseable {
     file.add(receipt.saidAt(), "touch", receipt);
   }
 
-  /** FIN, REQ or TOUCH was refused. */
+  /** FIN, REQ or TOUCH was rejected. */
   public void refused(Receipt receipt, String frame) {
     receipt.say(State.REFUSED, now(), 0);
     errorFrames.add(frame);
@@ -156,12 +156,12 @@ public final class History implements AutoCloseable {
     file.add(now(), "error frame to " + who, frame);
   }
 
-  /** A fault begins; closing the window heals it. */
+  /** Starts a fault window; close it once the fault is repaired. */
   public FaultWindow fault(String name) {
     return fault(name, Duration.ZERO);
   }
 
-  /** The same for one that began some time ago. */
+  /** Starts a fault window retroactively. */
   public FaultWindow fault(String name, Duration ago) {
     FaultWindow window = new FaultWindow(name, now() - ago.toMillis(), this);
     windows.add(window);
@@ -175,22 +175,22 @@ public final class History implements AutoCloseable {
     return now;
   }
 
-  /** A partition of this topic has another owner, and had not at that time, ms since 1970. */
+  /** A partition of this topic has changed owners since {@code from}, in epoch milliseconds. */
   void handedOver(String topic, long from) {
     HandOver handOver = new HandOver(topic, from, now());
     handOvers.add(handOver);
     file.add(handOver.to(), "handed over", topic);
   }
 
-  /** Partitions of any topic may have gone to other nodes in this time, ms since 1970. */
+  /** Partitions of any topic may have moved during this interval, in epoch milliseconds. */
   public void moved(long from, long to) {
     channels.keySet().forEach(key -> handOvers.add(new HandOver(key.topic(), from, to)));
     file.add(from, "moved until", to);
   }
 
   /**
-   * Nodes lost each other or their store in this time, although no fault was meant to be there.
-   * That explains messages that come again, and nothing else.
+   * Nodes lost contact with each other or their store during this interval without an injected
+   * fault. This excuses only redeliveries.
    */
   public void troubled(long from, long to, String how) {
     troubles.add(new Trouble(from, to));
@@ -202,13 +202,13 @@ public final class History implements AutoCloseable {
     residentMax.accumulateAndGet(bytes, Math::max);
   }
 
-  /** Something that is wrong and that only the one who saw it can judge. */
+  /** Records a violation that only its observer can detect. */
   public void found(Invariant invariant, String text) {
     findings.add(new Finding(invariant, text));
     file.add(now(), "FOUND " + invariant, text);
   }
 
-  /** Something to know when reading the file. */
+  /** Adds a note to the event log. */
   public void note(String text) {
     file.add(now(), "note", text);
   }
@@ -218,7 +218,10 @@ public final class History implements AutoCloseable {
     return acknowledged.get();
   }
 
-  /** How many messages this node has acknowledged of those sent after this time, ms since 1970. */
+  /**
+   * The number of messages sent after {@code from}, in epoch milliseconds, that this node has
+   * acknowledged.
+   */
   public long acknowledgedBy(int node, long from) {
     return sends.stream()
         .filter(send -> send.node() == node && send.isAcknowledged() && send.invokedAt() > from)
@@ -226,7 +229,7 @@ public final class History implements AutoCloseable {
         .sum();
   }
 
-  /** True if every message that was acknowledged has come to each channel that must have it. */
+  /** True if every acknowledged message has reached every channel that must receive it. */
   public boolean isAllReceived() {
     return sends.stream().filter(Send::isAcknowledged).allMatch(this::isReceivedEverywhere);
   }
@@ -256,7 +259,7 @@ public final class History implements AutoCloseable {
     return channels.values();
   }
 
-  /** True if a fault was there at any time from one instant to another. */
+  /** True if a fault was active at any time during the interval. */
   public boolean isFaulty(long from, long to) {
     return windows.stream().anyMatch(window -> window.touches(from, to));
   }
@@ -265,7 +268,7 @@ public final class History implements AutoCloseable {
     return troubles.stream().anyMatch(each -> each.from() <= to && from <= each.to());
   }
 
-  /** True if a partition of this topic may have had two owners from one instant to another. */
+  /** True if a partition of this topic may have changed owners during the interval. */
   boolean isHandedOver(String topic, long from, long to) {
     return handOvers.stream()
         .anyMatch(each -> each.topic().equals(topic) && each.from() <= to && from <= each.to());
@@ -275,8 +278,8 @@ public final class History implements AutoCloseable {
     return List.copyOf(windows);
   }
 
-  List<String> strangers() {
-    return List.copyOf(strangers);
+  List<String> foreignMessages() {
+    return List.copyOf(foreignMessages);
   }
 
   List<String> errorFrames() {
@@ -299,12 +302,12 @@ public final class History implements AutoCloseable {
     return clock.getAsLong();
   }
 
-  /** Where the events are. */
+  /** The path of the event log. */
   public Path path() {
     return file.path();
   }
 
-  /** Deletes the file: nobody needs to read it. */
+  /** Deletes the event log when it is not needed. */
   public void delete() throws IOException {
     file.delete();
   }

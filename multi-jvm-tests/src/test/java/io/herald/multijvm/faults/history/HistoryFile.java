@@ -8,7 +8,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Events as lines: ms since 1970, what, and about what, apart by tabs. */
+/** Writes one tab-separated line per event: epoch milliseconds, event and subject. */
 final class HistoryFile implements AutoCloseable {
   private final Path path;
   private final BufferedWriter out;
@@ -20,7 +20,7 @@ final class HistoryFile implements AutoCloseable {
     out = Files.newBufferedWriter(path, UTF_8);
   }
 
-  /** What comes after the end, from those who end late, is not kept. */
+  /** Events that arrive after close are dropped. */
   synchronized void add(long time, String what, Object about) {
     if (isClosed) {
       return;

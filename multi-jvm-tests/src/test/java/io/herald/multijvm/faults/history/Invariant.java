@@ -1,20 +1,20 @@
 package io.herald.multijvm.faults.history;
 
-/** What must hold whatever fails; the numbers are those of docs/reliability.md. */
+/** The properties that must hold under any fault, numbered as in docs/reliability.md. */
 public enum Invariant {
   /** No acknowledged message is lost, on any channel that existed when it was sent. */
   I1_KEPT,
-  /** Nothing comes that was not sent, and bodies are equal to the last bit. */
+  /** Only sent messages are delivered, and their bodies are intact. */
   I2_EXPECTED,
-  /** What was finished does not come again, nor what somebody holds; faults excuse a few. */
+  /** Finished and in-flight messages are not redelivered, except for a few during faults. */
   I3_SETTLED,
-  /** Deferred messages are never early and not too late; attempts rise. */
+  /** Deferred messages are never early and not too late, and attempt counts increase. */
   I6_TIMELY,
-  /** When all is quiet, nothing is left, and the counters say what was stored. */
+  /** Once the cluster is idle, no messages are left and the counters match what was stored. */
   I7_BALANCED,
-  /** No sequence number has two writers, and epochs rise. */
+  /** No sequence number has two writers, and epochs increase. */
   I8_FENCED,
-  /** Publishing and consuming go on soon after a fault is over. */
+  /** Publishing and consuming resume soon after a fault. */
   I9_RECOVERED,
   /** Only documented errors on the wire, bounded memory. */
   I10_ORDERLY,
@@ -22,6 +22,6 @@ public enum Invariant {
   I11_REMEMBERED,
   /** A publish is stored at most once, whole or not at all. */
   I12_ATOMIC,
-  /** Nodes that keep copies have the same in the end. */
+  /** Replicas eventually hold the same data. */
   I13_COPIED
 }

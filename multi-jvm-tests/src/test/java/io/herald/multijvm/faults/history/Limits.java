@@ -3,18 +3,18 @@ package io.herald.multijvm.faults.history;
 import java.time.Duration;
 
 /**
- * How exact the broker must be.
+ * The tolerances that the checker allows.
  *
- * @param settle how long a FIN takes to survive a crash, at most
- * @param late how late a deferred message may be: nothing else than "not stuck", for the machine
- *     may be so busy that nodes stand still for seconds
- * @param recovery how soon publishing and consuming must go on after a fault
- * @param duplicateShare the part of a round's deliveries that may be of finished messages: a crash
- *     may bring back what was finished in the last moments before it. Of a short round that is more
- *     than of a run, for which FaultsTest allows 1 %
- * @param residentBytes what a node may occupy
- * @param clocksApart how far the nodes' clocks may differ. A message that is deferred by one node
- *     and delivered by another comes as much too early or too late
+ * @param settle the maximum time until a FIN is durable
+ * @param late how late a deferred message may be; this only detects stuck messages, because nodes
+ *     on a busy machine may stall for seconds
+ * @param recovery how soon publishing and consuming must resume after a fault
+ * @param duplicateShare the fraction of a round's deliveries that may be of finished messages,
+ *     since a crash can undo the latest FINs. It is higher for a short round than for a whole run,
+ *     for which FaultsTest allows 1%
+ * @param residentBytes the maximum resident memory of a node
+ * @param clocksApart the maximum clock skew. A message deferred by one node and delivered by
+ *     another may be early or late by this much
  */
 public record Limits(
     Duration settle,
@@ -35,7 +35,7 @@ public record Limits(
           1L << 30,
           Duration.ZERO);
 
-  /** The limits of a free machine, for one on which everything took so many times longer. */
+  /** Scales the limits for an idle machine by the given slowdown factor. */
   public Limits slowedBy(double factor) {
     Duration later = Duration.ofMillis((long) (late.toMillis() * factor));
     Duration slower = Duration.ofMillis((long) (recovery.toMillis() * factor));

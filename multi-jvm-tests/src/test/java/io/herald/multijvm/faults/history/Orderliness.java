@@ -4,7 +4,10 @@ import static io.herald.multijvm.faults.history.Invariant.I10_ORDERLY;
 
 import io.herald.multijvm.ErrorCodes;
 
-/** I10: only documented errors, bounded memory; and what was found by those who took part. */
+/**
+ * I10: only documented errors and bounded memory. Also reports violations found by the
+ * participants.
+ */
 final class Orderliness {
   private Orderliness() {}
 

@@ -1,8 +1,8 @@
 package io.herald.multijvm.faults.history;
 
-/** One delivery of one message to one consumer, and what the consumer said about it. */
+/** One delivery of a message to a consumer, and the consumer's reply. */
 public final class Receipt {
-  /** The last that was said about it. */
+  /** The consumer's latest reply. */
   public enum State {
     /** Nothing, or TOUCH. */
     HELD,
@@ -10,7 +10,7 @@ public final class Receipt {
     FINISHED,
     /** REQ. */
     REQUEUED,
-    /** FIN, REQ or TOUCH, which the broker refused: it had timed out. */
+    /** FIN, REQ or TOUCH was rejected, because the message had timed out. */
     REFUSED
   }
 
@@ -42,12 +42,12 @@ public final class Receipt {
     return session;
   }
 
-  /** The id of {@link StampedMessage}. */
+  /** The ID of the {@link StampedMessage}. */
   public long id() {
     return id;
   }
 
-  /** The broker's message id: another one means that it is stored twice. */
+  /** The broker's message ID. A second ID means that the message was stored twice. */
   public String messageId() {
     return messageId;
   }
@@ -56,7 +56,7 @@ public final class Receipt {
     return attempt;
   }
 
-  /** Ms since 1970. */
+  /** The delivery time in epoch milliseconds. */
   public long receivedAt() {
     return receivedAt;
   }
@@ -65,12 +65,12 @@ public final class Receipt {
     return state;
   }
 
-  /** When FIN, REQ or TOUCH was about to be sent; until then when it was received. */
+  /** The time just before FIN, REQ or TOUCH was sent, or the delivery time if none was. */
   long saidAt() {
     return saidAt;
   }
 
-  /** When a requeued one may come again. */
+  /** The earliest time at which a requeued message may be redelivered. */
   long notBefore() {
     return notBefore;
   }

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 
-/** I9: after each fault the first OK and the first message come soon. */
+/** I9: publishes and deliveries resume soon after each fault. */
 final class Recovery {
   private final History history;
   private final Limits limits;
@@ -44,7 +44,7 @@ final class Recovery {
     }
   }
 
-  /** True if somebody tried long enough, and no other fault disturbed it. */
+  /** True if a publisher kept trying for long enough without another fault interfering. */
   private boolean isFollowedByPublishing(FaultWindow window, NavigableSet<Long> invocations) {
     long limit = window.healedAt() + limits.recovery().toMillis();
     Collection<FaultWindow> windows = history.windows();

@@ -7,11 +7,11 @@ import io.herald.multijvm.faults.history.Receipt.State;
 import java.util.List;
 
 /**
- * I3, and the attempts of I6: when a message may come to a channel again. Without a fault nearby
- * only after a requeue, a timeout, the end of the connection that held it, or when its partition
- * goes to another node in good order, which keeps all but who held what. A fault undoes at most
- * what was heard shortly before it began. What a node has not heard yet ({@link Echoes}) may cross
- * a timeout or a move.
+ * Checks when a message may be redelivered (I3, and the attempt counts of I6). Outside a fault,
+ * that requires a requeue, a timeout, a closed connection, or a graceful partition handoff, which
+ * preserves everything but the in-flight assignments. A fault may only undo replies processed
+ * shortly before it started. A reply that the node has not processed yet ({@link Echoes}) may race
+ * with a timeout or a move.
  */
 final class Redeliveries {
   private final History history;
@@ -49,7 +49,7 @@ final class Redeliveries {
     return duplicates;
   }
 
-  /** Those of them whose FIN the channel had heard. */
+  /** The duplicates whose FIN the channel had processed. */
   long forgotten() {
     return forgotten;
   }
@@ -65,7 +65,7 @@ final class Redeliveries {
         violations.add(I3_SETTLED, "came again after FIN: " + before + "; then " + again);
       }
     } else if (isUpset(before.receivedAt() - settleMillis(), again.receivedAt())) {
-      return; // What was said about it may have been undone.
+      return; // The consumer's reply may have been undone.
     } else if (isStillHeld(before, again) && !mayHaveCrossed(before, again)) {
       violations.add(I3_SETTLED, "came again while held: " + before + "; then " + again);
     } else if (isTooEarly(before, again) && !mayHaveCrossed(before, again)) {
@@ -75,7 +75,10 @@ final class Redeliveries {
     }
   }
 
-  /** A consumer that found a delivery in its buffer after the broker had given it to another. */
+  /**
+   * Whether a consumer read a buffered delivery after the broker had already redelivered it to
+   * another.
+   */
   private static boolean isOldNews(Receipt before, Receipt again) {
     return again.attempt() < before.attempt()
         && again.session() != before.session()
@@ -91,8 +94,9 @@ final class Redeliveries {
   }
 
   /**
-   * The message may have timed out, or its partition moved, before the answer was heard. No refusal
-   * tells of that if the same consumer has it again by then: the answer counts for that delivery.
+   * The message may have timed out, or its partition may have moved, before the reply was
+   * processed. If the same consumer holds it again by then, there is no error, because the reply
+   * applies to the new delivery.
    */
   private boolean mayHaveCrossed(Receipt before, Receipt again) {
     long heardAt = heardAt(before);
@@ -106,12 +110,15 @@ final class Redeliveries {
     return atTheLatest(echoes.heardAt(receipt), receipt);
   }
 
-  /** Where nothing is published, there is no echo; a node that is not stuck has gone on anyway. */
+  /** Without publishes there is no echo, but a node that is not stuck has still made progress. */
   private long atTheLatest(long echo, Receipt receipt) {
     return Math.min(echo, receipt.saidAt() + limits.late().toMillis());
   }
 
-  /** Nobody knows how long a delivery has waited in buffers; it was not sent before this time. */
+  /**
+   * The earliest time at which the delivery can have been sent, since its time in buffers is
+   * unknown.
+   */
   private long sentAfter(Receipt receipt) {
     Send send = history.sendOf(receipt.id());
     return Math.max(receipt.session().openedAt(), Math.max(send.invokedAt(), send.dueAt()));
@@ -125,7 +132,10 @@ final class Redeliveries {
     return history.isFaulty(from, to) || history.isTroubled(from, to);
   }
 
-  /** The broker knows that it is held; had it timed out before TOUCH, a refusal would have come. */
+  /**
+   * The broker knows that it is in flight; if it had timed out before TOUCH, there would have been
+   * an error.
+   */
   private boolean isStillHeld(Receipt before, Receipt again) {
     long time = again.receivedAt();
     long timeoutAt = before.saidAt() + before.session().messageTimeout().toMillis();

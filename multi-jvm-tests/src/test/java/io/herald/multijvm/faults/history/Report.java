@@ -4,17 +4,17 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What a checked history comes to.
+ * The result of checking a history.
  *
  * @param acknowledged messages with OK
  * @param failed messages whose publish got an error frame
- * @param unknown messages whose publish got no answer
- * @param consumed different messages received, summed over channels
+ * @param unknown messages whose publish got no response
+ * @param consumed distinct messages received, summed over channels
  * @param duplicates deliveries of messages for which FIN had been sent
- * @param forgotten those of them whose FIN the channel had heard
+ * @param forgotten duplicates whose FIN the channel had processed
  * @param longestGap longest time between two OKs of a topic
- * @param residentBytes most memory of a node
- * @param violations what must not be, each with the number of its invariant
+ * @param residentBytes peak memory of a node
+ * @param violations the violations, each with the number of its invariant
  */
 public record Report(
     long acknowledged,

@@ -2,12 +2,12 @@ package io.herald.multijvm.faults.history;
 
 /**
  * One PUB, DPUB or MPUB: messages {@code firstId} to {@code firstId + count - 1}. Its outcome is
- * unknown until an answer came.
+ * unknown until a response arrives.
  */
 public final class Send {
   /** What the publisher knows. */
   public enum Outcome {
-    /** No answer, or an error frame that says so: it may be stored or not, but at most once. */
+    /** No response, or an inconclusive error: it may have been stored, but at most once. */
     UNKNOWN,
     /** OK: it is stored. */
     OK,
@@ -42,7 +42,7 @@ public final class Send {
     return firstId;
   }
 
-  /** The first id behind it. */
+  /** The first ID after its messages. */
   public long endId() {
     return firstId + count;
   }
@@ -56,22 +56,22 @@ public final class Send {
     return topic;
   }
 
-  /** When its message may be delivered, ms since 1970; 0 for at once. */
+  /** The earliest delivery time in epoch milliseconds; 0 for immediate delivery. */
   public long dueAt() {
     return dueAt;
   }
 
-  /** The node it was sent to, from 0. */
+  /** The zero-based index of the node it was sent to. */
   public int node() {
     return node;
   }
 
-  /** When it was about to be sent, ms since 1970. */
+  /** The time just before it was sent, in epoch milliseconds. */
   public long invokedAt() {
     return invokedAt;
   }
 
-  /** When its answer came, or it was given up; as late as can be while it has none. */
+  /** When its response arrived or it was abandoned; the maximum value until then. */
   public long endedAt() {
     return endedAt;
   }

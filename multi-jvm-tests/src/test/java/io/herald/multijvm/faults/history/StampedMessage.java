@@ -9,14 +9,14 @@ import java.util.Random;
 import java.util.zip.CRC32C;
 
 /**
- * A message that names itself and shows whether it is whole.
+ * A message whose body contains its ID and a checksum.
  *
  * <pre>
  *   | int32 CRC32C of what follows | int64 id | int64 due at | uint8 length | topic | padding |
  * </pre>
  *
- * @param id unlike that of any other message of a run: publisher and number
- * @param dueAt when it may be delivered, ms since 1970; 0 for at once
+ * @param id unique within a run: publisher and number
+ * @param dueAt the earliest delivery time in epoch milliseconds; 0 for immediate delivery
  * @param topic where it was sent
  */
 public record StampedMessage(long id, long dueAt, String topic) {
@@ -27,12 +27,12 @@ public record StampedMessage(long id, long dueAt, String topic) {
   private static final int FIXED_BYTES = CRC_BYTES + 8 + 8 + 1;
   private static final int MAX_PADDING = 200;
 
-  /** The id of a publisher's message. */
+  /** The ID of a publisher's message. */
   public static long id(int publisher, long number) {
     return ((long) publisher << NUMBER_BITS) + number;
   }
 
-  /** An id as people read it: publisher and number. */
+  /** Formats an ID as publisher and number. */
   public static String text(long id) {
     return (id >>> NUMBER_BITS) + ":" + (id & ((1L << NUMBER_BITS) - 1));
   }
@@ -42,7 +42,7 @@ public record StampedMessage(long id, long dueAt, String topic) {
     return body(random, MAX_PADDING);
   }
 
-  /** The same with padding of at most so many bytes. */
+  /** The bytes to publish, with at most {@code paddingMax} bytes of padding. */
   public byte[] body(Random random, int paddingMax) {
     byte[] name = topic.getBytes(US_ASCII);
     byte[] padding = new byte[random.nextInt(paddingMax + 1)];
@@ -59,7 +59,7 @@ public record StampedMessage(long id, long dueAt, String topic) {
     return body;
   }
 
-  /** The message in these bytes; nothing if a single bit of them is not as it was published. */
+  /** Decodes a message; empty if it is corrupt. */
   public static Optional<StampedMessage> decode(byte[] body) {
     if (body.length < FIXED_BYTES || ByteBuffer.wrap(body).getInt() != crc(body)) {
       return Optional.empty();

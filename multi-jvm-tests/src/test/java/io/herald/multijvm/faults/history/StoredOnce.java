@@ -12,7 +12,9 @@ final class StoredOnce {
   private StoredOnce() {}
 
   static void check(History history, Violations violations) {
-    history.strangers().forEach(stranger -> violations.add(I2_EXPECTED, stranger));
+    history
+        .foreignMessages()
+        .forEach(foreignMessage -> violations.add(I2_EXPECTED, foreignMessage));
     for (ChannelHistory channel : history.channels()) {
       for (Send send : history.sends()) {
         if (channel.isOwed(send)) {

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import static io.herald.multijvm.faults.history.Invariant.I6_TIMELY;
 
-/** I6: a deferred message is never early, and late only as far as a fault excuses it. */
+/** I6: a deferred message is never early, and is late only if a fault excuses it. */
 final class Timeliness {
   private final History history;
   private final Limits limits;
@@ -35,8 +35,8 @@ final class Timeliness {
   }
 
   /**
-   * When a message that came at {@code receivedAt} should have come at the latest; also what is due
-   * soon after a fault waits for what the fault has held up.
+   * The deadline for a message that arrived at {@code receivedAt}. Messages due soon after a fault
+   * may also wait for the backlog that it caused.
    */
   private long latest(Send send, ChannelHistory channel, long receivedAt) {
     long due = Math.max(Math.max(send.dueAt(), send.invokedAt()), channel.consumedFrom());

@@ -5,7 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/** What must not be. Of each invariant the first few are told, the others counted. */
+/** Collects violations. The first few of each invariant are listed, and the rest are counted. */
 final class Violations {
   private static final int TOLD = 10;
 

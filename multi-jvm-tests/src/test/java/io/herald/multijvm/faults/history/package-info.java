@@ -1,12 +1,12 @@
 /**
- * What publishers and consumers saw, and whether it may be so. Plain Java: no sockets, no
- * processes, and the clock is the caller's.
+ * What publishers and consumers saw, and whether it is valid. This package uses no sockets or
+ * processes, and the caller supplies the clock.
  *
  * <p>{@link io.herald.multijvm.faults.history.History} records {@link
  * io.herald.multijvm.faults.history.Send}s with their outcome, {@link
  * io.herald.multijvm.faults.history.Receipt}s with what the consumer did, and {@link
  * io.herald.multijvm.faults.history.FaultWindow}s. {@link
- * io.herald.multijvm.faults.history.Checker} holds that against one class for each invariant. The
- * invariants' numbers are those of docs/reliability.md.
+ * io.herald.multijvm.faults.history.Checker} validates the history with one class per invariant.
+ * The invariants are numbered as in docs/reliability.md.
  */
 package io.herald.multijvm.faults.history;

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * Makes publish commands of messages that exist nowhere else, and records that they are about to be
- * sent. One for each publisher.
+ * Builds publish commands with unique messages, and records that they are about to be sent. Each
+ * publisher has one.
  */
 public final class Composer {
   private static final int LARGEST_BATCH = 20;
@@ -24,8 +24,8 @@ public final class Composer {
   private long next;
 
   /**
-   * @param publisher the number of the one who sends, unlike all others of this history
-   * @param paddingMax how much longer a body may be than it must
+   * @param publisher the publisher's number, which is unique within the history
+   * @param paddingMax the maximum padding of a body
    */
   Composer(History history, int publisher, String topic, int paddingMax, Random random) {
     this.history = history;
@@ -41,7 +41,7 @@ public final class Composer {
   /** A publish and its request over HTTP. */
   public record Post(Send send, String path, byte[] body) {}
 
-  /** Half of them PUB, a quarter each MPUB and DPUB. */
+  /** A random command: 50% PUB, 25% MPUB and 25% DPUB. */
   public Command any(int node) {
     return switch (random.nextInt(4)) {
       case 0 -> dpub(node, 1 + random.nextInt(LONGEST_DELAY_MILLIS));
@@ -66,7 +66,7 @@ public final class Composer {
     return new Command(send, CommandBytes.mpub(topic, bodies(send)));
   }
 
-  /** Half of them a message, a quarter each a batch and a deferred message. */
+  /** A random request: 50% single messages, 25% batches and 25% deferred messages. */
   Post post(int node) {
     String to = "?topic=" + topic;
     int choice = random.nextInt(4);

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 
-/** One connection of a consumer, until it breaks or is told to stop. */
+/** Runs one consumer connection until it fails or is stopped. */
 final class FaultConsumer implements Runnable {
   private static final int READY = 200;
   private static final int LONGEST_DELAY_MILLIS = 500;
@@ -26,10 +26,10 @@ final class FaultConsumer implements Runnable {
   private final InetSocketAddress address;
   private final ChannelKey channel;
   private final History history;
-  private final Manner manner;
+  private final ConsumerBehavior manner;
   private final Random random;
 
-  /** The newest receipts by message id, to find the one that a refusal is about. */
+  /** The latest receipts by message ID, for matching errors to deliveries. */
   private final Map<String, Receipt> open = new LinkedHashMap<>();
 
   private ConsumerSession session;
@@ -40,7 +40,7 @@ final class FaultConsumer implements Runnable {
       InetSocketAddress address,
       ChannelKey channel,
       History history,
-      Manner manner,
+      ConsumerBehavior manner,
       Random random) {
     this.address = address;
     this.channel = channel;
@@ -53,7 +53,7 @@ final class FaultConsumer implements Runnable {
     stopped = true;
   }
 
-  /** Ends the connection with RST, whatever it holds. */
+  /** Resets the connection, even with messages in flight. */
   void reset() {
     NsqConnection current = connection;
     if (current != null) {
@@ -61,7 +61,7 @@ final class FaultConsumer implements Runnable {
       try {
         current.reset();
       } catch (IOException e) {
-        // It has ended already.
+        // Already closed.
       }
     }
   }
@@ -76,13 +76,13 @@ final class FaultConsumer implements Runnable {
       }
       session = history.opened(channel, timeout);
       connection = opened;
-      history.closed(session, consume()); // first: then others may get what it holds
+      history.closed(session, consume()); // record this before its messages are redelivered
     } catch (IOException e) {
-      // Its subscription tries again.
+      // Its subscription reconnects.
     }
   }
 
-  /** Returns why it has ended. */
+  /** Consumes, and returns the reason for stopping. */
   private String consume() {
     try {
       connection.sub(channel.topic(), channel.channel());

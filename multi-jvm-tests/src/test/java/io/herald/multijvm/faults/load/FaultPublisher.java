@@ -18,9 +18,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
 /**
- * Publishes windows of pipelined commands until it is stopped. It moves from node to node every few
- * seconds, and to another one at once when its connection fails. Nothing is sent twice: what has no
- * answer stays unknown.
+ * Publishes windows of pipelined commands until stopped. It switches nodes every few seconds, and
+ * immediately when its connection fails. Nothing is retried, so a publish without a response has an
+ * unknown outcome.
  */
 final class FaultPublisher implements Runnable {
   private static final int WINDOW = 10;
@@ -28,7 +28,7 @@ final class FaultPublisher implements Runnable {
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(10);
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofMillis(20);
 
-  /** The pause grows with each failure: what has to start again needs the processor. */
+  /** The backoff grows with each failure, to leave the CPU to restarting processes. */
   private static final int PAUSES_MAX = 15;
 
   private final Supplier<List<ClusterNode>> nodes;
@@ -42,8 +42,8 @@ final class FaultPublisher implements Runnable {
   private volatile boolean stopped;
 
   /**
-   * @param nodes where it may connect
-   * @param pace how much it sends
+   * @param nodes the nodes that it may connect to
+   * @param pace its rate limit
    */
   FaultPublisher(
       Supplier<List<ClusterNode>> nodes,
@@ -62,7 +62,7 @@ final class FaultPublisher implements Runnable {
     stopped = true;
   }
 
-  /** When attempts failed that followed a failure, ms since 1970. */
+  /** The times of failed retries, in epoch milliseconds. */
   List<Long> failedRetries() {
     return List.copyOf(failedRetries);
   }
@@ -87,7 +87,7 @@ final class FaultPublisher implements Runnable {
     }
   }
 
-  /** Any node but the last one, if there are several; after a failure, one that is not away. */
+  /** Picks a node other than the last one if possible; after a failure, one that is up. */
   private ClusterNode another() {
     List<ClusterNode> others = new ArrayList<>(nodes.get());
     if (others.size() > 1) {

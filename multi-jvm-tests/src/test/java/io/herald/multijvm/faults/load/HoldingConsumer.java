@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** A consumer in a process of its own that keeps what it gets; closing it is SIGKILL. */
+/** A consumer in a separate process that never acknowledges messages. Closing it sends SIGKILL. */
 public final class HoldingConsumer implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final Pattern HOLDS = Pattern.compile("(?m)^holds");
@@ -43,7 +43,7 @@ public final class HoldingConsumer implements AutoCloseable {
     process.kill9();
   }
 
-  /** The consumer: host, port, topic, channel. */
+  /** Runs the consumer. Arguments: host, port, topic and channel. */
   public static void main(String[] args) throws Exception {
     InetSocketAddress broker = new InetSocketAddress(args[0], Integer.parseInt(args[1]));
     try (NsqConnection connection = NsqConnection.open(broker)) {

@@ -1,6 +1,6 @@
 package io.herald.multijvm.faults.load;
 
-import io.herald.multijvm.HttpProbe.Answer;
+import io.herald.multijvm.HttpProbe.Response;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Send;
@@ -13,8 +13,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
 /**
- * Publishes over HTTP, each time under a key of its own, and repeats it until the node says that it
- * is stored: so it must be stored once, whatever became of the attempts before.
+ * Publishes over HTTP with a unique deduplication key per publish, and retries until it is
+ * confirmed. Each message must be stored once, regardless of how earlier attempts ended.
  */
 final class KeyedPublisher implements Runnable {
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofMillis(50);
@@ -26,7 +26,7 @@ final class KeyedPublisher implements Runnable {
   private volatile boolean stopped;
 
   /**
-   * @param composers says for each publish who composes it
+   * @param composers supplies the composer for each publish
    */
   KeyedPublisher(ClusterNode node, Supplier<Composer> composers, History history, Pace pace) {
     this.node = node;
@@ -58,7 +58,7 @@ final class KeyedPublisher implements Runnable {
     while (true) {
       String failure;
       try {
-        Answer answer = node.http().publish(post.path(), key, post.body());
+        Response answer = node.http().publish(post.path(), key, post.body());
         if (answer.status() == HttpURLConnection.HTTP_OK) {
           history.ok(send);
           return;

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.load;
 
 import java.util.concurrent.locks.LockSupport;
 
-/** Holds a thread back to so many messages a second. What was missed is not made up for. */
+/** Limits a thread to a number of messages per second, without catching up after delays. */
 final class Pace {
   private static final long SECOND_NANOS = 1_000_000_000;
 
@@ -13,7 +13,7 @@ final class Pace {
     nanosPerMessage = SECOND_NANOS / messagesPerSecond;
   }
 
-  /** So many have been sent: returns when more may be. */
+  /** Records sent messages, and blocks until more may be sent. */
   void spend(int messages) {
     next = Math.max(next, System.nanoTime() - SECOND_NANOS / 10) + messages * nanosPerMessage;
     for (long left = next - System.nanoTime(); left > 0; left = next - System.nanoTime()) {

@@ -13,8 +13,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A consumer of one channel: it asks lookup where the topic's producers are, keeps a connection to
- * each of them, and tries again when one breaks.
+ * Consumes one channel. It discovers the topic's producers by lookup, connects to each, and
+ * reconnects after failures.
  */
 final class Subscription implements Runnable {
   private static final Duration LOOK = Duration.ofMillis(200);
@@ -26,14 +26,14 @@ final class Subscription implements Runnable {
   private final ExecutorService threads;
   private final Random random;
   private final Map<InetSocketAddress, FaultConsumer> connections = new ConcurrentHashMap<>();
-  private volatile Manner manner;
+  private volatile ConsumerBehavior manner;
   private volatile boolean stopped;
 
   Subscription(
       TestCluster cluster,
       ChannelKey channel,
       History history,
-      Manner manner,
+      ConsumerBehavior manner,
       ExecutorService threads,
       Random random) {
     this.cluster = cluster;
@@ -44,13 +44,13 @@ final class Subscription implements Runnable {
     this.random = random;
   }
 
-  /** Connects anew, and treats messages like this from now on. */
-  void behave(Manner now) {
+  /** Reconnects, and handles messages in this manner from now on. */
+  void behave(ConsumerBehavior now) {
     manner = now;
     connections.values().forEach(FaultConsumer::stop);
   }
 
-  /** Ends all connections with RST; new ones follow. */
+  /** Resets all connections, which are then reopened. */
   void reset() {
     connections.values().forEach(FaultConsumer::reset);
   }
@@ -73,7 +73,7 @@ final class Subscription implements Runnable {
     }
   }
 
-  /** Short if a connection is missing; as long as all hold, lookup is asked once a second. */
+  /** Pauses briefly if a connection is missing; otherwise, lookup is polled once a second. */
   private void pause() {
     int before = connections.size();
     int leftOut = 0;
@@ -86,7 +86,7 @@ final class Subscription implements Runnable {
     if (stopped || connections.containsKey(producer)) {
       return;
     }
-    Manner given = manner;
+    ConsumerBehavior given = manner;
     FaultConsumer consumer =
         new FaultConsumer(producer, channel, history, given, new Random(random.nextLong()));
     connections.put(producer, consumer);

@@ -1,10 +1,10 @@
 package io.herald.multijvm.faults.load;
 
-import io.herald.multijvm.faults.harness.BookKeeper;
 import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.multijvm.faults.harness.CountsReader;
 import io.herald.multijvm.faults.harness.TestCluster;
-import io.herald.multijvm.faults.history.Books;
 import io.herald.multijvm.faults.history.ChannelKey;
+import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.testkit.Await;
@@ -24,8 +24,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /**
- * Publishers and consumers of a round: some topics, on each some publishers and two channels with a
- * consumer that requeues and keeps some messages.
+ * The publishers and consumers of a round. Each topic has several publishers and two channels, each
+ * with a consumer that requeues or holds some messages.
  */
 public final class Workload implements AutoCloseable {
   private static final Duration END_LIMIT = Duration.ofMinutes(1);
@@ -40,9 +40,9 @@ public final class Workload implements AutoCloseable {
   private final History history;
   private final Plan plan;
   private final Random random;
-  private final BookKeeper bookKeeper;
+  private final CountsReader bookKeeper;
   private final Set<String> topics = new ConcurrentSkipListSet<>();
-  private final List<ChannelKey> unread = new CopyOnWriteArrayList<>(); // until all is over
+  private final List<ChannelKey> unread = new CopyOnWriteArrayList<>(); // until the round ends
   private final List<FaultPublisher> publishers = new ArrayList<>();
   private final List<KeyedPublisher> keyedPublishers = new ArrayList<>();
   private final List<Subscription> subscriptions = new ArrayList<>();
@@ -50,19 +50,19 @@ public final class Workload implements AutoCloseable {
   private final ExecutorService consuming = Executors.newCachedThreadPool();
   private final AtomicInteger composers = new AtomicInteger();
   private long emptySince; // ns; 0 while there are messages
-  private Books books; // as they were read last
+  private FinalCounts counts; // the latest reading
 
   /**
-   * How much there is to do.
+   * The size of the workload.
    *
-   * @param topics how many
-   * @param publishers of each topic
-   * @param messagesPerSecond of all publishers together, at most
-   * @param paddingMax how much longer a message may be than it must
-   * @param isVaried whether each topic has one more publisher, who uses HTTP and publish keys, new
-   *     topics are begun all the time, and the second channel of the first topic is consumed only
-   *     when all is over: what others have received could be lost without being missed. For one
-   *     node
+   * @param topics the number of topics
+   * @param publishers the number of publishers per topic
+   * @param messagesPerSecond the maximum total publish rate
+   * @param paddingMax the maximum padding of a message
+   * @param isVaried for single nodes only. Adds an HTTP publisher with deduplication keys to each
+   *     topic, and creates new topics continuously. Also leaves the first topic's second channel
+   *     unread until the end, because the loss of messages that were already delivered would
+   *     otherwise go unnoticed
    */
   public record Plan(
       int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {
@@ -75,10 +75,10 @@ public final class Workload implements AutoCloseable {
     this.history = history;
     this.plan = plan;
     this.random = random;
-    this.bookKeeper = new BookKeeper(cluster);
+    this.bookKeeper = new CountsReader(cluster);
   }
 
-  /** Creates topics and channels, and starts everybody. */
+  /** Creates topics and channels, and starts all clients. */
   public void start() throws Exception {
     int round = ROUNDS.incrementAndGet();
     int rate = plan.messagesPerSecond() / plan.topics() / plan.publishers();
@@ -99,18 +99,18 @@ public final class Workload implements AutoCloseable {
       }
       if (plan.isVaried()) {
         Composer composer = composer(topic);
-        publishKeyed(() -> composer, KEYED_PER_SECOND);
+        dedupKeyed(() -> composer, KEYED_PER_SECOND);
       }
     }
     if (plan.isVaried()) {
       Random founding = newRandom(); // on another thread
-      publishKeyed(() -> found("round" + round + "-new" + unread.size(), founding), NEW_PER_SECOND);
+      dedupKeyed(() -> found("round" + round + "-new" + unread.size(), founding), NEW_PER_SECOND);
     }
   }
 
   /**
-   * A topic that begins with its first message. Its first channel comes when all is over, and gets
-   * what has waited.
+   * A topic that is created by its first message. Its first channel is created at the end and
+   * receives the backlog.
    */
   private Composer found(String topic, Random founding) {
     ChannelKey first = new ChannelKey(topic, CHANNELS.get(0));
@@ -120,16 +120,14 @@ public final class Workload implements AutoCloseable {
     return composer(topic, new Random(founding.nextLong()));
   }
 
-  private void publishKeyed(Supplier<Composer> composers, int rate) {
+  private void dedupKeyed(Supplier<Composer> composers, int rate) {
     KeyedPublisher publisher =
         new KeyedPublisher(cluster.nodes().get(0), composers, history, new Pace(rate));
     keyedPublishers.add(publisher);
     publishing.execute(publisher);
   }
 
-  /**
-   * As long as nodes share no topics, each must be told of the channels before the first message.
-   */
+  /** Nodes that do not share topics each need the channels created before the first message. */
   private void createEverywhere(ChannelKey key) throws Exception {
     for (ClusterNode node : cluster.nodes()) {
       String path = "/channel/create?topic=" + key.topic() + "&channel=" + key.channel();
@@ -147,7 +145,8 @@ public final class Workload implements AutoCloseable {
 
   private void subscribe(ChannelKey key) {
     Subscription subscription =
-        new Subscription(cluster, key, history, Manner.UNRELIABLE, consuming, newRandom());
+        new Subscription(
+            cluster, key, history, ConsumerBehavior.UNRELIABLE, consuming, newRandom());
     subscriptions.add(subscription);
     consuming.execute(subscription);
   }
@@ -159,7 +158,7 @@ public final class Workload implements AutoCloseable {
     publishing.execute(publisher);
   }
 
-  /** For one more publisher, who may not know how to behave. */
+  /** A composer for an additional publisher, which may misbehave. */
   public Composer composer(String topic) {
     return composer(topic, newRandom());
   }
@@ -182,39 +181,39 @@ public final class Workload implements AutoCloseable {
     return new ChannelKey(anyTopic(), CHANNELS.get(random.nextInt(CHANNELS.size())));
   }
 
-  /** All consumers' connections end with RST, and new ones follow. */
+  /** Resets all consumer connections, which are then reopened. */
   public void resetConsumers() {
     subscriptions.forEach(Subscription::reset);
   }
 
   /** From now on most messages time out at their consumers. */
   public void forgetMessages() {
-    subscriptions.forEach(subscription -> subscription.behave(Manner.FORGETFUL));
+    subscriptions.forEach(subscription -> subscription.behave(ConsumerBehavior.FORGETFUL));
   }
 
-  /** Consumers are as in the beginning. */
+  /** Restores the consumers' initial behavior. */
   public void rememberMessages() {
-    subscriptions.forEach(subscription -> subscription.behave(Manner.UNRELIABLE));
+    subscriptions.forEach(subscription -> subscription.behave(ConsumerBehavior.UNRELIABLE));
   }
 
-  /** When a publisher failed again with no success between, ms since 1970. */
+  /** The times of consecutive publish failures, in epoch milliseconds. */
   public List<Long> failedRetries() {
     return publishers.stream().flatMap(publisher -> publisher.failedRetries().stream()).toList();
   }
 
-  /** Ends publishing, consumes what is left, and returns what the nodes say then. */
-  public Books drain() throws Exception {
+  /** Stops publishing, consumes the remaining messages, and returns the nodes' final counts. */
+  public FinalCounts drain() throws Exception {
     stopPublishing();
     end(publishing);
     unread.forEach(this::subscribe);
-    subscriptions.forEach(subscription -> subscription.behave(Manner.DRAINING));
+    subscriptions.forEach(subscription -> subscription.behave(ConsumerBehavior.DRAINING));
     if (!Await.isMetWithin(DRAIN_LIMIT, this::isDrained)) {
       history.found(Invariant.I7_BALANCED, "not drained within " + DRAIN_LIMIT);
-      books = bookKeeper.read(topics);
+      counts = bookKeeper.read(topics);
     }
     subscriptions.forEach(Subscription::stop);
     end(consuming);
-    return books;
+    return counts;
   }
 
   private void stopPublishing() {
@@ -223,13 +222,13 @@ public final class Workload implements AutoCloseable {
   }
 
   /**
-   * Nothing is left, at two looks in a row: counters are read one after the other. What has not
-   * come some time after that is lost.
+   * True if nothing is left in two consecutive polls, because counters are not read atomically.
+   * Messages that have not arrived some time after that are lost.
    */
   private boolean isDrained() throws InterruptedException {
     try {
-      books = bookKeeper.read(topics);
-      if (books.left() > 0 || !bookKeeper.isNothingOnItsWay(topics)) {
+      counts = bookKeeper.read(topics);
+      if (counts.left() > 0 || !bookKeeper.isNothingOnItsWay(topics)) {
         emptySince = 0;
         return false;
       }
@@ -255,7 +254,7 @@ public final class Workload implements AutoCloseable {
 
   private static void end(ExecutorService threads) throws InterruptedException {
     threads.shutdown();
-    if (!threads.awaitTermination(Await.patience(END_LIMIT).toMillis(), TimeUnit.MILLISECONDS)) {
+    if (!threads.awaitTermination(Await.scaled(END_LIMIT).toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError("a client still runs after " + END_LIMIT);
     }
   }

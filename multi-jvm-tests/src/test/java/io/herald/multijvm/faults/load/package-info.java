@@ -1,5 +1,5 @@
 /**
- * Load that goes on whatever breaks: publishers and consumers that connect again as NSQ clients do,
- * and record all they see in a {@link io.herald.multijvm.faults.history.History}.
+ * Load that continues through faults. Publishers and consumers reconnect like NSQ clients, and
+ * record what they observe in a {@link io.herald.multijvm.faults.history.History}.
  */
 package io.herald.multijvm.faults.load;

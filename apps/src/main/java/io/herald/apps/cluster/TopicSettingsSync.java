@@ -1,0 +1,139 @@
+package io.herald.apps.cluster;
+
+import static java.util.stream.Collectors.toSet;
+
+import akka.actor.Address;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.AskPattern;
+import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.Broker;
+import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.Change.PauseChannel;
+import io.herald.broker.request.Change.PauseTopic;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.MetricsHistory;
+import io.herald.broker.stats.TopicStats;
+import io.herald.broker.wire.NodeMessage;
+import io.herald.lookup.actor.NodeActors;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies a topic's settings and paused state from other independent nodes when the topic is first
+ * created on this node. Otherwise, a paused channel would deliver here, and messages that consumers
+ * fail on would be redelivered forever.
+ */
+public record TopicSettingsSync(
+    ActorSystem<?> system, Broker broker, Supplier<List<Address>> others) {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicSettingsSync.class);
+  private static final String NAME = "herald-settings";
+  private static final Duration ANSWER_WITHIN = Duration.ofSeconds(3);
+
+  record Ask(TopicName topic, ActorRef<Found> replyTo) implements NodeMessage {}
+
+  /** The settings and paused state that differ from those of a new topic. */
+  record Found(boolean isPaused, Set<ChannelName> pausedChannels, TopicConfig config)
+      implements NodeMessage {
+    static final Found NOTHING = new Found(false, Set.of(), TopicConfig.NONE);
+
+    /** The changes that give a new topic the same settings and paused state. */
+    Set<TopicRequest> changes() {
+      Set<TopicRequest> changes = new LinkedHashSet<>();
+      if (isPaused) {
+        changes.add(new PauseTopic(true));
+      }
+      pausedChannels.forEach(channel -> changes.add(new PauseChannel(channel, true)));
+      if (!config.topic().isEmpty()) {
+        changes.add(new ConfigChange(Optional.empty(), config.topic().byName()));
+      }
+      config
+          .channels()
+          .forEach(
+              (channel, values) ->
+                  changes.add(new ConfigChange(Optional.of(channel), values.byName())));
+      return changes;
+    }
+  }
+
+  /** Starts responding to other nodes; {@code others} supplies the reachable ones. */
+  public static TopicSettingsSync start(
+      ActorSystem<?> system, Broker broker, Supplier<List<Address>> others) {
+    system.systemActorOf(
+        NodeActors.supervised(answering(broker)),
+        NAME,
+        Props.empty().withDispatcherFromConfig(MetricsHistory.DISPATCHER));
+    return new TopicSettingsSync(system, broker, others);
+  }
+
+  private static Behavior<Ask> answering(Broker broker) {
+    return Behaviors.receiveMessage(
+        ask -> {
+          broker
+              .ask(ask.topic(), new ShowConfig())
+              .thenApply(answers -> answers.as(ConfigShown.class).values().iterator().next())
+              .thenApply(shown -> found(broker.stats().topics().get(ask.topic()), shown.config()))
+              .exceptionally(noSuchTopic -> Found.NOTHING)
+              .thenAccept(ask.replyTo()::tell);
+          return Behaviors.same();
+        });
+  }
+
+  private static Found found(TopicStats topic, TopicConfig config) {
+    return new Found(
+        topic.paused(),
+        topic.channels().entrySet().stream()
+            .filter(each -> each.getValue().paused() && !each.getKey().isEphemeral())
+            .map(Map.Entry::getKey)
+            .collect(toSet()),
+        config);
+  }
+
+  /**
+   * Queries the other nodes and updates the topic as soon as it is open. If nodes do not respond,
+   * the console shows any differences.
+   */
+  public void copy(TopicName topic) {
+    CompletionStage<Set<TopicRequest>> all =
+        CompletableFuture.completedFuture(new LinkedHashSet<>());
+    for (Address node : others.get()) {
+      all =
+          all.thenCombine(
+              ask(node, topic),
+              (changes, found) -> {
+                changes.addAll(found.changes());
+                return changes;
+              });
+    }
+    all.thenAccept(
+        changes -> {
+          changes.forEach(change -> broker.ask(topic, change));
+          if (!changes.isEmpty()) {
+            LOG.info("Topic {} inherits its settings and paused state from other nodes", topic);
+          }
+        });
+  }
+
+  private CompletionStage<Found> ask(Address node, TopicName topic) {
+    ActorRef<Ask> remote = NodeActors.on(system, node.toString(), NAME);
+    return AskPattern.<Ask, Found>ask(
+            remote, replyTo -> new Ask(topic, replyTo), ANSWER_WITHIN, system.scheduler())
+        .exceptionally(silent -> Found.NOTHING);
+  }
+}

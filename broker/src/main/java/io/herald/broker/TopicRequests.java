@@ -1,0 +1,78 @@
+package io.herald.broker;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.AskPattern;
+import akka.pattern.StatusReply;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.topic.Topics;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Sends requests to {@link Topics} for callers that are not actors. On a timeout, the error states
+ * whether the request may still take effect.
+ */
+final class TopicRequests {
+  private final ActorSystem<?> system;
+  private final ActorRef<Topics.Command> topics;
+  private final Duration queryTimeout;
+  private final Duration changeTimeout;
+  private final Supplier<Optional<String>> trouble;
+
+  /**
+   * Creates an instance.
+   *
+   * @param changeTimeout timeout for changes, which is longer because they may wait for the disk
+   * @param trouble the node's current problem, for the error message; empty if there is none
+   */
+  TopicRequests(
+      ActorSystem<?> system,
+      ActorRef<Topics.Command> topics,
+      Duration queryTimeout,
+      Duration changeTimeout,
+      Supplier<Optional<String>> trouble) {
+    this.system = system;
+    this.topics = topics;
+    this.queryTimeout = queryTimeout;
+    this.changeTimeout = changeTimeout;
+    this.trouble = trouble;
+  }
+
+  /** Like {@link #ask}, for a publish or a change. */
+  <T> CompletionStage<T> change(Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+    return ask(true, command);
+  }
+
+  /** Completes with the reply, or fails with a {@link BrokerException}. */
+  <T> CompletionStage<T> ask(
+      boolean isChange, Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+    Duration timeout = isChange ? changeTimeout : queryTimeout;
+    return AskPattern.askWithStatus(topics, command::apply, timeout, system.scheduler())
+        .exceptionallyAsync(
+            failure -> {
+              Throwable cause = BrokerException.unwrap(failure);
+              if (cause instanceof TimeoutException) {
+                throw timeoutError(isChange, timeout);
+              }
+              throw cause instanceof BrokerException refusal
+                  ? refusal
+                  : new CompletionException(cause);
+            },
+            Runnable::run); // otherwise, dependent stages would run in the common pool
+  }
+
+  private BrokerException timeoutError(boolean isChange, Duration timeout) {
+    String why =
+        "no response within %d s%s"
+            .formatted(
+                timeout.toSeconds(), trouble.get().map(reason -> " (" + reason + ")").orElse(""));
+    return isChange ? BrokerException.unknown(why) : new BrokerException(Reason.NOT_AVAILABLE, why);
+  }
+}

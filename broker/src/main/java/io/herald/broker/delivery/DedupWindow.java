@@ -1,0 +1,114 @@
+package io.herald.broker.delivery;
+
+import io.herald.protocol.message.DedupKey;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.LongPredicate;
+
+/**
+ * A partition's deduplication keys, each with the offset of its first message. Keys expire after a
+ * fixed time, and the oldest are evicted early if there are too many.
+ *
+ * <p>Not thread-safe, and has no clock. A key uses about 120 bytes.
+ */
+public final class DedupWindow {
+  /** The result of {@link #find} for an unknown key. */
+  public static final long NONE = -1;
+
+  private final long windowMillis; // how long keys are retained; 0 = keys are ignored
+  private final int keysMax; // at least 1
+  private final LongPredicate mayExpire;
+  private Map<DedupKey, First> firsts = new LinkedHashMap<>(); // oldest first
+  private int peakSize; // peak size of the map, whose table never shrinks
+
+  private record First(long offset, long millis) {}
+
+  public DedupWindow(long windowMillis, int keysMax) {
+    this(windowMillis, keysMax, age -> true);
+  }
+
+  /** Creates a window that expires keys only while {@code mayExpire} accepts their age. */
+  public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
+    this.mayExpire = mayExpire;
+    this.windowMillis = windowMillis;
+    this.keysMax = keysMax;
+  }
+
+  public boolean isOn() {
+    return windowMillis > 0;
+  }
+
+  /** Keys older than this time have expired as of {@code nowMillis}. */
+  public long fromMillis(long nowMillis) {
+    return mayExpire.test(windowMillis) ? nowMillis - windowMillis : 0;
+  }
+
+  public int keysMax() {
+    return isOn() ? keysMax : 0;
+  }
+
+  /** The offset of the first message with this key, or {@link #NONE}. */
+  public long find(DedupKey key, long nowMillis) {
+    First first = firsts.get(key);
+    return first == null || first.millis < fromMillis(nowMillis) ? NONE : first.offset;
+  }
+
+  /** Adds a key whose first message has been stored. */
+  public void add(DedupKey key, long offset, long millis) {
+    if (!isOn()) {
+      return;
+    }
+    firsts.remove(key); // an expired entry may still exist; the new one must be the newest
+    firsts.put(key, new First(offset, millis));
+    peakSize = Math.max(peakSize, firsts.size());
+    if (firsts.size() > keysMax) {
+      removeOldest();
+    }
+  }
+
+  public void evict(long nowMillis) {
+    while (!firsts.isEmpty() && oldest().millis < fromMillis(nowMillis)) {
+      removeOldest();
+    }
+    shrink();
+  }
+
+  /** Evicts all but the newest {@code count} keys. */
+  public void keepNewest(int count) {
+    while (firsts.size() > count) {
+      removeOldest();
+    }
+    shrink();
+  }
+
+  private void shrink() {
+    if (firsts.size() < peakSize / 8) {
+      firsts = new LinkedHashMap<>(firsts);
+      peakSize = firsts.size();
+    }
+  }
+
+  public void clear() {
+    firsts.clear();
+  }
+
+  /** The smallest offset in the window; {@code end} if it is empty. */
+  public long keptFrom(long end) {
+    return firsts.isEmpty() ? end : oldest().offset;
+  }
+
+  public int size() {
+    return firsts.size();
+  }
+
+  private First oldest() {
+    return firsts.values().iterator().next();
+  }
+
+  private void removeOldest() {
+    Iterator<First> oldestFirst = firsts.values().iterator();
+    oldestFirst.next();
+    oldestFirst.remove();
+  }
+}

@@ -1,0 +1,145 @@
+package io.herald.broker.inspect;
+
+import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
+import io.herald.protocol.name.ChannelName;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Verifies the message counts of all channels; returns {@link PartitionMessageCounts}. */
+public record CheckConsistency() implements PartitionRequest, Retryable {
+
+  /**
+   * The message counts of a partition.
+   *
+   * @param firstOffset the first offset that can still be read
+   * @param endOffset the offset that the next message gets
+   * @param channels sorted by name
+   */
+  public record PartitionMessageCounts(
+      long firstOffset, long endOffset, List<ChannelMessageCounts> channels)
+      implements PartitionResult {}
+
+  /**
+   * Counts a channel's messages by state, from three independent sources: the stored cursor tracks
+   * the finished messages, the ledger the unfinished ones, and the log the total.
+   *
+   * @param fromOffset the channel's first offset, or the target of its last seek
+   * @param published number of messages at or after that offset
+   * @param finished finished by clients, removed by emptying the channel, or skipped by sampling
+   * @param dropped dropped unfinished because the topic was full
+   * @param ready ready for delivery, including requeued and timed-out messages
+   * @param inFlight in flight to clients
+   * @param deferred deferred and not due yet
+   * @param deadLettering being moved to the dead-letter topic
+   * @param deadLettered moved to the dead-letter topic
+   * @param expired expired before delivery
+   * @param skipped skipped because they are for other channels
+   * @param held held at the topic, which is paused
+   * @param cursor whether the stored cursor is up to date
+   * @param differences discrepancies between the counts; normally empty
+   */
+  public record ChannelMessageCounts(
+      ChannelName channel,
+      long fromOffset,
+      long published,
+      long finished,
+      long dropped,
+      long ready,
+      long inFlight,
+      long deferred,
+      long deadLettering,
+      long deadLettered,
+      long expired,
+      long skipped,
+      long held,
+      Cursor cursor,
+      List<Discrepancy> differences) {
+
+    /** How current the stored cursor is. */
+    public enum Cursor {
+      /**
+       * Up to date, so the messages stored as finished must match the ledger exactly.
+       */
+      CURRENT,
+      /** Older than the latest changes, which the next flush will store. */
+      BEHIND,
+      /** Not stored, as for an ephemeral channel. */
+      NONE
+    }
+  }
+
+  /**
+   * A discrepancy between two counts.
+   *
+   * @param what a human-readable description
+   * @param messages number of messages affected; 0 if only the counts differ
+   * @param offsets the affected offsets, as {@code FIRST..LAST}; at most {@value #RANGES_MAX}
+   *     ranges
+   */
+  public record Discrepancy(String what, long messages, List<String> offsets) {
+    static final int RANGES_MAX = 100;
+
+    /** Creates a discrepancy for a range of messages; {@code end} is exclusive. */
+    static Discrepancy of(String what, long first, long end) {
+      return new Discrepancy(what, end - first, List.of(range(first, end)));
+    }
+
+    static String range(long first, long end) {
+      return first + ".." + (end - 1);
+    }
+  }
+
+  @Override
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    long releasedBefore = partition.releasedTo();
+    long firstBefore = partition.firstOffset();
+    partition.visitAll(
+        replyTo,
+        ChannelAudit::begin,
+        audits ->
+            replyTo.answer(
+                new PartitionMessageCounts(
+                    partition.firstOffset(),
+                    partition.tail(),
+                    audits.stream()
+                        .map(
+                            audit ->
+                                audit
+                                    .closing()
+                                    .close(
+                                        partition.tail(),
+                                        against(partition, releasedBefore, firstBefore, audit)))
+                        .toList())));
+  }
+
+  /**
+   * Compares the channel's counts with the partition's log. The log was read first, so it may since
+   * have grown or had finished messages deleted.
+   */
+  private static List<Discrepancy> against(
+      PartitionAccess partition, long releasedBefore, long first, ChannelAudit audit) {
+    List<Discrepancy> found = new ArrayList<>();
+    long readableTo = audit.readableTo();
+    if (readableTo < releasedBefore) {
+      found.add(
+          Discrepancy.of(
+              "visible to channels, but missing from this one", readableTo, releasedBefore));
+    }
+    if (readableTo > partition.releasedTo()) {
+      found.add(
+          Discrepancy.of(
+              "known to the channel, but not in the partition",
+              partition.releasedTo(),
+              readableTo));
+    }
+    if (audit.isStored() && partition.restores().count(audit.oldestUnfinished(), first) > 0) {
+      found.add(
+          Discrepancy.of("not finished, but not in the log", audit.oldestUnfinished(), first));
+    }
+    return found;
+  }
+}

@@ -1,0 +1,41 @@
+package io.herald.broker.keeper;
+
+import io.herald.broker.stats.LogLimit;
+import java.time.Duration;
+import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs actors' failed reads and writes. If the store is unavailable, thousands fail, so they share
+ * one log line every few seconds. At debug level, Akka logs each failure with its cause.
+ */
+public final class StoreErrorLog {
+  private static final Logger LOG = LoggerFactory.getLogger(StoreErrorLog.class);
+  private static final StoreErrorLog OF_THIS_NODE = new StoreErrorLog();
+
+  private final LongAdder failures = new LongAdder();
+  private final LogLimit limit = new LogLimit(Duration.ofSeconds(10));
+
+  StoreErrorLog() {}
+
+  /** Reports a failure that will be retried; {@code what} continues the sentence after the ID. */
+  public static void report(String persistenceId, String what) {
+    OF_THIS_NODE.failures.increment();
+    String line = OF_THIS_NODE.line(persistenceId, what, System.nanoTime());
+    if (line != null) {
+      LOG.warn(line);
+    }
+  }
+
+  /** The number of failures since the JVM started. */
+  public static long count() {
+    return OF_THIS_NODE.failures.sum();
+  }
+
+  /** The line to log, or null if the last one is too recent. */
+  String line(String persistenceId, String what, long now) {
+    String ending = limit.suffix(now);
+    return ending == null ? null : persistenceId + " " + what + "; retrying" + ending;
+  }
+}

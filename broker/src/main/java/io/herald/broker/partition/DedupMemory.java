@@ -1,0 +1,101 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.delivery.DedupWindow;
+import io.herald.broker.stats.LogLimit;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.partition.PartitionId;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Charges the deduplication keys of a partition to {@link HeapBudget#KEYS}. While that budget is
+ * exceeded, a partition with more than an equal share evicts its oldest keys, as it does at {@code
+ * --dedup-keys-max}. A flood of keys in one topic thus does not evict the keys of other topics.
+ * Runs in the partition's actor.
+ */
+final class DedupMemory {
+  /**
+   * Heap size of a key in the {@link DedupWindow} and of a key in the log's state, respectively.
+   */
+  static final int WINDOW_BYTES = 120;
+
+  static final int STORED_BYTES = 64;
+
+  private static final int KEY_BYTES = WINDOW_BYTES + STORED_BYTES;
+
+  /**
+   * Number of keys that a partition retains even if the budget is exhausted.
+   */
+  private static final int KEYS_MIN = 8;
+
+  private static final Logger LOG = LoggerFactory.getLogger(DedupMemory.class);
+  private static final LogLimit LINES = new LogLimit(Duration.ofMinutes(1));
+
+  /** The number of partitions in this process whose keys are counted. */
+  private static final AtomicInteger USERS = new AtomicInteger();
+
+  private final PartitionId id;
+  private final DedupWindow window;
+  private final HeapBudget budget;
+  private long countedBytes;
+
+  DedupMemory(PartitionId id, DedupWindow window, HeapBudget budget) {
+    this.id = id;
+    this.window = window;
+    this.budget = budget;
+  }
+
+  /**
+   * Counts the keys and evicts some if necessary; called whenever keys were added.
+   *
+   * @return whether keys were evicted, in which case the caller must also drop them from its stored
+   *     keys
+   */
+  boolean update(long storedKeys) {
+    recount(storedKeys);
+    long excess = budget.bytes() - budget.limitBytes();
+    if (excess <= 0) {
+      return false;
+    }
+    // Idle partitions keep more than their share until their next housekeeping run. In the
+    // meantime, the share is halved as the excess grows; otherwise new partitions would add to it
+    // without bound.
+    long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
+    long share = (budget.bytesMax() / Math.max(1, USERS.get()) / KEY_BYTES) >> halvings;
+    long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);
+    if (window.size() <= kept) {
+      return false;
+    }
+    window.keepNewest((int) kept);
+    String ending = LINES.suffix(System.nanoTime());
+    if (ending != null) {
+      LOG.warn(
+          "{}: deduplication keys exceed their memory budget; evicting the oldest"
+              + " before --dedup-window ends. Raise HERALD_HEAP to retain more{}",
+          id,
+          ending);
+    }
+    return true;
+  }
+
+  /** Counts the keys without evicting any. */
+  void recount(long storedKeys) {
+    count((long) window.size() * WINDOW_BYTES + storedKeys * STORED_BYTES);
+  }
+
+  /** Releases the memory when the partition has stopped. */
+  void release() {
+    count(0);
+  }
+
+  private void count(long bytes) {
+    long before = countedBytes;
+    countedBytes = bytes;
+    budget.add(bytes - before);
+    if ((before == 0) != (countedBytes == 0)) {
+      USERS.addAndGet(before == 0 ? 1 : -1);
+    }
+  }
+}

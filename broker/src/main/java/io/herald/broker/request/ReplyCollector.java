@@ -1,0 +1,178 @@
+package io.herald.broker.request;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.pattern.StatusReply;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionReply.Answered;
+import io.herald.broker.request.PartitionReply.Expected;
+import io.herald.broker.request.PartitionReply.Refused;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Combines the replies from a topic's partitions into one result, and reports the partitions that
+ * time out. If any partition rejects the request, the result is the error from the lowest-numbered
+ * one. A missing channel is an error only if no partition has it, because an ephemeral channel need
+ * not exist in every partition.
+ *
+ * <p>If a change fails, the error states whether nothing was stored or the outcome is unknown. It
+ * is unknown if a reply is missing, or if the topic or another partition has already applied its
+ * part.
+ */
+public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
+  private enum Timer {
+    TOO_LATE,
+    ASK_AGAIN
+  }
+
+  /**
+   * Retries while replies are missing, because a moving partition may lose a request.
+   *
+   * @param mayMove whether an unavailable partition may be moving to a node where it can respond
+   * @param asking sends the request, with the collector as the reply target
+   */
+  public record Retry(Duration every, boolean mayMove, Consumer<ActorRef<PartitionReply>> asking) {}
+
+  private final ActorRef<StatusReply<PartitionResults>> replyTo;
+  private final boolean isChange;
+  private final Duration timeout;
+  private final Optional<Retry> retry; // empty = no retries
+  private final SortedMap<Integer, PartitionResult> answers = new TreeMap<>();
+  private final SortedMap<Integer, BrokerException> refusals = new TreeMap<>();
+  private Expected expected; // null until the topic has forwarded the request
+  private boolean hasTopicStored;
+
+  private ReplyCollector(
+      ActorContext<Object> context,
+      boolean isChange,
+      Duration timeout,
+      Optional<Retry> retry,
+      ActorRef<StatusReply<PartitionResults>> replyTo) {
+    super(context);
+    this.isChange = isChange;
+    this.timeout = timeout;
+    this.retry = retry;
+    this.replyTo = replyTo;
+  }
+
+  /**
+   * Creates a collector for one request.
+   *
+   * @param retry empty if the request must not be repeated
+   */
+  public static Behavior<PartitionReply> create(
+      boolean isChange,
+      Duration timeout,
+      Optional<Retry> retry,
+      ActorRef<StatusReply<PartitionResults>> replyTo) {
+    return Behaviors.<Object>setup(
+            context ->
+                Behaviors.withTimers(
+                    timers -> {
+                      timers.startSingleTimer(Timer.TOO_LATE, timeout);
+                      retry.ifPresent(
+                          it -> timers.startTimerWithFixedDelay(Timer.ASK_AGAIN, it.every()));
+                      return new ReplyCollector(context, isChange, timeout, retry, replyTo);
+                    }))
+        .narrow();
+  }
+
+  /** Creates a collector for a request that is not retried. */
+  public static Behavior<PartitionReply> create(
+      boolean isChange, Duration timeout, ActorRef<StatusReply<PartitionResults>> replyTo) {
+    return create(isChange, timeout, Optional.empty(), replyTo);
+  }
+
+  @Override
+  public Behavior<Object> onMessage(Object message) {
+    if (message == Timer.TOO_LATE) {
+      return end(hasAllReplies() ? outcome() : StatusReply.error(late()));
+    } else if (message == Timer.ASK_AGAIN) {
+      retry.orElseThrow().asking().accept(getContext().getSelf().narrow());
+    } else if (message instanceof Expected told) {
+      expected = told;
+      hasTopicStored |= told.isStored(); // a retry has nothing more to store
+    } else if (message instanceof Answered answered) {
+      answers.putIfAbsent(answered.partition(), answered.answer());
+      refusals.remove(answered.partition()); // it succeeded on retry
+    } else if (message instanceof Refused refused) {
+      if (refused.partition() == PartitionReply.TOPIC) {
+        boolean mayPass = retry.isPresent() && refused.reason().reason() == Reason.NOT_AVAILABLE;
+        return mayPass ? this : end(refusal(refused.reason()));
+      }
+      if (!answers.containsKey(refused.partition())) {
+        refusals.merge(
+            refused.partition(),
+            refused.reason(),
+            (old, next) -> old.reason() == Reason.OUTCOME_UNKNOWN ? old : next);
+      }
+    }
+    return hasAllReplies() && !isAnyMoving() ? end(outcome()) : this;
+  }
+
+  private boolean hasAllReplies() {
+    return expected != null && answers.size() + refusals.size() >= expected.to() - expected.from();
+  }
+
+  /** Whether a partition that rejected the request may be moving to a node where it can respond. */
+  private boolean isAnyMoving() {
+    return retry.filter(Retry::mayMove).isPresent()
+        && refusals.values().stream()
+            .map(BrokerException::reason)
+            .anyMatch(Set.of(Reason.NOT_AVAILABLE, Reason.OUTCOME_UNKNOWN)::contains);
+  }
+
+  private Behavior<Object> end(StatusReply<PartitionResults> outcome) {
+    replyTo.tell(outcome);
+    return Behaviors.stopped();
+  }
+
+  private StatusReply<PartitionResults> outcome() {
+    for (BrokerException refusal : refusals.values()) {
+      if (refusal.reason() != Reason.CHANNEL_NOT_FOUND) {
+        return refusal(refusal);
+      }
+    }
+    return answers.isEmpty() && !refusals.isEmpty()
+        ? StatusReply.error(refusals.get(refusals.lastKey()))
+        : StatusReply.success(new PartitionResults(answers));
+  }
+
+  private StatusReply<PartitionResults> refusal(BrokerException reason) {
+    boolean mayBeStored =
+        hasTopicStored
+            || !answers.isEmpty()
+            || refusals.values().stream().anyMatch(each -> each.reason() == Reason.OUTCOME_UNKNOWN);
+    return StatusReply.error(isChange && mayBeStored ? reason.afterStoring() : reason);
+  }
+
+  private BrokerException late() {
+    return isChange
+        ? BrokerException.unknown(timeoutMessage())
+        : new BrokerException(Reason.NOT_AVAILABLE, timeoutMessage());
+  }
+
+  private String timeoutMessage() {
+    if (expected == null) {
+      return "the topic did not respond within " + timeout.toSeconds() + " s";
+    }
+    List<String> missing = new ArrayList<>();
+    for (int partition = expected.from(); partition < expected.to(); partition++) {
+      if (!answers.containsKey(partition) && !refusals.containsKey(partition)) {
+        missing.add(Integer.toString(partition));
+      }
+    }
+    return "partition %s did not respond within %d s"
+        .formatted(String.join(", ", missing), timeout.toSeconds());
+  }
+}

@@ -1,0 +1,63 @@
+package io.herald.broker.request;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.request.BrokerException.Reason;
+
+/** The recipient of one partition's reply, which must be sent exactly once. */
+public final class ReplyTarget {
+  private final int partition;
+  private final ActorRef<PartitionReply> replyTo;
+  private volatile boolean isAnswered;
+
+  public ReplyTarget(int partition, ActorRef<PartitionReply> replyTo) {
+    this.partition = partition;
+    this.replyTo = replyTo;
+  }
+
+  public ActorRef<PartitionReply> replyTo() {
+    return replyTo;
+  }
+
+  public boolean isAnswered() {
+    return isAnswered;
+  }
+
+  private void send(PartitionReply reply) {
+    isAnswered = true;
+    replyTo.tell(reply);
+  }
+
+  public void answer(PartitionResult answer) {
+    send(new PartitionReply.Answered(partition, answer));
+  }
+
+  public void refuse(Reason reason, String message) {
+    refuse(new BrokerException(reason, message));
+  }
+
+  /** Replies with a failure. A {@link BrokerException} is forwarded unchanged. */
+  public void refuse(Throwable failure) {
+    send(
+        new PartitionReply.Refused(
+            partition,
+            BrokerException.unwrap(failure) instanceof BrokerException refusal
+                ? refusal
+                : new BrokerException(Reason.NOT_AVAILABLE, "partition " + partition + " failed")));
+  }
+
+  /**
+   * Replies with {@link Applied}, or with the error. Any error other than a {@link BrokerException}
+   * comes from a write, so the change may have been stored.
+   */
+  public void settle(StatusReply<Done> outcome) {
+    if (outcome.isSuccess()) {
+      answer(Applied.INSTANCE);
+    } else if (outcome.getError() instanceof BrokerException refusal) {
+      refuse(refusal);
+    } else {
+      refuse(BrokerException.unknown(outcome.getError().getMessage()));
+    }
+  }
+}

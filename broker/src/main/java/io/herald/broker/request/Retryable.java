@@ -1,0 +1,9 @@
+package io.herald.broker.request;
+
+/** A request that is retried if no reply arrives. */
+public interface Retryable extends TopicRequest {
+  @Override
+  default boolean isRetryable() {
+    return true;
+  }
+}

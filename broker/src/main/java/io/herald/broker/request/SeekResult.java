@@ -1,0 +1,32 @@
+package io.herald.broker.request;
+
+import io.herald.broker.delivery.SeekEffect;
+import io.herald.persistence.cursor.OffsetRanges;
+
+/**
+ * The effect of moving a channel in one partition.
+ *
+ * @param was previous offset below which every message was finished
+ * @param offset the offset at which the channel resumes
+ * @param end offset after the last readable message
+ * @param replayed number of finished messages that will be redelivered
+ * @param skipped number of unfinished messages that will not be delivered
+ * @param dropped number of messages in flight, whose FIN will be ignored
+ */
+public record SeekResult(long was, long offset, long end, long replayed, long skipped, int dropped)
+    implements PartitionResult {
+
+  /** Calculates the effect of moving this channel, without moving it. */
+  public static SeekResult from(ChannelAccess channel, long offset) {
+    SeekEffect effect = channel.ledger().seekEffect(offset);
+    long read = channel.ledger().readOffset();
+    OffsetRanges gaps = channel.restores().gaps();
+    return new SeekResult(
+        channel.ledger().ackFloor(),
+        offset,
+        channel.readableTo(),
+        effect.replayed() - gaps.within(offset, read).offsetCount(),
+        effect.skipped() - gaps.within(read, offset).offsetCount(),
+        effect.dropped());
+  }
+}

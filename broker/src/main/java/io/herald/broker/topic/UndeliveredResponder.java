@@ -1,0 +1,106 @@
+package io.herald.broker.topic;
+
+import akka.actor.DeadLetter;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.eventstream.EventStream;
+import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.channel.Channel;
+import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.TopicRequest;
+
+/**
+ * Replies to messages sent to a topic or channel that has just stopped or has failed to handle
+ * them, so that no client waits forever.
+ */
+public final class UndeliveredResponder {
+  private UndeliveredResponder() {}
+
+  /** Creates the actor; there is one per node. */
+  public static Behavior<DeadLetter> create() {
+    return Behaviors.setup(
+        context -> {
+          context
+              .getSystem()
+              .eventStream()
+              .tell(new EventStream.Subscribe<>(DeadLetter.class, context.getSelf()));
+          return Behaviors.receiveMessage(
+              letter -> {
+                lost(letter.message());
+                return Behaviors.same();
+              });
+        });
+  }
+
+  /**
+   * Replies to an undeliverable message. Appends are redirected, so that the publisher can
+   * retry; other requests are rejected.
+   */
+  private static void lost(Object message) {
+    if (message instanceof TopicPartition.Append append) {
+      append.redirect();
+    } else {
+      String reason = "the topic has just been deleted or moved";
+      refuse(message, new BrokerException(Reason.NOT_AVAILABLE, reason));
+    }
+  }
+
+  /**
+   * Replies to a message that caused one of a topic's actors to fail.
+   *
+   * @return whether the message was a read-only query. If so, no state has changed and the actor
+   *     can continue. Otherwise it must fail, so that the topic restarts from its stored state
+   */
+  public static boolean failed(Object message) {
+    return abort(message, "the topic failed while handling this request; see the log of its node");
+  }
+
+  /**
+   * Replies to a message that a topic's actor started to handle but will not complete.
+   *
+   * @return whether it was a read-only query
+   */
+  public static boolean abort(Object message, String reason) {
+    boolean isQuery = isQuery(message);
+    if (message instanceof TopicPartition.Append append) {
+      append.failWithUnknownOutcome(reason);
+    } else {
+      refuse(
+          message,
+          isQuery
+              ? new BrokerException(Reason.NOT_AVAILABLE, reason)
+              : BrokerException.unknown(reason));
+    }
+    return isQuery;
+  }
+
+  private static boolean isQuery(Object message) {
+    Object asked = message instanceof Topic.Ask ask ? ask.request() : null;
+    asked = message instanceof TopicPartition.Ask ask ? ask.request() : asked;
+    asked = message instanceof Channel.Ask ask ? ask.task() : asked;
+    return asked instanceof TopicRequest request && !request.isChange();
+  }
+
+  private static void refuse(Object message, BrokerException reason) {
+    if (message instanceof Topic.Asked asked) {
+      asked.refuse(reason);
+    } else if (message instanceof TopicPartition.Ask ask) {
+      ask.replyTo().tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
+    } else if (message instanceof Channel.Ask ask) {
+      ask.replyTo().refuse(reason);
+    } else if (message instanceof TopicPartition.Subscribe subscribe) {
+      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+    } else if (message instanceof Topic.Subscribe subscribe) {
+      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+    } else if (message instanceof Channel.Subscribe subscribe) {
+      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+    }
+  }
+
+  private static SubscribeFailed refusal(int partition) {
+    return new SubscribeFailed(partition, "to deleted topic/channel");
+  }
+}

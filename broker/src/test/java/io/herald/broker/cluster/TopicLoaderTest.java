@@ -1,0 +1,89 @@
+package io.herald.broker.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.NotUsed;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.stream.javadsl.Source;
+import com.typesafe.config.ConfigFactory;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionReply;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class TopicLoaderTest {
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final int TOPICS = 3 * TopicLoader.AT_ONCE;
+
+  /** A starting topic, and the actor to notify when it has started. */
+  private record Beginning(TopicName topic, ActorRef<PartitionReply> replyTo) {
+    void hasBegun() {
+      replyTo.tell(new PartitionReply.Expected(0, 1, false));
+      replyTo.tell(new PartitionReply.Answered(0, Applied.INSTANCE));
+    }
+
+    void isGone() {
+      BrokerException gone = new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
+      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, gone));
+    }
+  }
+
+  private final ActorTestKit kit =
+      ActorTestKit.create(
+          "herald",
+          ConfigFactory.parseString(
+                  "akka { loglevel = WARNING, actor.provider = cluster, cluster.jmx.enabled = off,"
+                      + " remote.artery.canonical { hostname = 127.0.0.1, port = 0 } }")
+              .withFallback(ConfigFactory.load()));
+
+  @AfterEach
+  void stop() {
+    kit.shutdownTestKit();
+  }
+
+  private static Source<String, NotUsed> stored() {
+    List<String> ids =
+        IntStream.range(0, TOPICS)
+            .boxed()
+            .flatMap(n -> List.of("topic|t" + n, "manifest|t" + n + "|1|0").stream())
+            .toList();
+    return Source.from(ids);
+  }
+
+  @Test
+  void concurrentStartsAreLimitedAndAllTopicsEventuallyStart() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    kit.spawn(
+        TopicLoader.create(
+            TopicLoaderTest::stored,
+            (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo))));
+    Deque<Beginning> underWay =
+        new ArrayDeque<>(probe.receiveSeveralMessages(TopicLoader.AT_ONCE, TIMEOUT));
+    Set<TopicName> begun = new HashSet<>();
+    underWay.forEach(each -> begun.add(each.topic()));
+    while (begun.size() < TOPICS) {
+      probe.expectNoMessage(Duration.ofMillis(5)); // the maximum number are in progress
+      Beginning oldest = underWay.remove();
+      if (begun.size() % 2 == 0) {
+        oldest.hasBegun();
+      } else {
+        oldest.isGone();
+      }
+      Beginning next = probe.receiveMessage(TIMEOUT);
+      assertThat(begun.add(next.topic())).as("%s begins once", next.topic()).isTrue();
+      underWay.add(next);
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package io.herald.broker.partition;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.delivery.DedupWindow;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class DedupMemoryTest {
+  private static final int KEY_BYTES = DedupMemory.WINDOW_BYTES + DedupMemory.STORED_BYTES;
+  private static final int KEYS = 100_000;
+
+  private final HeapBudget budget = new HeapBudget("keys", (long) KEYS * KEY_BYTES);
+
+  private final class Partition {
+    final DedupWindow window = new DedupWindow(1000, KEYS);
+    final DedupMemory memory =
+        new DedupMemory(new PartitionId(new TopicName("orders"), 1, 0), window, budget);
+
+    void publish(int key) {
+      window.add(new DedupKey(0, key), key, 0);
+      count();
+    }
+
+    void count() {
+      if (memory.update(window.size())) {
+        memory.recount(window.size());
+      }
+    }
+  }
+
+  @Test
+  void largeBatchesToOnePartitionAfterAnotherStayNearTheBudget() {
+    List<Partition> all = IntStream.range(0, 200).mapToObj(n -> new Partition()).toList();
+    for (Partition partition : all) {
+      for (int key = 0; key < 5000; key++) {
+        partition.window.add(new DedupKey(0, key), key, 0);
+      }
+      partition.count();
+    }
+    long bytes = budget.bytes();
+    all.forEach(partition -> partition.memory.release());
+
+    assertThat(bytes).isLessThan(2 * budget.bytesMax());
+    assertThat(all.get(199).window.find(new DedupKey(0, 4999), 0)).isEqualTo(4999);
+  }
+
+  @Test
+  void floodedPartitionsEvictTheirOldestKeysAndOthersKeepTheirs() {
+    Partition quiet = new Partition();
+    List<Partition> flooded = IntStream.range(0, 4).mapToObj(n -> new Partition()).toList();
+    for (int key = 0; key < KEYS; key++) {
+      for (Partition partition : flooded) {
+        partition.publish(key);
+      }
+      if (key % 500 == 0) {
+        quiet.publish(key);
+      }
+    }
+
+    assertThat(budget.bytes()).isLessThan(budget.bytesMax() / 10 * 11);
+    assertThat(quiet.window.size()).isEqualTo(KEYS / 500);
+    assertThat(flooded.get(0).window.find(new DedupKey(0, KEYS - 1), 0)).isEqualTo(KEYS - 1);
+    quiet.memory.release();
+    flooded.forEach(partition -> partition.memory.release());
+    assertThat(budget.bytes()).isZero();
+  }
+}

@@ -1,0 +1,68 @@
+package io.herald.console;
+
+import io.herald.console.HealthAlerts.Alert;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Adds the observed duration to each problem. The console checks automatically every {@link
+ * #CHECK_INTERVAL}. Thread-safe.
+ */
+final class AlertAges {
+  /** How often the console checks the nodes while no page is open. */
+  static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
+
+  /**
+   * The longest gap between checks after which the start time of a new problem is still
+   * considered known.
+   */
+  private static final Duration GAP_MAX = Duration.ofMinutes(1);
+
+  private Map<String, Beginning> beginnings = Map.of();
+  private Instant checkedAt = Instant.MIN;
+
+  private record Beginning(Instant at, boolean isExact) {}
+
+  /** Returns the alerts with their ages. Each check must call this with all current alerts. */
+  synchronized List<Alert> addTo(List<Alert> alerts, Instant now) {
+    boolean isExact = checkedAt.isAfter(now.minus(GAP_MAX));
+    Map<String, Beginning> current = new HashMap<>();
+    for (Alert alert : alerts) {
+      String key = key(alert);
+      current.put(key, beginnings.getOrDefault(key, new Beginning(now, isExact)));
+    }
+    beginnings = current;
+    checkedAt = now;
+    return alerts.stream().map(each -> aged(each, current.get(key(each)), now)).toList();
+  }
+
+  /**
+   * The key that identifies an alert. It ignores numbers, which change while a problem lasts.
+   */
+  private static String key(Alert alert) {
+    return alert.path() + " " + alert.text().replaceAll("[0-9,.]+", "");
+  }
+
+  private static Alert aged(Alert alert, Beginning beginning, Instant now) {
+    boolean isWaiting = alert.oldestAt() > 0;
+    Instant from = isWaiting ? Instant.ofEpochMilli(alert.oldestAt()) : beginning.at();
+    Duration age = Duration.between(from, now);
+    if (age.toMinutes() < 1) {
+      return alert;
+    }
+    String words = isWaiting ? "The oldest has waited" : "This has lasted";
+    return new Alert(
+        alert.isUrgent(),
+        "%s %s%s%s."
+            .formatted(
+                alert.text(),
+                words,
+                isWaiting || beginning.isExact() ? " " : " at least ",
+                HealthAlerts.age(age)),
+        alert.path(),
+        alert.oldestAt());
+  }
+}

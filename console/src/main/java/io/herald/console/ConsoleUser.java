@@ -1,0 +1,112 @@
+package io.herald.console;
+
+import akka.http.javadsl.model.AttributeKey;
+import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.headers.RawHeader;
+import io.herald.http.access.Caller;
+import io.herald.http.access.Role;
+import io.herald.http.response.HttpError;
+import io.herald.http.route.Exchange;
+import io.herald.http.route.HttpGate;
+import io.herald.http.route.QueryParameters;
+import java.util.Optional;
+
+/**
+ * The sender of a request to the console, with the credentials for requests to nodes.
+ *
+ * @param request the user's request, with the login token in its Authorization header
+ */
+record ConsoleUser(HttpRequest request, Caller caller) {
+  private static final String AUTHORIZATION = "authorization";
+
+  /**
+   * Authenticates the sender of a request; 401 if unknown. A login session takes precedence over
+   * the Authorization header, which may be meant for a proxy. The session of a removed caller ends.
+   */
+  static ConsoleUser of(HttpRequest request, HttpGate gate, Sessions sessions) {
+    Optional<String> token = sessions.token(request);
+    try {
+      return of(token.map(each -> withToken(request, each)).orElse(request), gate);
+    } catch (HttpError unknown) {
+      sessions.end(request);
+      throw unknown;
+    }
+  }
+
+  /** Authenticates a request without login sessions, for API clients. */
+  static ConsoleUser of(HttpRequest request, HttpGate gate) {
+    return gate.callerOf(request)
+        .map(caller -> new ConsoleUser(request, caller))
+        .orElseThrow(() -> new HttpError(401, "UNAUTHORIZED"));
+  }
+
+  /** A copy of the request with this token replacing the original one. */
+  static HttpRequest withToken(HttpRequest request, String token) {
+    return request
+        .removeHeader(AUTHORIZATION)
+        .addHeader(RawHeader.create("Authorization", "Bearer " + token));
+  }
+
+  /** The {@code Authorization} header; empty if there is none. */
+  String credentials() {
+    return request.getHeader(AUTHORIZATION).map(HttpHeader::value).orElse("");
+  }
+
+  /** The account that node responses for this user are charged to. */
+  ResponseMemory memory() {
+    return ResponseMemory.of(request);
+  }
+
+  /** The request's parameters as they were sent. */
+  String rawQuery() {
+    return request.getUri().rawQueryString().orElse("");
+  }
+
+  QueryParameters query() {
+    return QueryParameters.parse(rawQuery());
+  }
+
+  /**
+   * Fails with 403 unless the user has read access.
+   */
+  void requireRead() {
+    if (!caller.may(Role.READ)) {
+      throw new HttpError(403, "FORBIDDEN");
+    }
+  }
+
+  /**
+   * Fails with 403 unless the user has read access to all topics.
+   */
+  void requireReadAll() {
+    requireRead();
+    if (caller.isLimited()) {
+      throw new HttpError(403, "FORBIDDEN");
+    }
+  }
+
+  boolean maySee(String topic) {
+    return caller.may(Role.READ) && caller.mayUse(topic);
+  }
+
+  /** Builds a request from the same caller to one of this node's endpoints. */
+  HttpRequest ask(String method, String target, byte[] body) {
+    HttpRequest ask =
+        HttpRequest.create(target)
+            .withMethod(HttpMethods.lookup(method).orElseThrow())
+            .withEntity(HttpEntities.create(body));
+    if (!credentials().isEmpty()) {
+      ask = ask.addHeader(RawHeader.create("Authorization", credentials()));
+    }
+    ask = copy(Exchange.BODY_MEMORY, copy(ResponseMemory.OF_REQUEST, ask));
+    return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
+  }
+
+  private <T> HttpRequest copy(AttributeKey<T> key, HttpRequest to) {
+    return request.getAttribute(key).map(value -> to.addAttribute(key, value)).orElse(to);
+  }
+}

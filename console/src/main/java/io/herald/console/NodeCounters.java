@@ -1,0 +1,131 @@
+package io.herald.console;
+
+import static io.herald.broker.stats.Count.*;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.DiskStats;
+import io.herald.broker.stats.TopicStats;
+import io.herald.config.HeraldVersion;
+import io.herald.protocol.name.TopicName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+
+/**
+ * The counters of a node, read from its {@code /stats?format=json}. The local node's counters
+ * are read directly, because the JSON is large with thousands of topics. Counters that an nsqd
+ * lacks are 0. Topics and channels with invalid names are omitted, because anyone can register
+ * as an nsqd.
+ *
+ * @param startTime when the node started, in Unix seconds
+ */
+record NodeCounters(
+    String version,
+    String health,
+    long startTime,
+    List<TopicCounters> topics,
+    Connections connections,
+    Disk disk) {
+  NodeCounters {
+    version = version == null ? "" : version;
+    health = health == null ? "OK" : health;
+    topics = named(topics, TopicCounters::topicName);
+    connections = connections == null ? new Connections(0) : connections;
+    disk = disk == null ? new Disk(0, 0) : disk;
+  }
+
+  private static <T> List<T> named(List<T> nodeCounters, Function<T, String> name) {
+    return nodeCounters == null
+        ? List.of()
+        : nodeCounters.stream()
+            .filter(each -> name.apply(each) != null && TopicName.isValid(name.apply(each)))
+            .toList();
+  }
+
+  /** Open connections on all ports. */
+  record Connections(long open) {}
+
+  /** The disk of the data directory; 0 if unknown. */
+  record Disk(long freeBytes, long minFreeBytes) {}
+
+  /** Reads the counters of a topic or channel from its object in {@code /stats}. */
+  static Counts counts(JsonNode json) {
+    return Counts.of(count -> json.path(count.field()).asLong());
+  }
+
+  /** A topic on one node. */
+  record TopicCounters(
+      String topicName,
+      boolean isPaused,
+      Counts counts,
+      long partitions,
+      List<ChannelCounters> channels) {
+    TopicCounters {
+      channels = named(channels, ChannelCounters::channelName);
+    }
+
+    static TopicCounters of(TopicStats topic) {
+      List<ChannelCounters> channels = new ArrayList<>();
+      topic.channels().values().forEach(channel -> channels.add(ChannelCounters.of(channel)));
+      return new TopicCounters(
+          topic.name().value(),
+          topic.paused(),
+          Counts.of(topic::total),
+          topic.partitionCount(),
+          channels);
+    }
+
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    static TopicCounters read(JsonNode topic) {
+      List<ChannelCounters> channels = new ArrayList<>();
+      topic.path("channels").forEach(channel -> channels.add(ChannelCounters.read(channel)));
+      return new TopicCounters(
+          topic.path("topic_name").textValue(),
+          topic.path("paused").asBoolean(),
+          NodeCounters.counts(topic),
+          topic.path("partitions").asLong(),
+          channels);
+    }
+  }
+
+  /** A channel on one node. */
+  record ChannelCounters(String channelName, boolean isPaused, Counts counts, int clientCount) {
+    static ChannelCounters of(ChannelStats channel) {
+      return new ChannelCounters(
+          channel.name().value(),
+          channel.paused(),
+          Counts.of(channel::total),
+          channel.clientCount());
+    }
+
+    static ChannelCounters read(JsonNode channel) {
+      Counts counts = NodeCounters.counts(channel);
+      if (!channel.hasNonNull(FINISHED.field())) {
+        // nsqd does not count FINs. This value differs from the FIN count by a constant, so the
+        // rates match.
+        long unfinished = counts.value(DEPTH) + counts.value(IN_FLIGHT) + counts.value(DEFERRED);
+        counts.set(FINISHED, counts.value(MESSAGES) - unfinished);
+      }
+      return new ChannelCounters(
+          channel.path("channel_name").textValue(),
+          channel.path("paused").asBoolean(),
+          counts,
+          channel.path("client_count").asInt());
+    }
+  }
+
+  static NodeCounters of(BrokerStats stats, String health) {
+    DiskStats disk = stats.disk();
+    return new NodeCounters(
+        HeraldVersion.NSQ_VERSION,
+        health,
+        stats.startedAt().getEpochSecond(),
+        stats.topics().values().stream().map(TopicCounters::of).toList(),
+        new Connections(stats.connectionCounters().open()),
+        new Disk(disk.freeBytes(), disk.minFreeBytes()));
+  }
+}

@@ -1,0 +1,298 @@
+package io.herald.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Counts;
+import io.herald.console.ClusterCounters.TopicRow;
+import io.herald.console.CounterPoller.Observation;
+import io.herald.console.HealthAlerts.Alert;
+import io.herald.console.NodeCounters.ChannelCounters;
+import io.herald.console.NodeCounters.Connections;
+import io.herald.console.NodeCounters.Disk;
+import io.herald.console.NodeCounters.TopicCounters;
+import io.herald.console.Nodes.Gathered;
+import io.herald.console.Nodes.Node;
+import io.herald.console.Nodes.Problem;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ReplicaResponse;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Sums and rates across nodes, and the resulting alerts. */
+@Tag("fast")
+class ClusterCountersTest {
+  private static final Node ONE = new Node("one:4151", "one", 4151, "1.3.0", true, true);
+  private static final Node TWO = new Node("two:4151", "two", 4151, "1.3.0", false, true);
+
+  /** A topic with one channel. */
+  private static TopicCounters topic(String name, long published, long depth, int consumers) {
+    return topic(name, published, channel("ch", depth, published, 0, consumers));
+  }
+
+  private static TopicCounters topic(String name, long published, ChannelCounters channel) {
+    Counts counts = new Counts();
+    counts.set(Count.MESSAGES, published);
+    counts.set(Count.STORED_BYTES, 100);
+    return new TopicCounters(name, false, counts, 1, List.of(channel));
+  }
+
+  /** A channel of a node that does not count FINs. */
+  private static ChannelCounters channel(
+      String name, long depth, long received, long expires, int consumers) {
+    return ChannelCounters.read(
+        HeraldJson.MAPPER
+            .createObjectNode()
+            .put("channel_name", name)
+            .put("depth", depth)
+            .put("message_count", received)
+            .put("expires_timestamp", expires)
+            .put("client_count", consumers));
+  }
+
+  private static NodeCounters node(TopicCounters... topics) {
+    return new NodeCounters("1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0));
+  }
+
+  private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
+    return ClusterCounters.of(new Gathered<>(seen, List.of(problems)), topic -> true);
+  }
+
+  @Test
+  void aTopicOnSeveralNodesIsOneRow() {
+    Observation one = new Observation(node(topic("t", 300, 4, 1)), node(topic("t", 100, 4, 1)), 10);
+    Observation two = new Observation(node(topic("t", 50, 6, 0)), node(topic("t", 0, 0, 0)), 5);
+
+    TopicRow row = snapshot(Map.of(ONE, one, TWO, two)).topics().get(0);
+
+    assertThat(row.waiting()).isEqualTo(10);
+    assertThat(row.consumers()).isEqualTo(1);
+    assertThat(row.nodes()).containsExactlyInAnyOrder("one:4151", "two:4151");
+    assertThat(row.publishedPerSecond()).isEqualTo(200 / 10.0 + 50 / 5.0);
+    assertThat(row.finishedPerSecond()).isEqualTo(200 / 10.0 + (50 - 6) / 5.0);
+    assertThat(row.channels()).hasSize(1);
+    assertThat(snapshot(Map.of(ONE, one, TWO, two)).parts("t").get("two:4151").waiting())
+        .as("on one of them")
+        .isEqualTo(6);
+  }
+
+  @Test
+  void theCountersOfTwoNodesUseThePageFieldNames() throws Exception {
+    NodeCounters node =
+        HeraldJson.MAPPER.readValue(
+            """
+            {"topics": [{"topic_name": "t", "depth": 1, "message_count": 20, "stored_bytes": 30,
+              "partitions": 2, "channels": [{"channel_name": "ch", "depth": 2, "paused": true,
+                "in_flight_count": 3, "deferred_count": 4, "requeue_count": 5, "timeout_count": 6,
+                "dead_lettered_count": 7, "client_count": 8, "oldest_timestamp": 9000000}]}]}""",
+            NodeCounters.class);
+    Observation seen = new Observation(node, node, 0);
+
+    TopicRow topic = snapshot(Map.of(ONE, seen, TWO, seen)).topics().get(0);
+
+    assertThat(HeraldJson.text(topic.channels().get(0)))
+        .contains("\"paused\":true", "\"waiting\":4", "\"in_flight\":6", "\"deferred\":8")
+        .contains("\"requeued\":10", "\"timed_out\":12", "\"dead_lettered\":14")
+        .contains("\"consumers\":16", "\"oldest_at\":9", "\"expires_at\":0");
+    assertThat(HeraldJson.text(topic))
+        .contains("\"waiting\":6", "\"messages\":40", "\"stored_bytes\":60", "\"partitions\":4")
+        .doesNotContain("counts", "of_channels");
+  }
+
+  /** Otherwise a single rogue nsqd could break the overview for all users. */
+  @Test
+  void omitsInvalidNames() {
+    NodeCounters node = node(topic("no topic", 1, 1, 1), topic(null, 1, 1, 1), topic("t", 1, 1, 1));
+    assertThat(node.topics()).extracting(TopicCounters::topicName).containsExactly("t");
+  }
+
+  @Test
+  void withoutAnOlderObservationThereIsNoRate() {
+    NodeCounters now = node(topic("t", 300, 4, 1));
+    ClusterCounters snapshot = snapshot(Map.of(ONE, new Observation(now, now, 0)));
+    assertThat(snapshot.topics().get(0).publishedPerSecond()).isEqualTo(ClusterCounters.UNKNOWN);
+    assertThat(snapshot.nodes().get(0).publishedPerSecond()).isEqualTo(ClusterCounters.UNKNOWN);
+  }
+
+  @Test
+  void inheritedCountersDoNotCountTowardTheRate() {
+    TopicCounters moved = topic("t", 9000, 0, 1);
+    moved.counts().set(Count.INHERITED, 9000);
+    Observation seen = new Observation(node(moved), node(), 2);
+    assertThat(snapshot(Map.of(ONE, seen)).topics().get(0).publishedPerSecond()).isZero();
+  }
+
+  @Test
+  void aDecreasedCounterHasARateOfZero() {
+    Observation lessOne =
+        new Observation(node(topic("t", 5000, 0, 1)), node(topic("t", 9000, 0, 1)), 10);
+    assertThat(snapshot(Map.of(ONE, lessOne)).topics().get(0).publishedPerSecond())
+        .as("one of two partitions has moved")
+        .isZero();
+  }
+
+  @Test
+  void topicsThatACallerMayNotSeeAreNotCounted() {
+    NodeCounters now = node(topic("mine", 1, 1, 1), topic("yours", 1, 1, 1));
+    ClusterCounters snapshot =
+        ClusterCounters.of(
+            new Gathered<>(Map.of(ONE, new Observation(now, now, 0)), List.of()), "mine"::equals);
+    assertThat(snapshot.topics()).hasSize(1);
+    assertThat(snapshot.nodes().get(0).waiting()).isEqualTo(1);
+  }
+
+  @Test
+  void describesProblemsInSentences() {
+    NodeCounters now =
+        node(
+            topic("orders", 9000, 8000, 0),
+            topic("quiet", 10, 0, 0),
+            topic("busy", 10, 70, 3),
+            topic("late", 10, 1, 0));
+    MemberResponse lost =
+        new MemberResponse(
+            "n2", "two:2551", "up", List.of(), false, "", "", "two:4151", "", "", 0, 0, List.of());
+
+    List<Alert> concerns =
+        HealthAlerts.of(
+            snapshot(
+                Map.of(ONE, new Observation(now, now, 0)),
+                new Problem("two:4151", "no response within 3 s")),
+            new ClusterResponse("", "", "", List.of(lost)),
+            List.of("odd"),
+            Instant.now());
+
+    assertThat(concerns)
+        .extracting(Alert::text)
+        .containsExactly(
+            "The consistency check failed for odd: run herald verify odd.",
+            "Node n2 is not responding: no response within 3 s.",
+            "orders/ch has 8,000 messages and no consumer.",
+            "late/ch has 1 message and no consumer.");
+    assertThat(concerns.get(2).path()).isEqualTo("topics/orders/ch");
+  }
+
+  @Test
+  void reportsAStalledReplicaAndWarnsAgainstStoppingAnotherNode() {
+    List<MemberResponse> members =
+        Stream.of(
+                new ReplicaResponse(1, "leader", 2, "n:1", 900, 0, 1, true, 0),
+                new ReplicaResponse(1, "follower", 2, "n:1", 400, 500, 1, false, 75),
+                new ReplicaResponse(1, "follower", 2, "n:1", 900, 0, 1, true, 0))
+            .map(
+                replica ->
+                    new MemberResponse(
+                        "n",
+                        "n:1",
+                        "up",
+                        List.of(),
+                        true,
+                        "",
+                        "",
+                        "",
+                        "",
+                        "",
+                        0,
+                        0,
+                        List.of(replica)))
+            .toList();
+    assertThat(
+            HealthAlerts.of(
+                snapshot(Map.of()),
+                new ClusterResponse("", "", "", members),
+                List.of(),
+                Instant.now()))
+        .extracting(Alert::text)
+        .containsExactly(
+            "The replica of Raft group 1 on node n has made no progress for 75 s (lag: 500 entries):"
+                + " see its log.",
+            "Some messages may have only 2 of 3 replicas: do not stop another node.");
+  }
+
+  @Test
+  void anUnhealthyNodeIsNamedWithItsReason() {
+    assertThat(concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null)).text())
+        .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
+  }
+
+  @Test
+  void deadLettersLinkToTheirSourceChannel() {
+    ChannelCounters letters = channel("redrive", 5, 5, 0, 0);
+    TopicCounters dead = topic("orders.ch.dead", 5, letters);
+    assertThat(concerns(node(topic("orders", 1, 0, 1), dead)).path())
+        .isEqualTo("topics/orders/ch?tab=dead");
+  }
+
+  @Test
+  void reportsAChannelBeforeItExpires() {
+    long expires = Instant.parse("2026-12-29T08:00:30Z").getEpochSecond() * 1_000_000_000;
+    ChannelCounters unused = channel("old", 0, 5, expires, 0);
+    TopicCounters topic = topic("orders", 5, unused);
+    assertThat(concerns(node(topic)))
+        .isEqualTo(
+            new Alert(
+                false,
+                "orders/old has no consumer and will be deleted at 2026-12-29T08:00:00Z because of its expire-unused setting.",
+                "topics/orders/old?tab=settings"));
+  }
+
+  @Test
+  void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
+    NodeCounters low =
+        new NodeCounters("", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20));
+    NodeCounters full =
+        new NodeCounters("", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20));
+    assertThat(concerns(low).isUrgent()).isFalse();
+    assertThat(concerns(full).isUrgent()).isTrue();
+    assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
+  }
+
+  private static Alert concerns(NodeCounters node) {
+    return HealthAlerts.of(
+            snapshot(Map.of(ONE, new Observation(node, node, 0))),
+            new ClusterResponse("", "", "", List.of()),
+            List.of(),
+            Instant.now())
+        .get(0);
+  }
+
+  @Test
+  void sumsMetricsHistoriesByTime() {
+    MetricsSeries sum =
+        MetricsSeries.sum(
+            List.of(
+                new MetricsSeries("a", 10, 100, List.of(series(1.0, 2.0, null, 3.0))),
+                new MetricsSeries("b", 10, 90, List.of(series(7.0, 10.0, null, 30.0)))));
+    assertThat(sum.end()).isEqualTo(100);
+    assertThat(sum.series()).hasSize(1);
+    assertThat(sum.series().get(0).published())
+        .as("the second was asked a moment earlier")
+        .containsExactly(11.0, 2.0, 30.0, 3.0);
+  }
+
+  @Test
+  void missingDataIsAGapRatherThanZero() {
+    MetricsSeries one = new MetricsSeries("a", 10, 100, List.of(series(1.0, null)));
+    MetricsSeries other = new MetricsSeries("b", 10, 100, List.of(series(null, null)));
+    assertThat(MetricsSeries.sum(List.of(one, other)).total().series().get(0).unfinished())
+        .containsExactly(1.0, null);
+  }
+
+  @Test
+  void aNodeWithoutTheTopicDoesNotFillItsGap() {
+    MetricsSeries has = new MetricsSeries("a", 10, 100, List.of(series(5.0, null)));
+    MetricsSeries hasNot = new MetricsSeries("b", 10, 100, List.of(series(0.0, 0.0)));
+    assertThat(MetricsSeries.sum(List.of(hasNot, has)).series().get(0).unfinished())
+        .containsExactly(5.0, null);
+  }
+
+  private static MetricsSeries.Series series(Double... values) {
+    return new MetricsSeries.Series("t", "", values, values, values);
+  }
+}

@@ -1,0 +1,27 @@
+package io.herald.protocol.message;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class DedupKeyTest {
+  @Test
+  void aKeyIsPrintableAndNeitherEmptyNorTooLong() {
+    assertThat(DedupKey.isValid("!")).isTrue();
+    assertThat(DedupKey.isValid("order-17/~")).isTrue();
+    assertThat(DedupKey.isValid("x".repeat(255))).isTrue();
+    assertThat(DedupKey.isValid("x".repeat(256))).isFalse();
+    for (String text : new String[] {"", "a b", "a\n", "\u007f", "\u00e4", "\u0000"}) {
+      assertThat(DedupKey.isValid(text)).as(text).isFalse();
+    }
+  }
+
+  @Test
+  void aKeyIsAPrefixOfItsDigest() {
+    // echo -n order-17 | sha256sum
+    assertThat(DedupKey.of("order-17"))
+        .isEqualTo(new DedupKey(0x72a90ea3da8b5dd0L, 0x1bde2f27314e02e2L));
+  }
+}
