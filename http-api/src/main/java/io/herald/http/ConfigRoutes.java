@@ -37,6 +37,9 @@ final class ConfigRoutes {
    */
   private static final int VALUE_BYTES_MAX = 64 << 10;
 
+  /** The connection to each nsqlookupd keeps two copies of all topic and channel names. */
+  private static final int LOOKUPDS_MAX = 16;
+
   private final ConfigOptions options;
   private final BrokerSettings settings;
   private final Nsqlookupds lookupds;
@@ -97,7 +100,14 @@ final class ConfigRoutes {
     return switch (exchange.parameter()) {
       case LOG_LEVEL -> LogLevels.set(exchange, value);
       case LOOKUPDS -> {
-        lookupds.moveTo(endpoints(value));
+        List<Endpoint> addresses = endpoints(value);
+        if (addresses.size() > LOOKUPDS_MAX) {
+          throw HttpError.invalid(LOOKUPDS + ": must be at most " + LOOKUPDS_MAX + " addresses");
+        }
+        if (!lookupds.moveTo(addresses)) {
+          throw new HttpError(
+              503, "NOT_AVAILABLE", "earlier changes are still being applied; try again later");
+        }
         yield show(exchange);
       }
       default -> throw invalidOption();

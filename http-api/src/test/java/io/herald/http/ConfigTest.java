@@ -126,6 +126,11 @@ class ConfigTest {
           .as(invalid)
           .isEqualTo(400);
     }
+    String sixteen = "[" + "\"a:4160\",".repeat(15) + "\"b:4160\"";
+    assertThat(put("/config/nsqlookupd_tcp_addresses", sixteen + "]").code()).isEqualTo(200);
+    assertThat(put("/config/nsqlookupd_tcp_addresses", sixteen + ",\"c:4160\"]").code())
+        .isEqualTo(400);
+    assertThat(node.lookupds.addresses()).hasSize(16);
     assertThat(put("/config/nsqlookupd_tcp_addresses", "[]").text()).isEqualTo("[]");
   }
 

@@ -66,9 +66,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
   record Unregister(Registration registration) implements Command {}
 
   /** Closes the connection, so that nsqlookupd no longer lists this node. */
-  enum Close implements Command {
-    INSTANCE
-  }
+  record Close(Runnable onClosed) implements Command {}
 
   /** An event from a connection, which may already have been replaced. */
   private sealed interface LinkEvent extends Command {
@@ -158,8 +156,9 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
       }
     } else if (command == Tick.ANSWER_IS_LATE) {
       onLost("no response within " + GoDuration.format(timing.responseTimeout()));
-    } else if (command == Close.INSTANCE) {
+    } else if (command instanceof Close close) {
       disconnect();
+      close.onClosed().run();
       return Behaviors.stopped();
     } else {
       throw new AssertionError("unhandled " + command);

@@ -46,6 +46,9 @@ public final class Nsqlookupds {
   /** Enough for the names of 4,000 channels of one topic. */
   private static final int CHANNELS_BYTES_MAX = 256 << 10;
 
+  /** A connection holds the names of all topics and channels until its actor has closed it. */
+  static final int CLOSING_MAX = 16;
+
   private static final Logger LOG = LoggerFactory.getLogger(Nsqlookupds.class);
   private static final ObjectMapper JSON = new ObjectMapper(UntrustedJson.factory());
 
@@ -57,6 +60,7 @@ public final class Nsqlookupds {
   private List<Endpoint> addresses;
   private Optional<ProducerInfo> self = Optional.empty();
   private int started;
+  private int closing;
 
   /**
    * Timeouts and intervals for communicating with an nsqlookupd.
@@ -125,10 +129,18 @@ public final class Nsqlookupds {
     return addresses;
   }
 
-  /** Replaces the addresses. Connections to unchanged addresses stay open. */
-  public synchronized void moveTo(List<Endpoint> others) {
+  /**
+   * Replaces the addresses. Connections to unchanged addresses stay open.
+   *
+   * @return false, without a change, while too many replaced connections are still closing
+   */
+  public synchronized boolean moveTo(List<Endpoint> others) {
+    if (closing > CLOSING_MAX) {
+      return false;
+    }
     addresses = List.copyOf(others);
     connect();
+    return true;
   }
 
   /** Registers a new topic or channel of this node. */
@@ -150,7 +162,7 @@ public final class Nsqlookupds {
   /** Closes all connections, so that consumers are no longer sent to this node. */
   public synchronized void close() {
     self = Optional.empty();
-    peers.values().forEach(Nsqlookupds::disconnect);
+    peers.values().forEach(this::disconnect);
     peers.clear();
   }
 
@@ -181,8 +193,13 @@ public final class Nsqlookupds {
     return peer;
   }
 
-  private static void disconnect(Peer peer) {
-    peer.connection.tell(LookupdConnection.Close.INSTANCE);
+  private synchronized void disconnect(Peer peer) {
+    closing++;
+    peer.connection.tell(new LookupdConnection.Close(this::onClosed));
+  }
+
+  private synchronized void onClosed() {
+    closing--;
   }
 
   private void tellAll(LookupdConnection.Command command) {

@@ -167,6 +167,23 @@ class NsqlookupdsTest {
   }
 
   @Test
+  void changesAreRejectedWhileTooManyConnectionsAreClosing() {
+    List<Endpoint> one = List.of(new Endpoint("127.0.0.1", port));
+    lookupds.register(Registration.of(TOPIC));
+    lookupds.announce(SELF);
+    synchronized (lookupds) { // keeps the connections from reporting that they have closed
+      for (int i = 0; i <= Nsqlookupds.CLOSING_MAX; i++) {
+        assertThat(lookupds.moveTo(one)).isTrue();
+        assertThat(lookupds.moveTo(List.of())).isTrue();
+      }
+      assertThat(lookupds.moveTo(one)).isFalse();
+      assertThat(lookupds.addresses()).isEmpty();
+    }
+    Await.until("a change is accepted again", () -> lookupds.moveTo(one));
+    awaitProducers("topic", 1);
+  }
+
+  @Test
   void aNewTopicStartsWithTheDurableChannelsThatAreListed() {
     assertThat(outcome(lookupds.channels(TOPIC))).as("before it is announced").isEmpty();
     lookupds.announce(SELF);
