@@ -178,6 +178,11 @@ public final class CommandDecoder {
     return input.end - input.at;
   }
 
+  /** The size of the array that holds the unparsed bytes. */
+  int capacity() {
+    return input.array.length;
+  }
+
   /**
    * The next complete command, or null if more input is needed.
    *
@@ -709,6 +714,9 @@ public final class CommandDecoder {
   static final class InputBuffer {
     private static final byte[] EMPTY = new byte[0];
 
+    /** Unused capacity is not charged, so a few bytes must not keep a large array alive. */
+    private static final int SPARE_BYTES_MAX = 1 << 10;
+
     private byte[] array = EMPTY;
     private int at;
     private int end;
@@ -737,7 +745,7 @@ public final class CommandDecoder {
         at = 0;
         end = 0;
         owned = false;
-      } else if (!owned) {
+      } else if (!owned || array.length > capacityFor(end - at) + SPARE_BYTES_MAX) {
         array = Arrays.copyOfRange(array, at, end);
         end -= at;
         at = 0;
@@ -751,6 +759,11 @@ public final class CommandDecoder {
       return rest;
     }
 
+    /** Only a large publish has reserved memory for doubling; other input is charged by length. */
+    private static int capacityFor(int held) {
+      return held + (held > INTRODUCTION_BYTES_MAX ? Math.min(held, 1 << 20) : held / 8);
+    }
+
     private void makeRoom(int bytes) {
       if (owned && end + bytes <= array.length) {
         return;
@@ -758,7 +771,7 @@ public final class CommandDecoder {
       int held = end - at;
       byte[] target = array;
       if (!owned || held + bytes > array.length) {
-        target = new byte[Math.max(held + bytes, Math.min(2 * held, held + (1 << 20)))];
+        target = new byte[Math.max(held + bytes, capacityFor(held))];
       }
       System.arraycopy(array, at, target, 0, held);
       array = target;

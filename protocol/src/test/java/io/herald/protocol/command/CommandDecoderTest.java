@@ -57,6 +57,33 @@ class CommandDecoderTest {
     return Arrays.copyOf(buffer.array(), buffer.position());
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {100, 4096, 65_536})
+  void theBufferStaysCloseToTheUnparsedBytes(int chunkBytes) throws ProtocolException {
+    var decoder = new CommandDecoder(new CommandDecoder.Limits(16_384, 1 << 20, 1 << 20, 0, 1, 0));
+    byte[] large = withBody(new byte[1_000_000], "PUB", "t");
+    byte[] identify = withBody(new byte[60_000], "IDENTIFY");
+    byte[] all =
+        ByteBuffer.allocate(large.length + identify.length + 1)
+            .put(large)
+            .put(identify)
+            .put((byte) 'P')
+            .array();
+    int commands = 0;
+    for (int at = 0; at < all.length; at += chunkBytes) {
+      decoder.feed(all, at, Math.min(at + chunkBytes, all.length));
+      while (decoder.next(CONNECTED) != null) {
+        commands++;
+      }
+      decoder.retain();
+      int held = decoder.bufferedBytes();
+      int spare = decoder.unfinished() == null ? held / 8 : held;
+      assertThat(decoder.capacity()).isLessThanOrEqualTo(held + spare + 1024);
+    }
+    assertThat(commands).isEqualTo(2);
+    assertThat(decoder.bufferedBytes()).isEqualTo(1);
+  }
+
   @Test
   void everyCommandIsParsed() {
     assertThat(
