@@ -267,7 +267,7 @@ public final class ClientBench {
         Map<String, Object> config = new HashMap<>(server);
         config.put("acks", "all");
         config.put("linger.ms", isPipelined ? 5 : 0);
-        config.put("batch.size", isPipelined ? Integer.getInteger("batch", 256 * 1024) : 16 * 1024);
+        config.put("batch.size", isPipelined ? 256 * 1024 : 16 * 1024);
         var bytes = new ByteArraySerializer();
         var producer = open(new KafkaProducer<>(config, bytes, bytes));
         producer.partitionsFor(name);

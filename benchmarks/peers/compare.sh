@@ -14,12 +14,13 @@ here=$(cd "$(dirname "$0")" && pwd)
 : "${CHECKOUT:=$here/../..}"          # the Herald to measure
 : "${BENCH:=$CHECKOUT/herald bench}"  # its load generator
 : "${WORK:=$here/target}"             # libraries, logs and data; must be on the disk to measure
-: "${LOADS:=pub8,pubsub8,psync64,psync1}" "${ROUNDS:=3}" "${ROUND_SECONDS:=2}"
+: "${LOADS:=pub8,pubsub8,psync1,psync64}" "${ROUNDS:=3}" "${ROUND_SECONDS:=2}"
 : "${WARM_UP:=}"                      # seconds per load; overrides each broker's default below
 out=${1:?usage: compare.sh DIRECTORY [BROKER...]}
 shift
 mkdir -p "$out" "$WORK/logs"
 data=$WORK/data
+export ERL_EPMD_PORT=21369 ERL_EPMD_ADDRESS=127.0.0.1
 
 [ -d "$WORK/lib" ] || mvn -B -q -f "$here/pom.xml" -DoutputDirectory="$WORK/lib" \
   org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
@@ -34,7 +35,7 @@ spawn() { # COMMAND...; sets $pid
   pids+=("$pid")
 }
 stop() {
-  [ ${#pids[@]} = 0 ] || { kill -9 "${pids[@]}" && wait; } 2>/dev/null || true
+  [ ${#pids[@]} = 0 ] || { kill -9 "${pids[@]}" || true; wait; } 2>/dev/null
   pids=()
   rm -rf "$data"
   sync
@@ -61,7 +62,9 @@ bench() { # NAME PID_SUFFIX WARM_UP: measures over the NSQ protocol
     --warm-up="${WARM_UP:-$3}" --json="$out/$1.json"
 }
 client_bench() { # NAME CLIENT PORT REPLICAS PID WARM_UP: measures through a Java client
-  java -Xms2g -Xmx2g -XX:+UseParallelGC -cp "$classpath" ClientBench "$2" "$3" "$4" "$5" \
+  # Without a higher priority (root only), the JIT compiler starves among 64 clients on two cores.
+  java -Xms2g -Xmx2g -XX:+UseParallelGC -XX:ThreadPriorityPolicy=1 -XX:CompilerThreadPriority=-15 \
+    -cp "$classpath" ClientBench "$2" "$3" "$4" "$5" \
     "$LOADS" "$ROUNDS" "$ROUND_SECONDS" "${WARM_UP:-$6}" "$out/$1.json" 2>>"$WORK/logs/$broker.log"
 }
 
@@ -104,7 +107,6 @@ END
 
 start_rabbitmq() { # NODES
   local n m
-  export ERL_EPMD_PORT=21369 ERL_EPMD_ADDRESS=127.0.0.1
   spawn epmd
   for n in $(seq "$1"); do
     mkdir -p "$data/$n"
@@ -142,18 +144,18 @@ start_nats() { # NODES JETSTREAM_SETTING
 measure() {
   case $broker in
     herald)
-      start_herald 1 && await READY 1 && bench herald "@$pid" 4 &&
-        client_bench herald-client herald 21150 1 "$pid" 3
+      start_herald 1 && await READY 1 && bench herald "@$pid" 5 &&
+        client_bench herald-client herald 21150 1 "$pid" 4
       ;;
-    herald-process) start_herald 1 --durability=process && await READY 1 && bench herald-process "@$pid" 4 ;;
+    herald-process) start_herald 1 --durability=process && await READY 1 && bench herald-process "@$pid" 5 ;;
     nsqd)
       spawn nsqd --tcp-address=127.0.0.1:21150 --http-address=127.0.0.1:21151 --data-path="$data" \
         --mem-queue-size=2000000 --output-buffer-timeout=10ms
       await_port 21151 && bench nsqd "@$pid" 1
       ;;
     kafka)
-      start_kafka 1 && client_bench kafka kafka 21092 1 "$pid" 9 &&
-        client_bench kafka-fsync kafka-fsync 21092 1 "$pid" 5
+      start_kafka 1 && client_bench kafka kafka 21092 1 "$pid" 18 &&
+        client_bench kafka-fsync kafka-fsync 21092 1 "$pid" 10
       ;;
     rabbitmq) start_rabbitmq 1 && client_bench rabbitmq rabbitmq 21672 1 "$pid" 3 ;;
     nats) start_nats 1 "" && client_bench nats nats 21222 1 "$pid" 3 ;;
@@ -164,9 +166,9 @@ measure() {
         start_herald $n --store=replicated --cluster-address=127.0.0.1:2${n}550 --cluster-seed=127.0.0.1:2{1,2,3}550
       done
       unset HERALD_CLUSTER_SECRET
-      await READY 3 && bench herald3 "" 15
+      await READY 3 && bench herald3 "" 19
       ;;
-    kafka3) start_kafka 3 && client_bench kafka3 kafka 21092 3 0 15 ;;
+    kafka3) start_kafka 3 && client_bench kafka3 kafka 21092 3 0 19 ;;
     rabbitmq3) start_rabbitmq 3 && client_bench rabbitmq3 rabbitmq 21672 3 0 3 ;;
     nats3) start_nats 3 "" && client_bench nats3 nats 21222 3 0 3 ;;
     *) echo "unknown broker $broker; choose from: $all" >&2 && false ;;
@@ -175,6 +177,8 @@ measure() {
 
 version() { grep -Eo '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1; }
 jar() { basename "$WORK/lib/$1"-[0-9]*.jar | sed "s/^$1//" | version; }
+broker=setup
+spawn epmd # otherwise rabbitmqctl leaves one running as a daemon
 cat >"$out/setup.json" <<END
 {
   "date": "$(date +%F)",
@@ -190,6 +194,7 @@ cat >"$out/setup.json" <<END
   }
 }
 END
+stop
 
 status=0
 for broker in ${*:-$all}; do

@@ -24,14 +24,10 @@ public final class FilesOnPath {
   private static final int TCP_PORT = 14150;
   private static final int ROUNDS = 4;
 
-  /**
-   * Long enough for a cursor to be flushed and fsynced.
-   */
+  /** Long enough for a cursor to be flushed and fsynced. */
   private static final long SETTLE_MILLIS = 1500;
 
-  /**
-   * Longer than the interval of every periodic task on an idle node.
-   */
+  /** Longer than the interval of every periodic task on an idle node. */
   private static final long IDLE_MILLIS = 12_000;
 
   private record Probe(String type, int index) {}
@@ -103,9 +99,7 @@ public final class FilesOnPath {
     socket.getOutputStream().write(bytes.getBytes(US_ASCII));
   }
 
-  /**
-   * Returns the next frame without its size field. The run ends before any heartbeat times out.
-   */
+  /** Returns the next frame without its size field. The run ends before any heartbeat times out. */
   private static byte[] receive(Socket socket) throws IOException {
     var input = new DataInputStream(socket.getInputStream());
     byte[] frame = input.readNBytes(input.readInt());

@@ -37,9 +37,7 @@ final class Backlog {
   private int emptyPolls;
   private Cancellable timer;
 
-  /**
-   * Creates a backlog that runs {@code whenFinished} once, when no messages are left.
-   */
+  /** Creates a backlog that runs {@code whenFinished} once, when no messages are left. */
   Backlog(ActorSystem<?> system, LocalBroker broker, Runnable whenFinished) {
     this.system = system;
     this.broker = broker;

@@ -143,9 +143,7 @@ final class CassandraNodeStore implements NodeStore {
             + " snapshot on each Cassandra node");
   }
 
-  /**
-   * Does nothing, because Cassandra handles its own recovery.
-   */
+  /** Does nothing, because Cassandra handles its own recovery. */
   @Override
   public CompletionStage<Done> recover() {
     return CompletableFuture.completedFuture(Done.getInstance());

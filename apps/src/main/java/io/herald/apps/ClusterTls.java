@@ -58,14 +58,14 @@ final class ClusterTls implements SSLEngineProvider {
   private static final String OWN_HOST = "akka.remote.artery.canonical.hostname";
 
   /**
-   * The enabled protocols: TLS 1.2 only. With TLS 1.3, about one shutdown in twenty leaves an
-   * Akka connection half closed, and the ActorSystem never terminates (akka-core 29162).
+   * The enabled protocols: TLS 1.2 only. With TLS 1.3, about one shutdown in twenty leaves an Akka
+   * connection half closed, and the ActorSystem never terminates (akka-core 29162).
    */
   private static final String[] PROTOCOLS = {"TLSv1.2"};
 
   /**
-   * The handshake timeout. A handshake normally takes milliseconds, but can take much longer
-   * right after startup on a busy machine.
+   * The handshake timeout. A handshake normally takes milliseconds, but can take much longer right
+   * after startup on a busy machine.
    */
   private static final Duration HANDSHAKE_LIMIT = Duration.ofMinutes(1);
 
@@ -74,9 +74,7 @@ final class ClusterTls implements SSLEngineProvider {
 
   private static final Duration ABORT_INTERVAL = Duration.ofMillis(100);
 
-  /**
-   * The memory that Akka allocates for a connection as soon as it is open.
-   */
+  /** The memory that Akka allocates for a connection as soon as it is open. */
   private static final int CONNECTION_BYTES = 256 << 10;
 
   /**
@@ -158,9 +156,7 @@ final class ClusterTls implements SSLEngineProvider {
     }
   }
 
-  /**
-   * The SNI names for a host; empty for IP addresses and for names that SNI does not allow.
-   */
+  /** The SNI names for a host; empty for IP addresses and for names that SNI does not allow. */
   private static List<SNIServerName> serverNames(String host) {
     try {
       return NetUtil.isValidIpV4Address(host) ? List.of() : List.of(new SNIHostName(host));
@@ -170,8 +166,8 @@ final class ClusterTls implements SSLEngineProvider {
   }
 
   /**
-   * Stops the connection's actor, which closes the socket, if the handshake times out. Akka
-   * would otherwise wait forever for an unresponsive peer.
+   * Stops the connection's actor, which closes the socket, if the handshake times out. Akka would
+   * otherwise wait forever for an unresponsive peer.
    */
   private void endUnlessFinished(ReportingSslEngine engine) {
     ActorContext connection = connection();
@@ -240,9 +236,7 @@ final class ClusterTls implements SSLEngineProvider {
     return ActorCell.contextStack().get().apply(1);
   }
 
-  /**
-   * Accepts the session, because the handshake has already verified the peer's certificate.
-   */
+  /** Accepts the session, because the handshake has already verified the peer's certificate. */
   @Override
   public Option<Throwable> verifyClientSession(String hostname, SSLSession session) {
     return Option.empty();
@@ -253,9 +247,7 @@ final class ClusterTls implements SSLEngineProvider {
     return Option.empty();
   }
 
-  /**
-   * Creates an engine with its own context, so that no session is resumed with outdated keys.
-   */
+  /** Creates an engine with its own context, so that no session is resumed with outdated keys. */
   private SSLEngine newEngine(String hostname, int port) {
     SSLEngine engine;
     try {

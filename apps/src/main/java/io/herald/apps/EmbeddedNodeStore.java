@@ -54,9 +54,7 @@ final class EmbeddedNodeStore implements NodeStore {
     return forBroker(system, store, SoleOwner.INSTANCE, Optional.empty());
   }
 
-  /**
-   * Adapts the store for the broker; {@code replicas} is present if the store is replicated.
-   */
+  /** Adapts the store for the broker; {@code replicas} is present if the store is replicated. */
   static BrokerStore forBroker(
       ActorSystem<?> system, EmbeddedStore store, Leases leases, Optional<Replicas> replicas) {
     return new BrokerStore(

@@ -349,9 +349,7 @@ final class HeraldCommand implements Runnable {
     return line;
   }
 
-  /**
-   * The help text that explains how to pass settings. It is built only when the help is shown.
-   */
+  /** The help text that explains how to pass settings. It is built only when the help is shown. */
   private static String[] settingsExplained() {
     return new String[] {
       "",
@@ -366,9 +364,7 @@ final class HeraldCommand implements Runnable {
     };
   }
 
-  /**
-   * The version line. It starts with the same prefix as in NSQ, because scripts parse it.
-   */
+  /** The version line. It starts with the same prefix as in NSQ, because scripts parse it. */
   static String versionLine(Program program) {
     return "%s v%s (Herald %s, Java %s)"
         .formatted(

@@ -178,8 +178,7 @@ final class HttpEndpoints {
   }
 
   /**
-   * Loads the TLS configuration for outgoing requests. The same file was already read at
-   * startup.
+   * Loads the TLS configuration for outgoing requests. The same file was already read at startup.
    */
   private ClientTls clientTls() {
     try {

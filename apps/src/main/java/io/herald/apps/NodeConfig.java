@@ -25,8 +25,7 @@ final class NodeConfig {
   private NodeConfig() {}
 
   /**
-   * Builds the configuration; {@code store} is the additional configuration for the node's
-   * store.
+   * Builds the configuration; {@code store} is the additional configuration for the node's store.
    */
   static Config of(Settings settings, EventLoops loops, Config store) {
     Map<String, Object> fromSettings = new HashMap<>(ClusterConfig.of(settings));

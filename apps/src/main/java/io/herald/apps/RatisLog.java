@@ -73,8 +73,8 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
   }
 
   /**
-   * Whether a warning is routine: a late request from a former leader, or a request to a group
-   * that is starting or stopping.
+   * Whether a warning is routine: a late request from a former leader, or a request to a group that
+   * is starting or stopping.
    */
   private static boolean isRoutine(String text, IThrowableProxy cause) {
     return text.contains("Failed to recognize")

@@ -19,11 +19,10 @@ import java.util.function.Supplier;
  * @param cluster the address on which the node listens for other nodes, if any
  * @param warnings warnings for the operator, one line each
  * @param repairs the repairs made during recovery, one line each
- * @param stop drains and stops the node; returns when everything is on disk and the ports are
- * free
+ * @param stop drains and stops the node; returns when everything is on disk and the ports are free
  * @param stopLimit how long {@code stop} may take before the process is killed
  * @param ended completes when the node must stop without a signal: normally after {@code POST
- * /cluster/drain}, exceptionally if it failed or the cluster removed it
+ *     /cluster/drain}, exceptionally if it failed or the cluster removed it
  */
 public record RunningNode(
     SocketApi transport,

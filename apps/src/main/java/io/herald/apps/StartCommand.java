@@ -63,9 +63,7 @@ final class StartCommand implements Callable<Integer> {
   private static final List<String> NEEDED_BY_NETTY =
       List.of("java.net.InetAddress", "sun.nio.ch.FileChannelImpl");
 
-  /**
-   * The result code for a node that was removed from the cluster and must rejoin.
-   */
+  /** The result code for a node that was removed from the cluster and must rejoin. */
   private static final int CUT_OFF = 2;
 
   /** How long a removed node may take to stop, and how long it waits after a failed restart. */
@@ -146,9 +144,9 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * Shortens the JVM's DNS cache time. With the default of 30 s, a node that has moved would
-   * stay unreachable for that long. Must run before the first lookup; a value set by the
-   * operator takes precedence.
+   * Shortens the JVM's DNS cache time. With the default of 30 s, a node that has moved would stay
+   * unreachable for that long. Must run before the first lookup; a value set by the operator takes
+   * precedence.
    */
   private static void limitDnsCache() {
     if (Security.getProperty(DNS_TTL) == null

@@ -28,8 +28,8 @@ public final class TrainingRun {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /**
-   * The time limit for the training run, which delays the first start. A node can run without
-   * the archive.
+   * The time limit for the training run, which delays the first start. A node can run without the
+   * archive.
    */
   private static final int LIMIT_MINUTES = 2;
 

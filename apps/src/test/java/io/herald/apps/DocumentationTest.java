@@ -70,7 +70,7 @@ class DocumentationTest {
     List<String> problems = new ArrayList<>();
     int count = 0;
     for (Path page : pages()) {
-      List<String> lines = 
+      List<String> lines =
           Files.readString(page)
               .replaceAll("\\\\\n\\s*", "")
               .replaceAll("\\$\\(wc [^)]*\\)", "1")

@@ -47,7 +47,9 @@ class VocabularyTest {
             .map(line -> line.split("\t", 2))
             .map(columns -> new Rule(columns[0], columns[1]))
             .toList();
-    banned = Pattern.compile(rules.stream().map(Rule::regex).collect(joining("|", "\\b(?=[a-z]{2})(?:", ")\\b")));
+    banned =
+        Pattern.compile(
+            rules.stream().map(Rule::regex).collect(joining("|", "\\b(?=[a-z]{2})(?:", ")\\b")));
   }
 
   @Test
@@ -78,7 +80,8 @@ class VocabularyTest {
   }
 
   private String advice(String words) {
-    Rule rule = rules.stream().filter(each -> words.matches(each.regex())).findFirst().orElseThrow();
+    Rule rule =
+        rules.stream().filter(each -> words.matches(each.regex())).findFirst().orElseThrow();
     return '"' + words + "\": write " + rule.replacement();
   }
 

@@ -21,9 +21,9 @@ import picocli.CommandLine.Parameters;
 
 /**
  * {@code herald bench}: runs the same loads against one broker, or alternates between two, and
- * prints the median throughput, the ratio and the CPU time of the brokers. Messages are
- * numbered, and a run that loses or duplicates one fails. The options are documented in
- * help.txt, which {@code ./herald} can print without a build.
+ * prints the median throughput, the ratio and the CPU time of the brokers. Messages are numbered,
+ * and a run that loses or duplicates one fails. The options are documented in help.txt, which
+ * {@code ./herald} can print without a build.
  */
 @Command(name = "herald bench")
 public final class Bench implements Callable<Integer> {
@@ -150,9 +150,7 @@ public final class Bench implements Callable<Integer> {
     }
   }
 
-  /**
-   * Returns the loads selected by {@code --only}, or all loads that these brokers support.
-   */
+  /** Returns the loads selected by {@code --only}, or all loads that these brokers support. */
   private List<Workload> chosen(List<Target> targets) {
     List<Workload> all = List.of(Workload.values());
     if (only.isEmpty()) {
@@ -161,7 +159,8 @@ public final class Bench implements Callable<Integer> {
     List<Workload> chosen = all.stream().filter(load -> only.contains(load.word())).toList();
     if (chosen.size() < only.size()) {
       throw new IllegalArgumentException(
-          "unknown load in --only; valid loads are " + all.stream().map(Workload::word).collect(Collectors.joining(", ")));
+          "unknown load in --only; valid loads are "
+              + all.stream().map(Workload::word).collect(Collectors.joining(", ")));
     }
     return chosen;
   }
@@ -209,9 +208,7 @@ public final class Bench implements Callable<Integer> {
     return sorted.get(sorted.size() / 2);
   }
 
-  /**
-   * Prints one line per broker, and one that compares them.
-   */
+  /** Prints one line per broker, and one that compares them. */
   private static void print(Workload workload, List<Target> targets, List<Measurement> medians) {
     for (int i = 0; i < medians.size(); i++) {
       System.out.printf("%-10s %-8s %s%n", workload.word(), targets.get(i).name(), medians.get(i));
@@ -222,8 +219,7 @@ public final class Bench implements Callable<Integer> {
   }
 
   /**
-   * Compares the first measurement with the second. Includes CPU time only if it is known for
-   * both.
+   * Compares the first measurement with the second. Includes CPU time only if it is known for both.
    */
   static String ratios(List<Measurement> medians) {
     boolean isLatency = medians.get(0).p99Micros() > 0;
@@ -237,6 +233,6 @@ public final class Bench implements Callable<Integer> {
   }
 
   private static double ratio(List<Measurement> medians, ToDoubleFunction<Measurement> metric) {
-    return metric.applyAsDouble(medians.get(0)) / figure.applyAsDouble(medians.get(1));
+    return metric.applyAsDouble(medians.get(0)) / metric.applyAsDouble(medians.get(1));
   }
 }

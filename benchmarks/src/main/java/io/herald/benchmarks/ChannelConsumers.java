@@ -22,9 +22,7 @@ final class ChannelConsumers {
     this.receipts = receipts;
   }
 
-  /**
-   * Connects consumers, each with up to {@code readyCount} messages in flight.
-   */
+  /** Connects consumers, each with up to {@code readyCount} messages in flight. */
   void connect(Target target, int connections, int readyCount) throws IOException {
     for (int i = 0; i < connections; i++) {
       consumers.add(new Consumer(target, readyCount));
@@ -65,8 +63,7 @@ final class ChannelConsumers {
     private static final int FIN = 0x46494E20; // "FIN "
 
     /**
-     * A quarter of this size measured 25% slower per message; four times this size gained
-     * little.
+     * A quarter of this size measured 25% slower per message; four times this size gained little.
      */
     private static final int IN_BYTES = 256 * 1024;
 
@@ -135,9 +132,7 @@ final class ChannelConsumers {
       }
     }
 
-    /**
-     * Sends CLS. The response confirms that the broker has read all preceding FINs.
-     */
+    /** Sends CLS. The response confirms that the broker has read all preceding FINs. */
     private void finish() throws IOException {
       state = State.CLOSING;
       out().put(CommandBytes.cls());

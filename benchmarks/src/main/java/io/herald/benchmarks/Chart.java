@@ -9,16 +9,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Draws the throughput of a {@link Report} as SVG: one panel of bars per load, each on a linear
- * scale from zero. The opaque background keeps it readable on light and dark pages.
+ * Draws the throughput of a {@link Report} as SVG: one panel of bars per load and group, each on a
+ * linear scale from zero. The opaque background keeps it readable on light and dark pages.
  */
 final class Chart {
-  private static final List<Load> PANELS = List.of(Load.PUBSUB8, Load.PSYNC64, Load.PSYNC1);
+  private static final List<Load> PANELS = List.of(Load.values());
   private static final int WIDTH = 800;
   private static final int MARGIN = 16;
   private static final int LABELS = 164;
-  private static final int PANEL = 208;
-  private static final int BAR = 112;
+  private static final int PANEL = 158;
+  private static final int BAR = 72;
   private static final int ROW = 21;
   private static final String BOLD = " font-weight=\"bold\"";
   private static final String NOTE = " font-size=\"12\" fill=\"#57606a\"";
@@ -33,9 +33,12 @@ final class Chart {
   String svg(String cores) {
     text(MARGIN, 28, BOLD + " font-size=\"16\"", "Messages per second (higher is better)");
     text(MARGIN, 47, NOTE, "200-byte messages; all nodes and clients share " + cores + ".");
-    int y = 76;
+    int y = 90;
     for (int i = 0; i < PANELS.size(); i++) {
-      text(LABELS + i * PANEL, y, BOLD, PANELS.get(i).title);
+      String title = PANELS.get(i).title;
+      int lastSpace = title.lastIndexOf(' ');
+      text(LABELS + i * PANEL, y - 16, BOLD, title.substring(0, lastSpace));
+      text(LABELS + i * PANEL, y, BOLD, title.substring(lastSpace + 1));
     }
     Group group = null;
     for (Broker broker : Broker.values()) {
@@ -55,7 +58,7 @@ final class Chart {
         MARGIN,
         y + 30,
         NOTE,
-        "Dark: slowest round. Light: fastest round. Each column has its own linear scale.");
+        "Dark: slowest round. Light: fastest round. Each block of bars has its own linear scale.");
     text(
         MARGIN,
         y + 47,
@@ -82,6 +85,7 @@ final class Chart {
     Range range = measured.get();
     double highest =
         Arrays.stream(Broker.values())
+            .filter(each -> each.group == broker.group)
             .flatMap(each -> report.throughput(each, load).stream())
             .mapToDouble(Range::max)
             .max()
@@ -94,7 +98,7 @@ final class Chart {
   }
 
   private static String abbreviate(Range range) {
-    if (range.min() >= 1e6) {
+    if (range.max() >= 1e6) {
       return range.dividedBy(new Range(1e6, 1e6)) + "M";
     }
     return range.min() >= 1e3 ? range.dividedBy(new Range(1e3, 1e3)) + "k" : range.toString();

@@ -23,9 +23,9 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
 /**
- * Measures a cluster as seen by a synchronous publisher, either through each node in turn or
- * while one node is killed, suspended or stopped. A consumer verifies that every acknowledged
- * message is delivered.
+ * Measures a cluster as seen by a synchronous publisher, either through each node in turn or while
+ * one node is killed, suspended or stopped. A consumer verifies that every acknowledged message is
+ * delivered.
  */
 final class Failover {
   private static final int BODY_BYTES = 200;
@@ -34,25 +34,19 @@ final class Failover {
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
 
-  /**
-   * The delay between publishes in a failure run, and before retrying a failed publish.
-   */
+  /** The delay between publishes in a failure run, and before retrying a failed publish. */
   private static final Duration PAUSE = Duration.ofMillis(5);
 
   private final List<Target> nodes;
   private final Duration time;
 
-  /**
-   * Each output row is measured for {@code time}. Requires the HTTP port of every node.
-   */
+  /** Each output row is measured for {@code time}. Requires the HTTP port of every node. */
   Failover(List<Target> nodes, Duration time) {
     this.nodes = nodes;
     this.time = time;
   }
 
-  /**
-   * Publishes at full speed through each node in turn, to a topic owned by the first node.
-   */
+  /** Publishes at full speed through each node in turn, to a topic owned by the first node. */
   void throughEachNode() throws Exception {
     Target owner = nodes.get(0);
     for (Target node : nodes) {
@@ -71,7 +65,8 @@ final class Failover {
         nodes.stream()
             .filter(node -> node.name().equals(name) && node.pid().isPresent())
             .findFirst()
-            .orElseThrow(() -> new IllegalArgumentException("specify " + name + " with its process ID"));
+            .orElseThrow(
+                () -> new IllegalArgumentException("specify " + name + " with its process ID"));
     Target through = nodes.get((nodes.indexOf(victim) + 1) % nodes.size());
     List<Publisher> publishers = new ArrayList<>();
     for (Target owner : nodes) {
@@ -87,7 +82,8 @@ final class Failover {
       Await.pass(BEFORE_SIGNAL);
       Publisher affected = publishers.get(nodes.indexOf(victim));
       if (affected.isDone || !victim.runs(affected.topic)) { // the run would show no gap
-        throw new IllegalStateException(name + " lost ownership of its topic before the signal was sent; try again");
+        throw new IllegalStateException(
+            name + " lost ownership of its topic before the signal was sent; try again");
       }
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
@@ -104,9 +100,7 @@ final class Failover {
     }
   }
 
-  /**
-   * Publishes numbered messages to a dedicated topic, and retries failed publishes.
-   */
+  /** Publishes numbered messages to a dedicated topic, and retries failed publishes. */
   private static final class Publisher {
     private final Target through;
     private final Target owner;
@@ -129,7 +123,8 @@ final class Failover {
       for (int tried = 0; tried < TOPICS_TRIED; tried++) {
         String name = "bench-failover-" + System.nanoTime();
         try (NsqConnection connection = NsqConnection.open(through.tcp())) {
-          connection.pub(name, new byte[BODY_BYTES]); // not SUB: the consumer's node would also list the topic
+          connection.pub(
+              name, new byte[BODY_BYTES]); // not SUB: the consumer's node would also list the topic
         }
         if (owner.runs(name)) {
           this.topic = name;
@@ -137,12 +132,11 @@ final class Failover {
         }
         through.deleteTopic(name);
       }
-      throw new IllegalStateException(owner.name() + " is not being assigned topics; try again in a minute");
+      throw new IllegalStateException(
+          owner.name() + " is not being assigned topics; try again in a minute");
     }
 
-    /**
-     * Stops only after an OK, so that the last gap is counted.
-     */
+    /** Stops only after an OK, so that the last gap is counted. */
     void run(Duration time, Duration pause) {
       long begun = System.nanoTime();
       long last = begun;
@@ -180,9 +174,7 @@ final class Failover {
       return all.put(line).putInt(BODY_BYTES).putInt(acknowledged).array();
     }
 
-    /**
-     * Returns once every acknowledged message has been delivered; fails on a timeout.
-     */
+    /** Returns once every acknowledged message has been delivered; fails on a timeout. */
     Void consume() {
       lastDelivery = System.nanoTime();
       while (expectsMore()) {

@@ -31,9 +31,7 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
   private final String topic;
   private final int batch;
 
-  /**
-   * A {@code batch} of 1 uses /pub. {@code okTimes} is in nanoseconds.
-   */
+  /** A {@code batch} of 1 uses /pub. {@code okTimes} is in nanoseconds. */
   HttpLoad(
       Target target,
       String topic,
@@ -102,9 +100,7 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
       request = ByteBuffer.allocateDirect(fullHead.length + Integer.BYTES + batch * messageBytes);
     }
 
-    /**
-     * Publishes the next messages; returns false if none are left.
-     */
+    /** Publishes the next messages; returns false if none are left. */
     boolean publish() throws IOException {
       if (messages.exhausted()) {
         return false;
@@ -128,9 +124,7 @@ final class HttpLoad implements Callable<Void>, AutoCloseable {
       return true;
     }
 
-    /**
-     * Reads the available bytes; returns true if the response is complete.
-     */
+    /** Reads the available bytes; returns true if the response is complete. */
     boolean isAnswered() throws IOException {
       if (channel.read(answer) < 0) {
         throw new EOFException("the broker closed an HTTP connection");

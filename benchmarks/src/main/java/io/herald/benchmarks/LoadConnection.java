@@ -35,8 +35,8 @@ abstract class LoadConnection {
   private boolean blocked;
 
   /**
-   * Connects. {@code outBytes} must be at least {@link #COMMAND_BYTES_MAX}; the input buffer
-   * grows as needed.
+   * Connects. {@code outBytes} must be at least {@link #COMMAND_BYTES_MAX}; the input buffer grows
+   * as needed.
    */
   LoadConnection(Target target, int inBytes, int outBytes) throws IOException {
     channel = SocketChannel.open(target.tcp());
@@ -50,22 +50,16 @@ abstract class LoadConnection {
     return out.position() == 0;
   }
 
-  /**
-   * Sends the first measured command, if any.
-   */
+  /** Sends the first measured command, if any. */
   void start() {}
 
-  /**
-   * Handles complete frames while the output buffer has space; returns how many made progress.
-   */
+  /** Handles complete frames while the output buffer has space; returns how many made progress. */
   abstract int received() throws IOException;
 
   /** True when the connection has nothing more to send or receive. */
   abstract boolean done();
 
-  /**
-   * The output buffer, which is flushed after each chunk of input.
-   */
+  /** The output buffer, which is flushed after each chunk of input. */
   final ByteBuffer out() {
     return out;
   }
@@ -118,8 +112,7 @@ abstract class LoadConnection {
   }
 
   /**
-   * True if the current frame is {@code OK}. Does not allocate, because it runs for every
-   * publish.
+   * True if the current frame is {@code OK}. Does not allocate, because it runs for every publish.
    */
   final boolean isOk() {
     return frames.type() == Frame.RESPONSE
@@ -140,9 +133,7 @@ abstract class LoadConnection {
     return count;
   }
 
-  /**
-   * Responds to a heartbeat; fails on any other frame.
-   */
+  /** Responds to a heartbeat; fails on any other frame. */
   final void expectHeartbeat() throws IOException {
     if (!frames.frame().isHeartbeat()) {
       throw new IOException("unexpected frame " + frames.frame());

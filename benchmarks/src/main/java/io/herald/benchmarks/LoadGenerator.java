@@ -23,16 +23,12 @@ import org.HdrHistogram.Histogram;
  * publishers of a load share one thread, and all consumers share another.
  */
 final class LoadGenerator {
-  /**
-   * The ready count of consumers, which is the default maximum in nsqd.
-   */
+  /** The ready count of consumers, which is the default maximum in nsqd. */
   private static final int READY = 2500;
 
   private static final String CHANNEL = "channel";
 
-  /**
-   * Builds a backlog quickly and in order before the measurement.
-   */
+  /** Builds a backlog quickly and in order before the measurement. */
   private static final Publishing AHEAD = new Publishing(1, 200, 8);
 
   private final Target target;
@@ -58,9 +54,7 @@ final class LoadGenerator {
    */
   record Publishing(int connections, int batch, int window) {}
 
-  /**
-   * Publishes, then verifies outside the measurement that all messages are delivered.
-   */
+  /** Publishes, then verifies outside the measurement that all messages are delivered. */
   Measurement publish(Publishing how) throws Exception {
     target.createChannel(topic, CHANNEL);
     Measurement published = publishToOneTopic(how);
@@ -73,9 +67,7 @@ final class LoadGenerator {
     }
   }
 
-  /**
-   * Publishes synchronously, with one topic per connection.
-   */
+  /** Publishes synchronously, with one topic per connection. */
   Measurement publishToTopics(int connections) throws Exception {
     List<LoadPublisher> publishers = new ArrayList<>();
     List<ChannelConsumers> channels = new ArrayList<>();
@@ -138,8 +130,7 @@ final class LoadGenerator {
   }
 
   /**
-   * Publishes at a fixed rate, and measures the time from each scheduled publish to its
-   * delivery.
+   * Publishes at a fixed rate, and measures the time from each scheduled publish to its delivery.
    */
   Measurement latency(int perSecond) throws Exception {
     PacedPublisher publisher = new PacedPublisher(target, topic, count, perSecond);
@@ -181,9 +172,7 @@ final class LoadGenerator {
         .toList();
   }
 
-  /**
-   * Consumes the published messages to verify that none were lost.
-   */
+  /** Consumes the published messages to verify that none were lost. */
   private static Measurement checked(Measurement published, List<ChannelConsumers> channels)
       throws Exception {
     try (LoadLoop consumers = new LoadLoop(connectionsOf(channels))) {
@@ -274,9 +263,7 @@ final class LoadGenerator {
       this.command.put(line).putInt(NumberedMessages.BODY_BYTES);
     }
 
-    /**
-     * Publishes each message when it is due, starting after the consumer has sent RDY.
-     */
+    /** Publishes each message when it is due, starting after the consumer has sent RDY. */
     Void publish() throws IOException {
       start = System.nanoTime() + LEAD_NANOS;
       while (!messages.exhausted()) {

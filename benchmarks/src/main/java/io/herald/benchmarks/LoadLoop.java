@@ -10,15 +10,12 @@ import java.util.function.Predicate;
 
 /**
  * Serves many connections on one thread, because a thread per connection would distort the
- * measurement. Fails after 30 seconds without progress, so that a lost message cannot hang the
- * run.
+ * measurement. Fails after 30 seconds without progress, so that a lost message cannot hang the run.
  */
 final class LoadLoop implements Callable<Void>, AutoCloseable {
   private static final long POLL_MILLIS = 1000;
 
-  /**
-   * Counted in one-second polls, which excludes any time that this process spends suspended.
-   */
+  /** Counted in one-second polls, which excludes any time that this process spends suspended. */
   private static final int IDLE_POLLS_MAX = 30;
 
   private final Selector selector = Selector.open();
@@ -27,9 +24,7 @@ final class LoadLoop implements Callable<Void>, AutoCloseable {
   private int unfinished;
   private int idlePolls;
 
-  /**
-   * Takes ownership of the connections, and returns when all are prepared.
-   */
+  /** Takes ownership of the connections, and returns when all are prepared. */
   LoadLoop(List<? extends LoadConnection> connections) throws IOException {
     this.connections = connections;
     for (LoadConnection connection : connections) {

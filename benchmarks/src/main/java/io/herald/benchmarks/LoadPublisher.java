@@ -9,8 +9,8 @@ import org.HdrHistogram.Histogram;
 
 /**
  * A connection that publishes numbered messages until none are left, with a limited window of
- * commands in flight. A window of 1 makes it synchronous. It sends as many commands as the
- * window allows in one write.
+ * commands in flight. A window of 1 makes it synchronous. It sends as many commands as the window
+ * allows in one write.
  */
 final class LoadPublisher extends LoadConnection {
   private static final int ANSWER_BYTES = 4 * 1024;
@@ -22,17 +22,13 @@ final class LoadPublisher extends LoadConnection {
   private final Publishing how;
   private final Histogram okTimes;
 
-  /**
-   * Send times of the commands in flight, as a ring buffer that starts at {@link #oldest}.
-   */
+  /** Send times of the commands in flight, as a ring buffer that starts at {@link #oldest}. */
   private final long[] writtenNanos;
 
   private int oldest;
   private int waiting;
 
-  /**
-   * All connections share {@code messages} and {@code okTimes}, which is in nanoseconds.
-   */
+  /** All connections share {@code messages} and {@code okTimes}, which is in nanoseconds. */
   LoadPublisher(
       Target target, String topic, NumberedMessages messages, Publishing how, Histogram okTimes)
       throws IOException {
@@ -48,9 +44,7 @@ final class LoadPublisher extends LoadConnection {
     return COMMAND_OVERHEAD + how.batch() * (Integer.BYTES + NumberedMessages.BODY_BYTES);
   }
 
-  /**
-   * Space for a whole window, capped at {@link #WRITE_BYTES} but at least one command.
-   */
+  /** Space for a whole window, capped at {@link #WRITE_BYTES} but at least one command. */
   private static int outBytes(Publishing how) {
     int command = commandBytes(how);
     long window = Math.min(WRITE_BYTES, (long) command * how.window());

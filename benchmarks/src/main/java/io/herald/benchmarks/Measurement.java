@@ -8,17 +8,16 @@ import java.util.Locale;
  * @param messages deliveries, or publishes if nothing is delivered
  * @param seconds wall-clock time
  * @param cpuSeconds CPU time of the server; 0 if unknown
- * @param generatorCpuSeconds CPU time of this process, including the compiler and garbage
- * collector
+ * @param generatorCpuSeconds CPU time of this process, including the compiler and garbage collector
  * @param residentMebibytes resident memory of the server at the end; 0 if unknown
  * @param p50Micros median time from publish to delivery, or to OK, in microseconds; 0 if not
- * measured
+ *     measured
  * @param p99Micros the 99th percentile of the same
- * @param okP50Micros median time from PUB or MPUB to its OK under this load, in microseconds; 0
- * if not measured
+ * @param okP50Micros median time from PUB or MPUB to its OK under this load, in microseconds; 0 if
+ *     not measured
  * @param okP99Micros the 99th percentile of the same
- * @param reordered messages that arrived after a later one; null if several connections publish
- * or consume, because the order is then undefined
+ * @param reordered messages that arrived after a later one; null if several connections publish or
+ *     consume, because the order is then undefined
  */
 record Measurement(
     long messages,
@@ -50,9 +49,7 @@ record Measurement(
     return messages / seconds;
   }
 
-  /**
-   * Equivalent to microseconds per message.
-   */
+  /** Equivalent to microseconds per message. */
   double cpuSecondsPerMillion() {
     return cpuSeconds * 1e6 / messages;
   }

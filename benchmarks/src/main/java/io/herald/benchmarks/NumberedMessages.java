@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 
 /**
  * Messages with consecutive numbers from 0, distributed to the connections that publish them.
- * {@link Receipts} verifies their delivery. A body is an int64 number and padding. Not
- * thread-safe, because all publishers of a load share one thread.
+ * {@link Receipts} verifies their delivery. A body is an int64 number and padding. Not thread-safe,
+ * because all publishers of a load share one thread.
  */
 final class NumberedMessages {
   static final int BODY_BYTES = 200;
@@ -25,9 +25,7 @@ final class NumberedMessages {
     return next == count;
   }
 
-  /**
-   * Reserves up to {@code wanted} consecutive numbers and returns the first.
-   */
+  /** Reserves up to {@code wanted} consecutive numbers and returns the first. */
   long take(int wanted) {
     long first = next;
     next = Math.min(count, first + wanted);

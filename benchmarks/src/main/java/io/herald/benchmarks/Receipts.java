@@ -2,8 +2,8 @@ package io.herald.benchmarks;
 
 /**
  * Tracks the delivery of messages 0 to count - 1 on a channel, to detect losses, duplicates and
- * reordering. Not thread-safe: all consumers of a channel share one thread, which keeps the cost
- * to a few nanoseconds per message.
+ * reordering. Not thread-safe: all consumers of a channel share one thread, which keeps the cost to
+ * a few nanoseconds per message.
  */
 class Receipts {
   private static final int BITS = 6;
@@ -17,8 +17,7 @@ class Receipts {
   private long reordered;
 
   /**
-   * {@code ordered} is true if one connection publishes and one consumes, so that order is
-   * defined.
+   * {@code ordered} is true if one connection publishes and one consumes, so that order is defined.
    */
   Receipts(long count, boolean ordered) {
     this.count = count;
@@ -26,9 +25,7 @@ class Receipts {
     this.seen = new long[(int) ((count >> BITS) + 1)];
   }
 
-  /**
-   * Records the delivery of a message numbered from 0 to count - 1.
-   */
+  /** Records the delivery of a message numbered from 0 to count - 1. */
   void tick(long number) {
     int word = (int) (number >> BITS);
     long bit = 1L << number;

@@ -58,9 +58,7 @@ final class Report {
     }
   }
 
-  /**
-   * A row of the tables. Peers are compared with the first broker of their group.
-   */
+  /** A row of the tables. */
   enum Broker {
     HERALD("Herald", Group.FSYNC),
     HERALD_CLIENT("Herald, Java client", Group.FSYNC),
@@ -101,9 +99,7 @@ final class Report {
       return new Range(min / other.max, max / other.min);
     }
 
-    /**
-     * Rounds to two significant digits, because the third is noise.
-     */
+    /** Rounds to two significant digits, because the third is noise. */
     @Override
     public String toString() {
       return round(min).equals(round(max)) ? round(min) : round(min) + "–" + round(max);
@@ -167,8 +163,8 @@ final class Report {
         %s
         ### Herald relative to each peer
 
-        Herald's throughput divided by the peer's, within each group. Ranges are bold where the \
-        peer's best round beat Herald's worst.
+        Herald's throughput divided by the peer's, within each group. The first group's ranges \
+        span both Herald clients. Bold means that the peer's best round beat Herald's worst.
 
         %s
         ### Broker CPU time
@@ -189,7 +185,8 @@ final class Report {
             versions,
             table(List.of(Load.values()), broker -> true, this::throughputCell),
             table(List.of(Load.values()), broker -> !broker.isHerald(), this::ratioCell),
-            table(List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuCell),
+            table(
+                List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuCell),
             table(List.of(Load.PSYNC64, Load.PSYNC1), broker -> true, this::latencyCell));
   }
 
@@ -221,9 +218,10 @@ final class Report {
   }
 
   private Optional<String> ratioCell(Broker peer, Load load) {
-    Broker herald =
-        Arrays.stream(Broker.values()).filter(b -> b.group == peer.group).findFirst().orElseThrow();
-    return throughput(herald, load)
+    return Arrays.stream(Broker.values())
+        .filter(broker -> broker.isHerald() && broker.group == peer.group)
+        .flatMap(herald -> throughput(herald, load).stream())
+        .reduce((a, b) -> new Range(Math.min(a.min(), b.min()), Math.max(a.max(), b.max())))
         .flatMap(own -> throughput(peer, load).map(own::dividedBy))
         .map(ratio -> ratio.min() < 1 ? "**" + ratio + "**" : ratio.toString());
   }

@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 
 /**
  * A broker under load, specified as {@code name=host:port/httpPort@pid}, for example {@code
- * herald=127.0.0.1:4150/4151@1234}. The optional HTTP port is used to delete topics afterward,
- * and the optional process ID to measure memory and CPU time.
+ * herald=127.0.0.1:4150/4151@1234}. The optional HTTP port is used to delete topics afterward, and
+ * the optional process ID to measure memory and CPU time.
  */
 record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Optional<Long> pid) {
   private static final Pattern FORM =
@@ -66,9 +66,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
-  /**
-   * Whether this cluster node owns the topic.
-   */
+  /** Whether this cluster node owns the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
     String url =
         "http://%s:%d/stats?format=json&local=true&topic=%s"
@@ -84,7 +82,9 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
         httpPort.orElseThrow(
             () ->
                 new IOException(
-                    "this load requires the HTTP port of " + name + "; specify the broker as name=host:port/httpPort"));
+                    "this load requires the HTTP port of "
+                        + name
+                        + "; specify the broker as name=host:port/httpPort"));
     return new InetSocketAddress(tcp.getHostString(), port);
   }
 }

@@ -4,9 +4,7 @@ import io.herald.benchmarks.LoadGenerator.Publishing;
 import java.util.Locale;
 import java.util.concurrent.ExecutionException;
 
-/**
- * The loads for comparing brokers. Message bodies are 200 bytes.
- */
+/** The loads for comparing brokers. Message bodies are 200 bytes. */
 enum Workload {
   PUB1("PUB, window 2000, 1 connection", 1_500_000, publish(1, 1, 2000)),
   PUB8("PUB, window 2000, 8 connections", 1_500_000, publish(8, 1, 2000)),
@@ -69,9 +67,7 @@ enum Workload {
     return description;
   }
 
-  /**
-   * Whether this load can run against the broker. Some loads require the HTTP port.
-   */
+  /** Whether this load can run against the broker. Some loads require the HTTP port. */
   boolean suits(Target target) {
     return !word().startsWith("http") || target.httpPort().isPresent();
   }

@@ -99,8 +99,8 @@ public interface Broker {
   CompletionStage<Done> recovered();
 
   /**
-   * Completes when {@link #stats} includes all {@link #recovered} topics and every operation
-   * that was acknowledged before this call.
+   * Completes when {@link #stats} includes all {@link #recovered} topics and every operation that
+   * was acknowledged before this call.
    */
   CompletionStage<Done> counted();
 

@@ -32,9 +32,7 @@ public record BrokerStore(
     long restoredMillis,
     Supplier<Optional<String>> trouble) {
 
-  /**
-   * Returns the read journal, which must support the given query type.
-   */
+  /** Returns the read journal, which must support the given query type. */
   <Q> Q query(Class<Q> capability) {
     return capability.cast(journal);
   }

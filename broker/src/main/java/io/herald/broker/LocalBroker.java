@@ -275,7 +275,8 @@ public final class LocalBroker implements Broker {
         done ->
             loops
                 .caughtUp()
-                .thenCompose(ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
+                .thenCompose(
+                    ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
                 .thenApply(asked -> Done.getInstance()));
   }
 

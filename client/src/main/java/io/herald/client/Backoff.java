@@ -5,9 +5,9 @@ import java.util.Set;
 import java.util.function.DoubleSupplier;
 
 /**
- * Slows a consumer down when its handler fails on every message, as go-nsq does. Repeated
- * failures of a single message do not trigger a backoff, because other messages may still
- * succeed. This class does not read the clock.
+ * Slows a consumer down when its handler fails on every message, as go-nsq does. Repeated failures
+ * of a single message do not trigger a backoff, because other messages may still succeed. This
+ * class does not read the clock.
  *
  * <pre>
  *   level 0: full speed ──10 messages in a row──► pause ──over──► one message at a time

@@ -41,8 +41,8 @@ public final class ClientSettings {
       duration("read_timeout", "60s", "100ms", "5m");
 
   /**
-   * The time after which a connection with a blocked write is closed. go-nsq defaults to 1 s,
-   * but Herald applies backpressure when its disk is slow, and connections should survive that.
+   * The time after which a connection with a blocked write is closed. go-nsq defaults to 1 s, but
+   * Herald applies backpressure when its disk is slow, and connections should survive that.
    */
   public static final Setting<Duration> WRITE_TIMEOUT =
       duration("write_timeout", "30s", "100ms", "5m");
@@ -97,8 +97,8 @@ public final class ClientSettings {
   public static final Setting<Integer> MAX_ATTEMPTS = whole("max_attempts", 0, 0, 65_535);
 
   /**
-   * The time after which an idle broker loses its share of the ready count. The ready count
-   * rotates among brokers if there are more of them than {@code max_in_flight}.
+   * The time after which an idle broker loses its share of the ready count. The ready count rotates
+   * among brokers if there are more of them than {@code max_in_flight}.
    */
   public static final Setting<Duration> LOW_RDY_IDLE_TIMEOUT =
       duration("low_rdy_idle_timeout", "10s", "1s", "5m");
@@ -158,9 +158,7 @@ public final class ClientSettings {
   /** Whether to compress with deflate. */
   public static final Setting<Boolean> DEFLATE = flag("deflate", false);
 
-  /**
-   * The deflate compression level, from 1 (fastest) to 9 (best compression).
-   */
+  /** The deflate compression level, from 1 (fastest) to 9 (best compression). */
   public static final Setting<Integer> DEFLATE_LEVEL = whole("deflate_level", 6, 1, 9);
 
   /** Whether to compress with snappy; requires {@code org.xerial.snappy:snappy-java}. */

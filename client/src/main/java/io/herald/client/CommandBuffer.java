@@ -39,9 +39,7 @@ final class CommandBuffer {
     room(other.size()).put(other.array(), 0, other.size());
   }
 
-  /**
-   * Appends a command without a body; {@code text} must end in LF.
-   */
+  /** Appends a command without a body; {@code text} must end in LF. */
   void line(String text) {
     byte[] line = text.getBytes(US_ASCII);
     room(line.length).put(line);
@@ -68,9 +66,7 @@ final class CommandBuffer {
     room(23).put(TOUCH).putLong(idHead).putLong(idTail).put((byte) '\n');
   }
 
-  /**
-   * Appends a REQ command. {@code option} must be empty or start with a space.
-   */
+  /** Appends a REQ command. {@code option} must be empty or start with a space. */
   void req(long idHead, long idTail, long delayMillis, String option) {
     room(20).putInt(REQ).putLong(idHead).putLong(idTail);
     line(" " + delayMillis + option + "\n");

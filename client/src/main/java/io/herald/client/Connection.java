@@ -48,8 +48,8 @@ final class Connection implements AutoCloseable {
   private static final int FRAME_HEADER = 8;
 
   /**
-   * The maximum frame size. A larger size means that the server uses another protocol; for
-   * example, "HTTP" read as a size exceeds it.
+   * The maximum frame size. A larger size means that the server uses another protocol; for example,
+   * "HTTP" read as a size exceeds it.
    */
   private static final int FRAME_BYTES_MAX = 1 << 30;
 
@@ -261,9 +261,7 @@ final class Connection implements AutoCloseable {
       super(compressed, new Inflater(true), DEFLATE_BYTES);
     }
 
-    /**
-     * Returns 0, because the JDK implementation always claims that bytes are available.
-     */
+    /** Returns 0, because the JDK implementation always claims that bytes are available. */
     @Override
     public int available() {
       return 0;

@@ -48,8 +48,8 @@ final class Discovery {
   private final CountDownLatch stopped = new CountDownLatch(1);
 
   /**
-   * Creates an instance that polls {@code addresses}, each of which is the host:port or URL of
-   * an nsqlookupd or Herald node.
+   * Creates an instance that polls {@code addresses}, each of which is the host:port or URL of an
+   * nsqlookupd or Herald node.
    */
   Discovery(List<String> addresses, Query query, ClientSettings settings, Listener listener) {
     this.lookups = addresses.stream().map(address -> new Lookup(address, settings)).toList();

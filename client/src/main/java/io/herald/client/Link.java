@@ -33,9 +33,7 @@ abstract class Link {
     this.settings = settings;
   }
 
-  /**
-   * Called after the handshake; returns the handler for the connection.
-   */
+  /** Called after the handshake; returns the handler for the connection. */
   abstract Connection.Handler opened(Connection opened) throws IOException;
 
   /** Called once per attempt, when the connection closes or cannot be opened. */

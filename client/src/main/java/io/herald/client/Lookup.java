@@ -218,8 +218,8 @@ public final class Lookup {
   }
 
   /**
-   * Returns the HTTP status. On failure, replaces the JDK's unhelpful error message, which is
-   * just a hostname or a socket state.
+   * Returns the HTTP status. On failure, replaces the JDK's unhelpful error message, which is just
+   * a hostname or a socket state.
    */
   private static int status(HttpURLConnection http, byte[] body) throws IOException {
     IOException reason = null;

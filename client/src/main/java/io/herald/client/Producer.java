@@ -72,9 +72,9 @@ public final class Producer implements AutoCloseable {
   private static final int UNANSWERED_MAX = 2;
 
   /**
-   * The number of threads waiting for one batch's OK at which later senders also wait for it.
-   * They then resume together and their next messages fit into one batch, which reduces the work
-   * of both client and broker by a third.
+   * The number of threads waiting for one batch's OK at which later senders also wait for it. They
+   * then resume together and their next messages fit into one batch, which reduces the work of both
+   * client and broker by a third.
    */
   private static final int TOGETHER = 8;
 

@@ -18,10 +18,10 @@ import java.util.Objects;
  * @param topic the topic to publish to
  * @param body the message body, which must not be empty and is not copied
  * @param delay the delay before the first delivery (DPUB)
- * @param partitionKey the partition key, or empty for none. Herald keeps messages with the same
- * key in order if they are sent to the same broker
- * @param dedupKey the deduplication key. Herald stores only the first message with a given key.
- * If empty, only this producer's retries are deduplicated
+ * @param partitionKey the partition key, or empty for none. Herald keeps messages with the same key
+ *     in order if they are sent to the same broker
+ * @param dedupKey the deduplication key. Herald stores only the first message with a given key. If
+ *     empty, only this producer's retries are deduplicated
  * @param headers key-value pairs sent with the body; not sent to nsqd
  */
 @SuppressWarnings("ArrayRecordComponent") // publications are never compared

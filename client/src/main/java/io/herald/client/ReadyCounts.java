@@ -5,11 +5,11 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Divides a consumer's in-flight limit among its connections as ready counts (RDY). This class
- * does not read the clock.
+ * Divides a consumer's in-flight limit among its connections as ready counts (RDY). This class does
+ * not read the clock.
  *
- * <p>If there are more connections than the limit, they take turns. A connection's turn ends
- * when it has been idle for a while or has reached the maximum duration.
+ * <p>If there are more connections than the limit, they take turns. A connection's turn ends when
+ * it has been idle for a while or has reached the maximum duration.
  */
 final class ReadyCounts {
   private final long idleNanos;
@@ -31,9 +31,7 @@ final class ReadyCounts {
     private long since;
     private volatile long lastMessage;
 
-    /**
-     * Creates a share with a ready count of 0. {@code limit} is the broker's maximum.
-     */
+    /** Creates a share with a ready count of 0. {@code limit} is the broker's maximum. */
     Share(int limit, long now) {
       this.limit = limit;
       this.since = now;

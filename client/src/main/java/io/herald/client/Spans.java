@@ -80,8 +80,8 @@ final class Spans extends Tracing {
   }
 
   /**
-   * Sends a message in a new span. If the message already has a trace context, it is preserved,
-   * and the span links to that trace.
+   * Sends a message in a new span. If the message already has a trace context, it is preserved, and
+   * the span links to that trace.
    */
   @Override
   CompletableFuture<PublishResult> send(

@@ -245,9 +245,7 @@ public final class TlsFiles {
     return store;
   }
 
-  /**
-   * Trusts every certificate; used for {@code tls_insecure_skip_verify}.
-   */
+  /** Trusts every certificate; used for {@code tls_insecure_skip_verify}. */
   private static final class TrustAll extends X509ExtendedTrustManager {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String type) {}

@@ -46,10 +46,10 @@ public final class TopicReader {
   /**
    * Creates a reader; nothing is sent yet.
    *
-   * @param nodes comma-separated HTTP addresses (host:port or URLs) of nodes in one cluster,
-   * which are tried in turn
+   * @param nodes comma-separated HTTP addresses (host:port or URLs) of nodes in one cluster, which
+   *     are tried in turn
    * @param settings the client settings, of which only the TLS settings and {@code auth_secret}
-   * apply
+   *     apply
    */
   public TopicReader(String nodes, String topic, ClientSettings settings) {
     this.nodes = Stream.of(nodes.split(",")).map(node -> new Lookup(node, settings)).toList();

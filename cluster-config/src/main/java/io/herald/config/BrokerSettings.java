@@ -296,9 +296,9 @@ public record BrokerSettings(
                   + " connection. A TLS handshake is limited to 5s.");
 
   /**
-   * An upper bound on the bodies and headers of one append, in bytes. An append is either a
-   * command plus others that arrived with it, or a batch of dead letters: one dead letter that
-   * is a third larger than the largest message, plus 1 MiB of other dead letters.
+   * An upper bound on the bodies and headers of one append, in bytes. An append is either a command
+   * plus others that arrived with it, or a batch of dead letters: one dead letter that is a third
+   * larger than the largest message, plus 1 MiB of other dead letters.
    */
   public int appendBytesMax() {
     long deadLetters = (maxMsgSize + (1L << 20)) * 4 / 3;

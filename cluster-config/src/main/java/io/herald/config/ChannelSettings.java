@@ -27,9 +27,7 @@ public record ChannelSettings(
     Instant unusedSince) {
   private static final int ONE_IN_MAX = 1_000_000_000;
 
-  /**
-   * The highest attempt count, which is a 16-bit field on the wire.
-   */
+  /** The highest attempt count, which is a 16-bit field on the wire. */
   private static final int ATTEMPTS_MAX = 65_535;
 
   private static final Pattern DURABLE_TOPIC = Pattern.compile("[.a-zA-Z0-9_-]{1,64}");
@@ -91,9 +89,7 @@ public record ChannelSettings(
               "Delete the channel and its messages after it has had no consumer for this"
                   + " long; 0 = never.");
 
-  /**
-   * When the channel lost its last consumer. Set by Herald and hidden from users.
-   */
+  /** When the channel lost its last consumer. Set by Herald and hidden from users. */
   static final Setting<Instant> UNUSED_SINCE =
       Setting.of("unused-since", ValueType.TIME, Instant.EPOCH);
 

@@ -23,9 +23,7 @@ import io.herald.config.HeapBudget.WaitQueue;
  * connection limits bound them. Thread-safe.
  */
 public final class ClientMemory {
-  /**
-   * The size up to which an item never waits for memory.
-   */
+  /** The size up to which an item never waits for memory. */
   public static final int SMALL_BYTES = HeapBudget.BLOCK_BYTES;
 
   /**
@@ -47,9 +45,7 @@ public final class ClientMemory {
   /** The G1 region size for heaps below 2 GB. Larger heaps waste a smaller fraction. */
   private static final long REGION_BYTES = 1 << 20;
 
-  /**
-   * The space allowed for the array header and for the header of a message in the array.
-   */
+  /** The space allowed for the array header and for the header of a message in the array. */
   private static final int ARRAY_HEAD_BYTES = 64;
 
   /** Limit of {@link #rejectsUnrequested} while the budget is half full. */
@@ -87,8 +83,7 @@ public final class ClientMemory {
   }
 
   /**
-   * The heap used by an array. G1 allocates whole regions for any array larger than half a
-   * region.
+   * The heap used by an array. G1 allocates whole regions for any array larger than half a region.
    */
   private static long ofArray(long bytes) {
     long regions = (bytes + ARRAY_HEAD_BYTES + REGION_BYTES - 1) / REGION_BYTES;

@@ -23,16 +23,14 @@ import java.util.function.LongSupplier;
  */
 public final class HeapBudget {
   /**
-   * The block size in which {@link #recount} counts memory. A request for one block or less
-   * never waits.
+   * The block size in which {@link #recount} counts memory. A request for one block or less never
+   * waits.
    */
   public static final int BLOCK_BYTES = 16 << 10;
 
   private static final int CHANNEL_BLOCK_BYTES = 2 << 10;
 
-  /**
-   * The budget for topics, partitions and channels, excluding their messages.
-   */
+  /** The budget for topics, partitions and channels, excluding their messages. */
   public static final HeapBudget TOPICS = new HeapBudget("topics", sixtyFourths(19));
 
   /**

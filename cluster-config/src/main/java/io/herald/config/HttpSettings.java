@@ -69,9 +69,7 @@ public record HttpSettings(
   public enum Auth {
     /** No authentication, as in nsqd: every caller has full access. */
     NONE,
-    /**
-     * Callers present a bearer token whose hash is listed in {@code --http-auth-file}.
-     */
+    /** Callers present a bearer token whose hash is listed in {@code --http-auth-file}. */
     TOKEN,
     /**
      * Callers present a client certificate whose subject is in {@code --http-auth-file}; HTTPS

@@ -31,26 +31,22 @@ import java.util.function.LongSupplier;
  */
 public final class NodeClock {
   /**
-   * The largest clock error that goes undetected, whether from downtime, skew between nodes, or
-   * a clock that was set back.
+   * The largest clock error that goes undetected, whether from downtime, skew between nodes, or a
+   * clock that was set back.
    */
   public static final Duration ERROR_MAX = Duration.ofHours(1);
 
-  /**
-   * How far in the future a stored time may be before it is attributed to an incorrect clock.
-   */
+  /** How far in the future a stored time may be before it is attributed to an incorrect clock. */
   private static final long FUTURE_MILLIS = Duration.ofMinutes(1).toMillis();
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /**
-   * The slowdown while this clock is ahead: it loses one second per this many seconds.
-   */
+  /** The slowdown while this clock is ahead: it loses one second per this many seconds. */
   private static final int SLOWED_BY = 32;
 
   /**
-   * The smallest difference that counts as the clock being set back. Smaller differences are
-   * drift or normal adjustments.
+   * The smallest difference that counts as the clock being set back. Smaller differences are drift
+   * or normal adjustments.
    */
   private static final long SET_BACK_MIN = Duration.ofMillis(50).toNanos();
 
@@ -164,7 +160,8 @@ public final class NodeClock {
 
   /** Whether this clock is not in doubt, and no jump of the system clock is pending. */
   public static boolean isTrusted() {
-    return node.jump == null && !isInDoubt(); // order matters: a step marks the clock as in doubt first
+    return node.jump == null
+        && !isInDoubt(); // order matters: a step marks the clock as in doubt first
   }
 
   /** Suspends {@link #mayExpire} as a step does, because other nodes report a different time. */

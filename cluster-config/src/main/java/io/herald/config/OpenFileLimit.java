@@ -4,8 +4,8 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 
 /**
- * Divides the process's file descriptor limit ({@code ulimit -n}) between log files and sockets.
- * A node with a low limit is then slower or accepts fewer clients, but does not fail.
+ * Divides the process's file descriptor limit ({@code ulimit -n}) between log files and sockets. A
+ * node with a low limit is then slower or accepts fewer clients, but does not fail.
  *
  * @param storeMax the number of descriptors for the log files of the embedded store
  * @param connectionsMax the number of descriptors for NSQ TCP clients
@@ -18,9 +18,7 @@ public record OpenFileLimit(int storeMax, int connectionsMax) {
 
   private static final int CONNECTIONS_MIN = 16;
 
-  /**
-   * The number of descriptors reserved for HTTP, cluster connections and briefly opened files.
-   */
+  /** The number of descriptors reserved for HTTP, cluster connections and briefly opened files. */
   private static final int OTHERS = 96;
 
   public static OpenFileLimit ofThisProcess() {

@@ -27,9 +27,7 @@ final class SecretStrength {
           + " qwertzuiop azertyuiop 1q2w3e4r5t6y7u8i9o0p 1qaz2wsx3edc4rfv";
   private static final String KNOWN_RUNS = SEQUENCES + new StringBuilder(SEQUENCES).reverse();
 
-  /**
-   * Common words, each of which counts as only one character.
-   */
+  /** Common words, each of which counts as only one character. */
   private static final Pattern COMMON_WORDS =
       Pattern.compile(
           "correcthorsebatterystaple|p[a@]ssw[o0]rd|passphrase|s[e3]cr[e3]t|secure|change|replace"

@@ -9,9 +9,7 @@ import java.util.function.Function;
 
 /** Rules that involve more than one setting. */
 final class SettingRules {
-  /**
-   * The minimum cluster size with {@code --store=replicated}.
-   */
+  /** The minimum cluster size with {@code --store=replicated}. */
   private static final int NODES_MIN = 3;
 
   private static final String NEEDS_CERTIFICATE = "needs --tls-cert and --tls-key";

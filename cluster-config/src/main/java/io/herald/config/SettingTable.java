@@ -66,9 +66,7 @@ public final class SettingTable {
     return Stream.concat(first.stream(), second.stream()).toList();
   }
 
-  /**
-   * Indexes settings by key; fails if a key is declared twice.
-   */
+  /** Indexes settings by key; fails if a key is declared twice. */
   private static Map<String, Setting<?>> index(
       List<Setting<?>> settings, Function<Setting<?>, String> key) {
     return settings.stream().collect(toUnmodifiableMap(key, Function.identity()));

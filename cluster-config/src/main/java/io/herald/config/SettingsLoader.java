@@ -135,8 +135,8 @@ public final class SettingsLoader {
   }
 
   /**
-   * Disables the built-in lookup service and console. An nsqd that registers with nsqlookupds
-   * may share a machine with an nsqlookupd or an nsqadmin, so it must leave their ports free.
+   * Disables the built-in lookup service and console. An nsqd that registers with nsqlookupds may
+   * share a machine with an nsqlookupd or an nsqadmin, so it must leave their ports free.
    */
   private void disableBuiltInLookup() {
     List<?> lookupds = (List<?>) valuesByName.get(LookupSettings.LOOKUPD_TCP_ADDRESS.name());
@@ -162,8 +162,8 @@ public final class SettingsLoader {
   }
 
   /**
-   * Applies the defaults for a replicated store: a node finds its own address among the seeds,
-   * and timeouts are shorter than with Cassandra.
+   * Applies the defaults for a replicated store: a node finds its own address among the seeds, and
+   * timeouts are shorter than with Cassandra.
    */
   private void applyReplicatedDefaults() {
     if (valuesByName.get(StoreSettings.STORE.name()) != StoreSettings.Kind.REPLICATED) {

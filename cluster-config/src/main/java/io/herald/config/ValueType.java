@@ -12,13 +12,13 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The type of a setting's value: how it is parsed, written and described. All sources deliver
- * text, so one parser serves them all.
+ * The type of a setting's value: how it is parsed, written and described. All sources deliver text,
+ * so one parser serves them all.
  *
  * @param label placeholder in the help: {@code duration}, {@code host:port}
  * @param form description that completes "must be ..."
- * @param parser converts text to a value; throws IllegalArgumentException or ArithmeticException
- * on invalid input
+ * @param parser converts text to a value; throws IllegalArgumentException or ArithmeticException on
+ *     invalid input
  * @param writer converts a value to text that {@code parser} can read, masking secrets
  * @param repeatable whether the flag may be given more than once
  * @param alone the value of a flag that is given without one; null if it needs a value

@@ -19,9 +19,7 @@ record AdminUsers(ConsoleSettings settings, HttpRuntime runtime) {
     return settings.adminUser().isEmpty() || settings.adminUser().contains(named(request));
   }
 
-  /**
-   * Fails with 403 unless the sender of a request may make changes.
-   */
+  /** Fails with 403 unless the sender of a request may make changes. */
   void require(HttpRequest request) {
     if (!include(request)) {
       HttpGate.refused(named(request), request, runtime, 403);

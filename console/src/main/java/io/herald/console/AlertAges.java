@@ -16,8 +16,8 @@ final class AlertAges {
   static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
 
   /**
-   * The longest gap between checks after which the start time of a new problem is still
-   * considered known.
+   * The longest gap between checks after which the start time of a new problem is still considered
+   * known.
    */
   private static final Duration GAP_MAX = Duration.ofMinutes(1);
 
@@ -39,9 +39,7 @@ final class AlertAges {
     return alerts.stream().map(each -> aged(each, current.get(key(each)), now)).toList();
   }
 
-  /**
-   * The key that identifies an alert. It ignores numbers, which change while a problem lasts.
-   */
+  /** The key that identifies an alert. It ignores numbers, which change while a problem lasts. */
   private static String key(Alert alert) {
     return alert.path() + " " + alert.text().replaceAll("[0-9,.]+", "");
   }

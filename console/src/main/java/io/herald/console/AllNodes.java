@@ -136,8 +136,8 @@ public final class AllNodes {
   }
 
   /**
-   * The nodes that must receive a request. Counters, replicas and settings are per node; any
-   * node that hosts the topic can serve everything else.
+   * The nodes that must receive a request. Counters, replicas and settings are per node; any node
+   * that hosts the topic can serve everything else.
    */
   private List<Node> concerned(String path, QueryParameters query) {
     if (path.equals(STATS) || path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {

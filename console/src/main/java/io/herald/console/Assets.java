@@ -47,8 +47,7 @@ final class Assets {
   private record Asset(ContentType type, byte[] plain, byte[] zipped, String tag) {}
 
   /**
-   * Creates the assets. {@code base} is the path of the console's root, with a slash at both
-   * ends.
+   * Creates the assets. {@code base} is the path of the console's root, with a slash at both ends.
    */
   Assets(String base) {
     this.base = base;
@@ -91,8 +90,8 @@ final class Assets {
   }
 
   /**
-   * Loads a file, or returns null if it does not exist. Misses are not cached, because clients
-   * can request any path.
+   * Loads a file, or returns null if it does not exist. Misses are not cached, because clients can
+   * request any path.
    */
   private Asset load(String path) {
     ContentType type = TYPES.get(path.substring(path.lastIndexOf('.') + 1));
@@ -117,8 +116,7 @@ final class Assets {
   }
 
   /**
-   * The class path location of a file. Each library is in a separate jar, under a versioned
-   * path.
+   * The class path location of a file. Each library is in a separate jar, under a versioned path.
    */
   private static String resource(String path) throws IOException {
     if (!path.startsWith(LIBRARY)) {

@@ -29,9 +29,7 @@ import java.util.stream.Stream;
  */
 record Changes(
     Nodes nodes, CounterPoller watch, HttpSite lookup, Supplier<ClusterResponse> cluster) {
-  /**
-   * The path prefix of node settings, which are changed on all nodes unless one is specified.
-   */
+  /** The path prefix of node settings, which are changed on all nodes unless one is specified. */
   static final String CONFIG = "config/";
 
   /** Topic changes, which every node that has the topic must apply. */

@@ -77,8 +77,7 @@ record ClusterCounters(
    * @param counts the topic's own counts
    * @param ofChannels the counts of its channels, combined
    * @param publishedPerSecond the publish rate; initially {@link #UNKNOWN}
-   * @param finishedPerSecond the finish rate, summed over all channels; initially {@link
-   * #UNKNOWN}
+   * @param finishedPerSecond the finish rate, summed over all channels; initially {@link #UNKNOWN}
    * @param nodes the nodes that host the topic
    */
   record TopicRow(

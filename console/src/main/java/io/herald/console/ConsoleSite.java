@@ -76,9 +76,7 @@ public final class ConsoleSite implements HttpSite {
 
   private static final Duration EVERY = Duration.ofSeconds(2);
 
-  /**
-   * The interval at which the page receives heartbeats while a view is being computed.
-   */
+  /** The interval at which the page receives heartbeats while a view is being computed. */
   private static final Duration ALIVE_EVERY = Duration.ofSeconds(3);
 
   /** The maximum body size for {@code /do/pub}; the receiving node also applies its own limit. */

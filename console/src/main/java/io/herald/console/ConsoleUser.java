@@ -70,18 +70,14 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     return QueryParameters.parse(rawQuery());
   }
 
-  /**
-   * Fails with 403 unless the user has read access.
-   */
+  /** Fails with 403 unless the user has read access. */
   void requireRead() {
     if (!caller.may(Role.READ)) {
       throw new HttpError(403, "FORBIDDEN");
     }
   }
 
-  /**
-   * Fails with 403 unless the user has read access to all topics.
-   */
+  /** Fails with 403 unless the user has read access to all topics. */
   void requireReadAll() {
     requireRead();
     if (caller.isLimited()) {

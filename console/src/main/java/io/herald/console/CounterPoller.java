@@ -25,8 +25,7 @@ final class CounterPoller {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * The minimum age of the reading that rates are computed from. Rates are averages over 5 to 10
-   * s.
+   * The minimum age of the reading that rates are computed from. Rates are averages over 5 to 10 s.
    */
   private static final long BASE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -43,8 +42,8 @@ final class CounterPoller {
   private final Map<Key, Seen> seen = new HashMap<>();
 
   /**
-   * The cache key of a reading. It includes the caller, because different callers may see
-   * different topics.
+   * The cache key of a reading. It includes the caller, because different callers may see different
+   * topics.
    */
   private record Key(String node, Caller caller, String credentialsHash) {}
 
@@ -52,7 +51,7 @@ final class CounterPoller {
    * A node's counters at one moment of the monotonic clock.
    *
    * @param bytes the heap used by the counters; 0 for this node, whose topic count is already
-   * limited
+   *     limited
    */
   private record Moment(NodeCounters nodeCounters, long nanos, long bytes) {}
 

@@ -33,19 +33,15 @@ final class HealthAlerts {
   private static final int NAMED_MAX = 3;
 
   /**
-   * A disk is reported as low when its free space is below this multiple of the threshold at
-   * which finished messages are deleted early.
+   * A disk is reported as low when its free space is below this multiple of the threshold at which
+   * finished messages are deleted early.
    */
   private static final int DISK_FACTOR = 2;
 
-  /**
-   * Timeouts are reported only if there is more than one per this many finished messages.
-   */
+  /** Timeouts are reported only if there is more than one per this many finished messages. */
   private static final int TIMEOUTS_ONE_IN = 100;
 
-  /**
-   * The age of a channel's oldest waiting message above which the channel is reported.
-   */
+  /** The age of a channel's oldest waiting message above which the channel is reported. */
   private static final Duration OLD = Duration.ofMinutes(10);
 
   private static final double TIMEOUTS_MIN_PER_SECOND = 0.1;

@@ -21,16 +21,14 @@ import java.util.stream.Collectors;
 
 /** The views that show messages, from all nodes that have a topic. */
 record MessageViews(Nodes nodes) {
-  /**
-   * The number of recent messages that are read to find a topic's publishers.
-   */
+  /** The number of recent messages that are read to find a topic's publishers. */
   private static final int NEWEST = 200;
 
   /**
    * Messages of a topic.
    *
    * @param nextOffsets the next offsets by node and partition, so that a page can determine how
-   * many messages it missed
+   *     many messages it missed
    */
   record Messages(List<JsonNode> messages, Map<String, Long> nextOffsets, List<Problem> problems) {}
 

@@ -20,8 +20,8 @@ record MetricsSeries(String node, int intervalSeconds, long end, List<Series> se
   }
 
   /**
-   * A topic, a channel or a node; all arrays have the same length and contain null where there
-   * is no data.
+   * A topic, a channel or a node; all arrays have the same length and contain null where there is
+   * no data.
    *
    * @param topic the topic name; empty for the whole node
    * @param published messages published per second
@@ -31,8 +31,8 @@ record MetricsSeries(String node, int intervalSeconds, long end, List<Series> se
   record Series(
       String topic, String channel, Double[] published, Double[] finished, Double[] unfinished) {
     /**
-     * Adds another node's series, unless that node never had the topic. Its values would
-     * otherwise show zeros while the node that hosts it is down.
+     * Adds another node's series, unless that node never had the topic. Its values would otherwise
+     * show zeros while the node that hosts it is down.
      */
     private Series plus(Series other) {
       if (!topic.isEmpty() && isIdle() != other.isIdle()) {

@@ -16,10 +16,10 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * The counters of a node, read from its {@code /stats?format=json}. The local node's counters
- * are read directly, because the JSON is large with thousands of topics. Counters that an nsqd
- * lacks are 0. Topics and channels with invalid names are omitted, because anyone can register
- * as an nsqd.
+ * The counters of a node, read from its {@code /stats?format=json}. The local node's counters are
+ * read directly, because the JSON is large with thousands of topics. Counters that an nsqd lacks
+ * are 0. Topics and channels with invalid names are omitted, because anyone can register as an
+ * nsqd.
  *
  * @param startTime when the node started, in Unix seconds
  */

@@ -53,14 +53,10 @@ import java.util.stream.Collectors;
  * Sends them nsqd HTTP API requests; requests to this node bypass the network.
  */
 final class Nodes {
-  /**
-   * The timeout for queries. A node that takes longer is reported as not responding.
-   */
+  /** The timeout for queries. A node that takes longer is reported as not responding. */
   static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
-  /**
-   * The timeout for changes and searches. A node reports its own timeout after 60 s.
-   */
+  /** The timeout for changes and searches. A node reports its own timeout after 60 s. */
   static final Duration LONG_TIMEOUT = Duration.ofSeconds(65);
 
   /**
@@ -80,14 +76,12 @@ final class Nodes {
   private static final int ERROR_LENGTH_MAX = 500;
 
   /**
-   * The memory charged for the buffers of a request to another node. This also limits the number
-   * of sockets.
+   * The memory charged for the buffers of a request to another node. This also limits the number of
+   * sockets.
    */
   private static final int EXCHANGE_BYTES = 64 << 10;
 
-  /**
-   * The number of entries at which cached node state is cleared, because nodes come and go.
-   */
+  /** The number of entries at which cached node state is cleared, because nodes come and go. */
   private static final int REMEMBERED_MAX = 2_000;
 
   private final HttpRuntime runtime;
@@ -532,8 +526,7 @@ final class Nodes {
   }
 
   /**
-   * Reads a response. Rejects a streamed response, such as a backup, because it has no size
-   * limit.
+   * Reads a response. Rejects a streamed response, such as a backup, because it has no size limit.
    */
   CompletionStage<Reply> read(ResponseMemory memory, akka.http.javadsl.model.HttpResponse answer) {
     if (!(answer.entity() instanceof HttpEntity.Strict whole)) {

@@ -32,8 +32,8 @@ final class Notifications {
   private static final Logger LOG = LoggerFactory.getLogger(Notifications.class);
 
   /**
-   * The maximum number of queued notifications. It is reached only if a user changes thousands
-   * of topics while the server is slow.
+   * The maximum number of queued notifications. It is reached only if a user changes thousands of
+   * topics while the server is slow.
    */
   private static final int WAITING_MAX = 10_000;
 

@@ -353,8 +353,8 @@ record NsqadminApi(
   }
 
   /**
-   * Checks that the topic exists. Does not reveal to unauthorized users whether the topic
-   * exists; the route rejects and audits their change.
+   * Checks that the topic exists. Does not reveal to unauthorized users whether the topic exists;
+   * the route rejects and audits their change.
    */
   private void requireKnown(ConsoleUser user, String topic) {
     if (user.maySee(topic)) {

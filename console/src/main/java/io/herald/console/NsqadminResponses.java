@@ -43,7 +43,7 @@ final class NsqadminResponses {
    * A response with only a message.
    *
    * @param message a warning that data is missing, or empty; the same applies to the other
-   * responses
+   *     responses
    */
   record Done(String message) {}
 
@@ -110,9 +110,7 @@ final class NsqadminResponses {
 
   record ListedTopic(String topic, boolean isTombstoned) {}
 
-  /**
-   * The mapper for statistics. It treats a string field that an nsqd omits as empty.
-   */
+  /** The mapper for statistics. It treats a string field that an nsqd omits as empty. */
   private static final ObjectMapper STATS = HeraldJson.MAPPER.copy();
 
   static {

@@ -44,8 +44,8 @@ final class ResponseMemory implements AutoCloseable {
   }
 
   /**
-   * The account for responses that must also fit into a share of the budget. It is closed with
-   * this one.
+   * The account for responses that must also fit into a share of the budget. It is closed with this
+   * one.
    *
    * @param limited the share of the budget, which must be the same in all calls
    */

@@ -22,8 +22,8 @@ final class Sessions {
   static final int LOGINS_MAX = 100;
 
   /**
-   * The sessions, keyed by the hash of the session ID so that lookup timing reveals nothing
-   * about the ID.
+   * The sessions, keyed by the hash of the session ID so that lookup timing reveals nothing about
+   * the ID.
    */
   private final Map<String, Session> byHash = new LinkedHashMap<>();
 

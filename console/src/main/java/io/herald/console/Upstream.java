@@ -67,7 +67,7 @@ final class Upstream implements Directory, HttpSite {
    *
    * @param nodes the nodes by name
    * @param silent the servers that did not respond, listed as nodes so that views report them.
-   * Their earlier responses remain in the snapshot
+   *     Their earlier responses remain in the snapshot
    * @param clusters the clusters of the nsqlookupds that are Herald nodes
    */
   private record Known(

@@ -430,7 +430,10 @@ final class Views {
         .filter(topic -> !seen.contains(topic) && user.maySee(topic))
         .map(topic -> new Unseen(topic, holders(topic)))
         .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
-        .filter(topic -> !topic.nodes().isEmpty() || nodes.haveOwnTopics()) // otherwise it is about to be opened
+        .filter(
+            topic ->
+                !topic.nodes().isEmpty()
+                    || nodes.haveOwnTopics()) // otherwise it is about to be opened
         .toList();
   }
 
@@ -499,7 +502,7 @@ final class Views {
    * The data for a topic's page.
    *
    * @param nsqds the nsqd instances that host the topic; they provide neither messages nor a
-   * metrics history
+   *     metrics history
    * @param parts each node's part of the topic
    */
   private record TopicPage(
@@ -511,9 +514,7 @@ final class Views {
       Optional<Messages> messages,
       List<Problem> problems) {}
 
-  /**
-   * Builds a topic's page data, including its newest messages if {@code messages=N} is set.
-   */
+  /** Builds a topic's page data, including its newest messages if {@code messages=N} is set. */
   private CompletionStage<TopicPage> topic(ConsoleUser user, QueryParameters query) {
     String name = visible(user, query);
     String topic = "?topic=" + Paths.encode(name);
@@ -611,8 +612,8 @@ final class Views {
       List<Problem> problems) {}
 
   /**
-   * Builds a channel's page data, including its messages in a given state if {@code peek=STATE}
-   * is set.
+   * Builds a channel's page data, including its messages in a given state if {@code peek=STATE} is
+   * set.
    */
   private CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
     String topic = visible(user, query);

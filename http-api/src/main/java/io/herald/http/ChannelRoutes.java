@@ -125,9 +125,7 @@ record ChannelRoutes(Broker broker) {
     return all.stream().mapToLong(count).sum();
   }
 
-  /**
-   * The partition to seek in; all by default. It cannot be combined with a message ID.
-   */
+  /** The partition to seek in; all by default. It cannot be combined with a message ID. */
   private static int partition(QueryParameters query, SeekTarget target) {
     int partition =
         (int) query.number("partition", 0, MessageId.PARTITION_MAX, PartitionRequest.ALL);

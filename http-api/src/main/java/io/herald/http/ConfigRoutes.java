@@ -45,9 +45,7 @@ final class ConfigRoutes {
   private final Nsqlookupds lookupds;
   private final Supplier<NodeInfo> node;
 
-  /**
-   * Creates the routes; {@code node} supplies the ports that the node listens on.
-   */
+  /** Creates the routes; {@code node} supplies the ports that the node listens on. */
   ConfigRoutes(LoadedSettings settings, Nsqlookupds lookupds, Supplier<NodeInfo> node) {
     this.lookupds = lookupds;
     this.options = new ConfigOptions(settings);

@@ -51,8 +51,8 @@ record ConsumeRoutes(Broker broker) {
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
 
   /**
-   * The maximum wait time. It is shorter than the server's request-timeout, after which the
-   * client would not receive the messages.
+   * The maximum wait time. It is shorter than the server's request-timeout, after which the client
+   * would not receive the messages.
    */
   private static final Duration WAIT_MAX = Duration.ofSeconds(50);
 

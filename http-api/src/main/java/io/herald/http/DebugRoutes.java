@@ -66,9 +66,7 @@ final class DebugRoutes {
             exchange -> Responses.plain(200, jcmd("threadPrint")));
   }
 
-  /**
-   * Enables JVM lock contention monitoring if the rate is positive.
-   */
+  /** Enables JVM lock contention monitoring if the rate is positive. */
   static HttpResponse setBlockRate(Exchange exchange) {
     String rate = exchange.query().find("rate").orElse("");
     try {
@@ -123,9 +121,7 @@ final class DebugRoutes {
 
   /** /debug/pprof/profile?seconds=N: records the JVM for N seconds with Java Flight Recorder. */
   private record FlightRecording(HttpRuntime runtime, AtomicBoolean busy) {
-    /**
-     * The maximum recording time, which is shorter than the server's request-timeout.
-     */
+    /** The maximum recording time, which is shorter than the server's request-timeout. */
     private static final int SECONDS_MAX = 50;
 
     private static final int SECONDS_DEFAULT = 30;

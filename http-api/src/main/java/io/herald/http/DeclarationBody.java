@@ -80,9 +80,7 @@ record DeclarationBody(
         partitions, isOrdered, checked(RuntimeSettings.TOPIC, settings, ""), channels);
   }
 
-  /**
-   * Whether a value is absent, null or blank. As in YAML, a key may have no value.
-   */
+  /** Whether a value is absent, null or blank. As in YAML, a key may have no value. */
   private static boolean isNothing(JsonNode value) {
     boolean isBlank = value.isTextual() && value.asText().isBlank();
     return value.isMissingNode() || value.isNull() || isBlank;

@@ -28,9 +28,7 @@ import org.slf4j.LoggerFactory;
 public final class LogLevels {
   private static final String LOGGER_NAME = "[\\w.$-]{1,200}";
 
-  /**
-   * The maximum number of loggers. A limit is needed because Logback never removes a logger.
-   */
+  /** The maximum number of loggers. A limit is needed because Logback never removes a logger. */
   private static final int LOGGERS_MAX = 20_000;
 
   private static final String LOGGER_RULE =
@@ -39,15 +37,11 @@ public final class LogLevels {
   private static final String YOUZAN_RULE =
       "BAD_LEVEL_STRING: loglevel must be 0 (error), 1 (warn), 2 (info), 3 (debug) or 4 (debug)";
 
-  /**
-   * The levels in nsqd's order, numbered from 1.
-   */
+  /** The levels in nsqd's order, numbered from 1. */
   private static final List<LogLevel> OF_NSQD =
       List.of(LogLevel.DEBUG, LogLevel.INFO, LogLevel.WARN, LogLevel.ERROR, LogLevel.FATAL);
 
-  /**
-   * The levels in Youzan's order, numbered from 0. Herald never logs below DEBUG.
-   */
+  /** The levels in Youzan's order, numbered from 0. Herald never logs below DEBUG. */
   private static final List<LogLevel> OF_YOUZAN =
       List.of(LogLevel.ERROR, LogLevel.WARN, LogLevel.INFO, LogLevel.DEBUG, LogLevel.DEBUG);
 

@@ -88,8 +88,8 @@ public final class LookupRoutes extends RouteTable {
   private record Lookupds(Address lookupdleader, List<Address> lookupdnodes) {}
 
   /**
-   * Lists the nsqlookupds for Youzan clients, which then query each one. Every node can look up
-   * all topics, so the list contains only this node, at the address that the client used.
+   * Lists the nsqlookupds for Youzan clients, which then query each one. Every node can look up all
+   * topics, so the list contains only this node, at the address that the client used.
    */
   private static Lookupds lookupds(Exchange exchange) {
     Address self =
@@ -158,8 +158,8 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /**
-   * Lists the nodes, showing only the caller's topics. Open to every authenticated caller,
-   * because publishers use it to find nodes.
+   * Lists the nodes, showing only the caller's topics. Open to every authenticated caller, because
+   * publishers use it to find nodes.
    */
   private Object nodes(Exchange exchange) {
     List<LookupRegistry.NodeResponse> nodes =
@@ -169,9 +169,7 @@ public final class LookupRoutes extends RouteTable {
     return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
   }
 
-  /**
-   * Builds the debug response one row at a time, because each row repeats its producer.
-   */
+  /** Builds the debug response one row at a time, because each row repeats its producer. */
   private HttpResponse debug() {
     return Responses.json(
         HeraldJson.write(
@@ -188,9 +186,7 @@ public final class LookupRoutes extends RouteTable {
             }));
   }
 
-  /**
-   * Converts a row to a map with its keys in alphabetical order, as Go serializes it.
-   */
+  /** Converts a row to a map with its keys in alphabetical order, as Go serializes it. */
   private static Map<String, Object> debug(LookupRegistry.DebugResponse row) {
     Map<String, Object> fields =
         HeraldJson.MAPPER.convertValue(

@@ -81,8 +81,8 @@ abstract class MessageSplitter {
    */
   static final class Binary extends MessageSplitter {
     /**
-     * The minimum encoded size of a message. The count that precedes the messages takes four
-     * bytes (nsqd, readMPUB).
+     * The minimum encoded size of a message. The count that precedes the messages takes four bytes
+     * (nsqd, readMPUB).
      */
     private static final int MESSAGE_BYTES_MIN = 5;
 

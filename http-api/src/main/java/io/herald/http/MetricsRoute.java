@@ -44,8 +44,8 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
   private static final long SMALL_PAGE_BYTES = 256 << 10;
 
   /**
-   * Serves the metrics. Waits for all topics to load, as /stats does; otherwise a topic would
-   * look deleted after startup.
+   * Serves the metrics. Waits for all topics to load, as /stats does; otherwise a topic would look
+   * deleted after startup.
    */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
     return broker.counted().thenComposeAsync(done -> reserved(exchange), runtime.executor());

@@ -75,8 +75,8 @@ public final class NsqdRoutes implements HttpSite {
   private static final long ASK_BYTES = 4096;
 
   /**
-   * The number of partitions and channels that a request can involve without reserving memory.
-   * Up to this number, the connection limit bounds memory use.
+   * The number of partitions and channels that a request can involve without reserving memory. Up
+   * to this number, the connection limit bounds memory use.
    */
   private static final long ASKED_UNCHARGED_MAX = 32;
 
@@ -263,8 +263,8 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   /**
-   * Serves /stats. After startup, waits for all topics to load, because a missing topic would
-   * look deleted.
+   * Serves /stats. After startup, waits for all topics to load, because a missing topic would look
+   * deleted.
    */
   private CompletionStage<HttpResponse> stats(Exchange exchange) {
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
@@ -282,8 +282,8 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   /**
-   * Serves the metrics history. Does not wait for topics that are still loading, so the node's
-   * own graph is available immediately.
+   * Serves the metrics history. Does not wait for topics that are still loading, so the node's own
+   * graph is available immediately.
    */
   private CompletionStage<MetricsHistory.Result> statsHistory(Exchange exchange) {
     QueryParameters query = exchange.query();
@@ -407,8 +407,7 @@ public final class NsqdRoutes implements HttpSite {
   }
 
   /**
-   * Creates the handler for a topic action. As in nsqd, an invalid name results in
-   * TOPIC_NOT_FOUND.
+   * Creates the handler for a topic action. As in nsqd, an invalid name results in TOPIC_NOT_FOUND.
    */
   private static Function<Exchange, CompletionStage<?>> onTopic(
       Function<TopicName, CompletionStage<Done>> action) {

@@ -199,9 +199,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
             RawHeader.create("X-Herald-Published", Long.toString(intake.published)));
   }
 
-  /**
-   * The request's partition key. Messages with the same key go to the same partition.
-   */
+  /** The request's partition key. Messages with the same key go to the same partition. */
   private static String key(Exchange exchange) {
     return exchange.query().find("key").orElse("");
   }

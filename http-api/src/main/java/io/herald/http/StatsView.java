@@ -45,8 +45,8 @@ import java.util.stream.Collectors;
  * @param channel the channel to show; empty for all channels
  * @param includeClients whether clients are listed, not only counted
  * @param includeMemory whether memory statistics are included
- * @param caller the sender of the request. If it is limited to some topics, other topics and
- * their producers are omitted
+ * @param caller the sender of the request. If it is limited to some topics, other topics and their
+ *     producers are omitted
  */
 record StatsView(
     BrokerStats stats,
@@ -265,9 +265,7 @@ record StatsView(
       writeTls(transport);
     }
 
-    /**
-     * Writes a client's authentication details, omitting empty fields as nsqd does.
-     */
+    /** Writes a client's authentication details, omitting empty fields as nsqd does. */
     private void writeAuth(ClientAuth auth) throws IOException {
       if (auth.authed()) {
         json.writeBooleanField("authed", true);
@@ -297,9 +295,7 @@ record StatsView(
       json.writeBooleanField("tls_negotiated_protocol_is_mutual", transport.mutual());
     }
 
-    /**
-     * Writes the delivery counts as the next nsqd release does, omitting zero counts.
-     */
+    /** Writes the delivery counts as the next nsqd release does, omitting zero counts. */
     private void writeDeliveries(ChannelStats channel) throws IOException {
       for (Count deliveries : List.of(ZONE_LOCAL, REGION_LOCAL, GLOBAL)) {
         if (channel.value(deliveries) > 0) {
@@ -314,9 +310,7 @@ record StatsView(
       }
     }
 
-    /**
-     * Writes the latency object. It is always present, because nsqadmin crashes without it.
-     */
+    /** Writes the latency object. It is always present, because nsqadmin crashes without it. */
     private void writeLatency(String name, LatencyWindow.Summary latency) throws IOException {
       json.writeObjectFieldStart(name);
       json.writeNumberField("count", latency.count());

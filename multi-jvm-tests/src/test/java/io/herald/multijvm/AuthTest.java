@@ -178,7 +178,9 @@ class AuthTest {
             .with("--tls-key", directory.resolve("key.pem").toString())
             .with("--tls-root-ca-file", directory.resolve("ca.pem").toString())
             .with("--tls-client-auth-policy", "require-verify");
-    var ann = ca.clientContext(ca.issue("ann & bob", KeyKind.EC_P256)); // before the handshake timeout starts
+    var ann =
+        ca.clientContext(
+            ca.issue("ann & bob", KeyKind.EC_P256)); // before the handshake timeout starts
     try (BrokerProcess tlsBroker = BrokerProcess.start(options);
         NsqConnection producer = NsqConnection.open(tlsBroker.tcp())) {
       producer.identify("{\"feature_negotiation\":true,\"tls_v1\":true}");

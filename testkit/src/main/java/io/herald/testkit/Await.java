@@ -125,9 +125,7 @@ public final class Await {
     return true;
   }
 
-  /**
-   * Sleeps between polls, with a delay that grows with the elapsed time.
-   */
+  /** Sleeps between polls, with a delay that grows with the elapsed time. */
   private static void pause(long begin) {
     long part = (System.nanoTime() - begin) / PAUSE_PART;
     LockSupport.parkNanos(Math.max(SHORTEST_PAUSE_NANOS, Math.min(part, LONGEST_PAUSE_NANOS)));

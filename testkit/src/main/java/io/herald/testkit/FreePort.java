@@ -16,9 +16,7 @@ public final class FreePort {
   private static final int FIRST = 20_000;
   private static final int COUNT = 12_000;
 
-  /**
-   * The next port to try. Concurrent test runs start at different ports.
-   */
+  /** The next port to try. Concurrent test runs start at different ports. */
   private static final AtomicInteger NEXT =
       new AtomicInteger((int) (ProcessHandle.current().pid() * 97 % COUNT));
 

@@ -102,9 +102,7 @@ public final class StopSignals {
     requestStop();
   }
 
-  /**
-   * Exiting during startup is safe, because nothing has been acknowledged yet.
-   */
+  /** Exiting during startup is safe, because nothing has been acknowledged yet. */
   private void exitIfStarting() {
     if (phase.get() == Phase.STARTING) {
       Runtime.getRuntime().halt(0);

@@ -79,9 +79,7 @@ public final class BackupCommand implements Callable<Integer> {
     return 0;
   }
 
-  /**
-   * Saves the backup to a file that only the current user can read.
-   */
+  /** Saves the backup to a file that only the current user can read. */
   private void save(InputStream backup, Path target) throws IOException {
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C

@@ -80,9 +80,7 @@ public final class ClusterCommand extends CommandGroup {
         .toArray(String[]::new);
   }
 
-  /**
-   * Prints the replicas, omitting unreachable nodes because their last report is out of date.
-   */
+  /** Prints the replicas, omitting unreachable nodes because their last report is out of date. */
   private void printReplicas(ClusterResponse cluster) {
     List<ReplicaRow> rows =
         cluster.members().stream()

@@ -18,9 +18,7 @@ import picocli.CommandLine.Parameters;
 public final class MessageCommand extends CommandGroup {
   private static final String STANDARD_INPUT = "-";
 
-  /**
-   * The maximum body size to read. It is larger than any node accepts by default.
-   */
+  /** The maximum body size to read. It is larger than any node accepts by default. */
   private static final int BODY_BYTES_MAX = 64 << 20;
 
   private final InputStream in;

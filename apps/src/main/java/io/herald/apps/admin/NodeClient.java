@@ -54,8 +54,8 @@ final class NodeClient {
   private final Optional<String> token;
 
   /**
-   * Creates a client that uses plain HTTP if {@code tls} is empty. {@code option} is the flag
-   * for choosing a different node.
+   * Creates a client that uses plain HTTP if {@code tls} is empty. {@code option} is the flag for
+   * choosing a different node.
    */
   NodeClient(String option, Endpoint node, Optional<SSLContext> tls, Optional<String> token) {
     this.option = option;

@@ -75,9 +75,7 @@ final class NodeStats {
     return sum;
   }
 
-  /**
-   * Adds one node's statistics to the sum, skipping fields that cannot be summed.
-   */
+  /** Adds one node's statistics to the sum, skipping fields that cannot be summed. */
   private static void add(ObjectNode sum, JsonNode part) {
     for (Map.Entry<String, JsonNode> field : part.properties()) {
       String name = field.getKey();
@@ -95,8 +93,8 @@ final class NodeStats {
   }
 
   /**
-   * The counter for a field. Fields that are not counters, such as {@code client_count}, are
-   * summed like the depth.
+   * The counter for a field. Fields that are not counters, such as {@code client_count}, are summed
+   * like the depth.
    */
   private static Count count(String field) {
     return Stream.of(Count.values())

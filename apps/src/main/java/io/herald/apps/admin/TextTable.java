@@ -18,9 +18,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Prints records as a table. Each component becomes a column; for example, {@code lagBytes}
- * becomes LAG BYTES. Empty and unknown values are shown as dashes. The NODE column is shown only
- * if its values differ.
+ * Prints records as a table. Each component becomes a column; for example, {@code lagBytes} becomes
+ * LAG BYTES. Empty and unknown values are shown as dashes. The NODE column is shown only if its
+ * values differ.
  */
 public final class TextTable {
   private static final String GAP = "  ";

@@ -27,13 +27,9 @@ public record CassandraOptions(
 
   /** When Cassandra acknowledges a write. */
   public enum CommitLogSync {
-    /**
-     * Acknowledges after an fsync.
-     */
+    /** Acknowledges after an fsync. */
     BATCH("commitlog_sync: batch"),
-    /**
-     * Acknowledges after an fsync that is delayed by 5 ms to include further writes.
-     */
+    /** Acknowledges after an fsync that is delayed by 5 ms to include further writes. */
     GROUP("commitlog_sync: group\ncommitlog_sync_group_window: 5ms"),
     /**
      * Acknowledges before the fsync, which follows within a second. A power failure can lose

@@ -11,27 +11,23 @@ import java.util.function.LongSupplier;
 
 /**
  * Considers a node dead when it has sent no heartbeat for {@code --cluster-failure-after}. The
- * timeout is extended if the node has just started or has recently been slow, or if this machine
- * is overloaded. On an overloaded machine, nodes would otherwise remove each other repeatedly,
- * and each restart adds to the load. Crashed processes are detected separately, by {@link
+ * timeout is extended if the node has just started or has recently been slow, or if this machine is
+ * overloaded. On an overloaded machine, nodes would otherwise remove each other repeatedly, and
+ * each restart adds to the load. Crashed processes are detected separately, by {@link
  * EarlyRemoval}.
  */
 public final class AdaptiveFailureDetector implements FailureDetector {
   private static final OperatingSystemMXBean MACHINE = ManagementFactory.getOperatingSystemMXBean();
 
-  /**
-   * The timeout is extended to this multiple of the longest recent gap between heartbeats.
-   */
+  /** The timeout is extended to this multiple of the longest recent gap between heartbeats. */
   private static final int PAUSES = 3;
 
-  /**
-   * How long a gap between heartbeats affects the timeout.
-   */
+  /** How long a gap between heartbeats affects the timeout. */
   private static final long RECENT_NANOS = Duration.ofMinutes(1).toNanos();
 
   /**
-   * How long the timeout stays extended after a node's first heartbeat, because a starting node
-   * is slow.
+   * How long the timeout stays extended after a node's first heartbeat, because a starting node is
+   * slow.
    */
   private static final long NEW_NANOS = Duration.ofSeconds(20).toNanos();
 
@@ -47,9 +43,7 @@ public final class AdaptiveFailureDetector implements FailureDetector {
    */
   private static final long LATE_NANOS = Duration.ofMillis(1200).toNanos();
 
-  /**
-   * The load per processor above which the timeout grows in proportion to the load.
-   */
+  /** The load per processor above which the timeout grows in proportion to the load. */
   private static final double BUSY = 2;
 
   private final long silenceNanos;
@@ -62,9 +56,7 @@ public final class AdaptiveFailureDetector implements FailureDetector {
   private long pauseNanos;
   private long pausedAt;
 
-  /**
-   * The constructor that Akka calls for each monitored node. Akka requires this signature.
-   */
+  /** The constructor that Akka calls for each monitored node. Akka requires this signature. */
   public AdaptiveFailureDetector(Config config, EventStream events) {
     this(
         config.getDuration("acceptable-heartbeat-pause"),
@@ -72,9 +64,7 @@ public final class AdaptiveFailureDetector implements FailureDetector {
         () -> MACHINE.getSystemLoadAverage() / MACHINE.getAvailableProcessors());
   }
 
-  /**
-   * Creates a detector; {@code load} supplies this machine's load average per processor.
-   */
+  /** Creates a detector; {@code load} supplies this machine's load average per processor. */
   AdaptiveFailureDetector(Duration silence, LongSupplier nanoTime, DoubleSupplier load) {
     this.silenceNanos = silence.toNanos();
     this.nanoTime = nanoTime;
@@ -109,8 +99,8 @@ public final class AdaptiveFailureDetector implements FailureDetector {
 
   /**
    * Marks the node as unavailable until its next heartbeat, because its process appears to have
-   * exited. If a heartbeat does arrive, something else is refusing connections to a live node,
-   * and from then on only the timeout applies.
+   * exited. If a heartbeat does arrive, something else is refusing connections to a live node, and
+   * from then on only the timeout applies.
    */
   synchronized void died() {
     hasDied = !wasMisjudged;

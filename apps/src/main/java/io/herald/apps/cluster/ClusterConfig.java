@@ -25,9 +25,7 @@ public final class ClusterConfig {
    */
   private static final Duration REPLICATED_STABLE_AFTER = Duration.ofSeconds(1);
 
-  /**
-   * The number of missed heartbeats after which a node is considered unreachable.
-   */
+  /** The number of missed heartbeats after which a node is considered unreachable. */
   private static final int HEARTBEATS_PER_FAILURE = 3;
 
   /** Extra time for a busy Cassandra to respond to lease queries. */
@@ -41,9 +39,7 @@ public final class ClusterConfig {
 
   private ClusterConfig() {}
 
-  /**
-   * The configuration values, keyed by their Akka configuration path.
-   */
+  /** The configuration values, keyed by their Akka configuration path. */
   public static Map<String, Object> of(Settings settings) {
     ClusterSettings cluster = settings.cluster();
     Map<String, Object> values = new HashMap<>(ClusterAgreement.config(settings));
@@ -66,7 +62,8 @@ public final class ClusterConfig {
       putLeaseMajority(settings, values);
     } else {
       values.put(
-          "akka.actor.provider", isAlone(settings) ? "local" : "remote"); // see IndependentNodesCluster
+          "akka.actor.provider",
+          isAlone(settings) ? "local" : "remote"); // see IndependentNodesCluster
     }
     values.put("akka.cluster.sharding.rebalance-interval", millis(cluster.rebalanceInterval()));
     values.put(
@@ -87,8 +84,8 @@ public final class ClusterConfig {
   }
 
   /**
-   * Configures the split brain resolver. In a network partition, the side that acquires a lease
-   * in the store survives. It holds the lease until the other side is certain to have noticed.
+   * Configures the split brain resolver. In a network partition, the side that acquires a lease in
+   * the store survives. It holds the lease until the other side is certain to have noticed.
    */
   private static void putLeaseMajority(Settings settings, Map<String, Object> values) {
     String resolver = "akka.cluster.split-brain-resolver.";

@@ -47,9 +47,7 @@ final class ClusterMembership {
   private final ClusterSettings settings;
   private final List<Address> seeds;
 
-  /**
-   * How long after startup this node may form a cluster; empty if it is never allowed to.
-   */
+  /** How long after startup this node may form a cluster; empty if it is never allowed to. */
   private final Optional<Duration> turn;
 
   private final long begunNanos = System.nanoTime();
@@ -133,9 +131,7 @@ final class ClusterMembership {
     pollLiveNodes(leases);
   }
 
-  /**
-   * Polls the store for live nodes until this one has joined; {@link #obstacle} reports them.
-   */
+  /** Polls the store for live nodes until this one has joined; {@link #obstacle} reports them. */
   private void pollLiveNodes(ClusterLease.Leases leases) {
     CompletionStage<Boolean> claimed =
         isItsTurn()
@@ -171,9 +167,7 @@ final class ClusterMembership {
     return seeds.stream().filter(seed -> !seed.equals(cluster.selfAddress())).toList();
   }
 
-  /**
-   * The addresses to contact: configured seeds first, then previously known nodes.
-   */
+  /** The addresses to contact: configured seeds first, then previously known nodes. */
   private List<Address> seeds(List<Endpoint> named, List<Endpoint> known) {
     return Stream.concat(named.stream(), known.stream()).map(this::address).distinct().toList();
   }
@@ -215,9 +209,7 @@ final class ClusterMembership {
     }
   }
 
-  /**
-   * Describes what prevents this node from joining.
-   */
+  /** Describes what prevents this node from joining. */
   private String obstacle() {
     if (cluster.selfMember().status() == MemberStatus.removed()) {
       return whyNotAdmitted();

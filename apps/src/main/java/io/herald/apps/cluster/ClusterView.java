@@ -69,9 +69,7 @@ public interface ClusterView {
         .toList();
   }
 
-  /**
-   * Like {@link NodeActors#endpoint}, but takes the address as a string.
-   */
+  /** Like {@link NodeActors#endpoint}, but takes the address as a string. */
   static String endpoint(String address) {
     int at = address.indexOf('@');
     return at < 0 ? "" : address.substring(at + 1);

@@ -123,9 +123,7 @@ final class IndependentNodesCluster implements ClusterView {
     return others.stream().allMatch(Peers.Listed::isLost);
   }
 
-  /**
-   * Always false, because partitions never move between independent nodes.
-   */
+  /** Always false, because partitions never move between independent nodes. */
   @Override
   public boolean hasSuccessor() {
     return false;

@@ -19,8 +19,8 @@ import java.util.function.Supplier;
 /**
  * Serves the HTTP API's queries about this node and its cluster.
  *
- * @param readiness the readiness checks by name; while any of them fails, clients should use
- * other nodes
+ * @param readiness the readiness checks by name; while any of them fails, clients should use other
+ *     nodes
  * @param end stops this node, as SIGTERM does
  * @param endWhenEmpty stops this node once consumers have finished all messages
  */
@@ -32,9 +32,7 @@ public record LocalNodeStatus(
     Runnable endWhenEmpty,
     StoreAdmin copies)
     implements NodeStatus {
-  /**
-   * Manages the store's backups and replicas. The default implementation supports neither.
-   */
+  /** Manages the store's backups and replicas. The default implementation supports neither. */
   public interface StoreAdmin {
     /** See {@link NodeStatus#backup}. */
     default InputStream backup(Set<String> topics) {

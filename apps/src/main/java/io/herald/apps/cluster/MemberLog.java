@@ -45,7 +45,9 @@ final class MemberLog {
               .tell(Subscribe.create(context.getSelf(), ClusterDomainEvent.class));
           return Behaviors.receiveMessage(
               event -> {
-                if (!cluster.isTerminated()) { // after termination, Akka reports all other members as removed
+                if (!cluster
+                    .isTerminated()) { // after termination, Akka reports all other members as
+                  // removed
                   log(event, cluster.selfMember());
                 }
                 if (event instanceof MemberEvent) {

@@ -9,9 +9,7 @@ import java.time.Duration;
  * System#nanoTime} values. Not thread-safe; owned by {@link Peers}.
  */
 final class Peer {
-  /**
-   * The time after which an unacknowledged registry page is resent.
-   */
+  /** The time after which an unacknowledged registry page is resent. */
   private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(2);
 
   private final ActorRef<Peers.Command> actor;
@@ -40,8 +38,8 @@ final class Peer {
   private long sentAt;
 
   /**
-   * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds
-   * are never removed.
+   * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds are
+   * never removed.
    */
   Peer(ActorRef<Peers.Command> actor, boolean isSeed, ClusterView.NodeProfile before, long now) {
     this.actor = actor;

@@ -58,9 +58,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
 
-  /**
-   * The size at which a page is considered full. Each part of a page is at most 256 KiB.
-   */
+  /** The size at which a page is considered full. Each part of a page is at most 256 KiB. */
   private static final int PAGE_BYTES = 128 << 10;
 
   /** How long startup waits for nodes that accept connections but have not responded yet. */
@@ -102,9 +100,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
 
-  /**
-   * Reports that an operator has permanently removed a node, or that its address has changed.
-   */
+  /** Reports that an operator has permanently removed a node, or that its address has changed. */
   record Forget(String address) implements Command, NodeMessage {}
 
   /** Notifies the other nodes that this node is stopping. */
@@ -113,9 +109,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** Permanently removes unresponsive nodes, by name or endpoint, from this and all other nodes. */
   record ForgetEverywhere(String node, ActorRef<RemovalResult> replyTo) implements Command {}
 
-  /**
-   * Reports that an endpoint does not accept connections, so startup need not wait for it.
-   */
+  /** Reports that an endpoint does not accept connections, so startup need not wait for it. */
   record PortClosed(Endpoint endpoint) implements Command {}
 
   private record Merged(Page page) implements Command {}
@@ -425,9 +419,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Notifies the other nodes that this node has left its former address. Otherwise, they would
-   * list it twice and send consumers to the stale address until it times out, which takes
-   * minutes.
+   * Notifies the other nodes that this node has left its former address. Otherwise, they would list
+   * it twice and send consumers to the stale address until it times out, which takes minutes.
    */
   private void leaveFormerAddress(long now) {
     if (formerAddress.isPresent() && now - startedAt < MOVING.toNanos()) {
@@ -491,9 +484,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 System.nanoTime()));
   }
 
-  /**
-   * Formats an address as in a {@link NodeId}, because nodes compare addresses as strings.
-   */
+  /** Formats an address as in a {@link NodeId}, because nodes compare addresses as strings. */
   private String address(Endpoint endpoint) {
     String self = setup.self().address();
     return self.substring(0, self.indexOf('@') + 1) + endpoint;

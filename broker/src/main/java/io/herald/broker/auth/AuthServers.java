@@ -331,7 +331,8 @@ public final class AuthServers implements AutoCloseable {
       try {
         return JSON.writeValueAsBytes(form);
       } catch (JsonProcessingException impossible) {
-        throw new IllegalStateException("cannot write the query as JSON"); // the cause may contain the secret
+        throw new IllegalStateException(
+            "cannot write the query as JSON"); // the cause may contain the secret
       }
     }
   }

@@ -94,9 +94,7 @@ final class BatchSource {
     return added;
   }
 
-  /**
-   * Makes previously published messages readable to the channel.
-   */
+  /** Makes previously published messages readable to the channel. */
   long makeReadable(Channel.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     return makeReadable(readable.offset(), foreignCount);
@@ -195,8 +193,8 @@ final class BatchSource {
   }
 
   /**
-   * Charges the batches left over from a round to the heap budget, and drops them if the budget
-   * is exceeded.
+   * Charges the batches left over from a round to the heap budget, and drops them if the budget is
+   * exceeded.
    */
   private void countHeld() {
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
@@ -218,9 +216,7 @@ final class BatchSource {
     deferred.discard(ledger.readOffset(), NodeClock.millis());
   }
 
-  /**
-   * Returns the batch with the next unread message, or null. Skips messages for other channels.
-   */
+  /** Returns the batch with the next unread message, or null. Skips messages for other channels. */
   MessageBatch next() {
     while (!batches.isEmpty()) {
       MessageBatch batch = batches.peek();

@@ -140,9 +140,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
    */
   public record Checked(long told, boolean isComplete) implements NodeMessage {}
 
-  /**
-   * Disconnects the consumers and stops, because the channel is being deleted.
-   */
+  /** Disconnects the consumers and stops, because the channel is being deleted. */
   public enum Close implements Command {
     INSTANCE
   }
@@ -521,8 +519,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   /**
-   * Delivers as many messages as possible, updates the counters and sets the timers. Called
-   * after every event.
+   * Delivers as many messages as possible, updates the counters and sets the timers. Called after
+   * every event.
    */
   private void proceed() {
     delivery.hold(!cursor.mayDeliver());

@@ -81,9 +81,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     deadLetterTopic = DeadLetterTopic.of(spec.partition().topic(), spec.name(), configuredTopic);
   }
 
-  /**
-   * Prevents further rounds, because the channel is stopping.
-   */
+  /** Prevents further rounds, because the channel is stopping. */
   void stop() {
     isStopped = true;
   }

@@ -63,9 +63,7 @@ final class Delivery {
 
   private static final int NO_LIMIT = Integer.MAX_VALUE;
 
-  /**
-   * How long to wait for a consumer to reconnect before its messages are treated as unwanted.
-   */
+  /** How long to wait for a consumer to reconnect before its messages are treated as unwanted. */
   private static final long RECONNECT_MILLIS = 60_000;
 
   private final int partition; // the partition index
@@ -263,8 +261,8 @@ final class Delivery {
   }
 
   /**
-   * Sets the offset up to which messages are readable after recovery. The backlog is added to
-   * the message count only for a new channel.
+   * Sets the offset up to which messages are readable after recovery. The backlog is added to the
+   * message count only for a new channel.
    */
   void recoveredTo(long offset, boolean isNew) {
     long added = batches.makeReadable(offset, 0);
@@ -314,9 +312,7 @@ final class Delivery {
     isHeld = held;
   }
 
-  /**
-   * Tells the ledger how many messages of this size the rate limits currently allow.
-   */
+  /** Tells the ledger how many messages of this size the rate limits currently allow. */
   private void limitRate(long now, long messageBytes) {
     if (isHeld || filterThrottle.isPaused()) {
       ledger.allow(0);
@@ -829,9 +825,7 @@ final class Delivery {
       slices = new ArrayList<>();
     }
 
-    /**
-     * Sends a message to the consumer and counts it, so that a lost message can be detected.
-     */
+    /** Sends a message to the consumer and counts it, so that a lost message can be detected. */
     void tell(ConnectionMessage message) {
       sentCount++;
       connection.tell(message);

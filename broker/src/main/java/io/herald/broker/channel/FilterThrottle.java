@@ -11,9 +11,7 @@ import java.util.concurrent.TimeUnit;
 final class FilterThrottle {
   private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /**
-   * One timer tick. Shorter pauses are not worth scheduling.
-   */
+  /** One timer tick. Shorter pauses are not worth scheduling. */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** The maximum charge per time slice; anything longer is assumed to be a process pause. */
@@ -39,9 +37,7 @@ final class FilterThrottle {
   private boolean isPaused;
   private long resumeAt;
 
-  /**
-   * Records the time spent evaluating the filters for one message.
-   */
+  /** Records the time spent evaluating the filters for one message. */
   void worked(long from, long to) {
     sliceNanos += to - from;
     if (sliceNanos >= SLICE_NANOS) {
@@ -52,9 +48,7 @@ final class FilterThrottle {
     }
   }
 
-  /**
-   * Whether filter evaluation is paused. Stays true until {@link #resumeIfDue} ends the pause.
-   */
+  /** Whether filter evaluation is paused. Stays true until {@link #resumeIfDue} ends the pause. */
   boolean isPaused() {
     return isPaused;
   }

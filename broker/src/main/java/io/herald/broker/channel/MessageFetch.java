@@ -14,9 +14,7 @@ import java.util.List;
 final class MessageFetch {
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
-  /**
-   * Bytes to read ahead from the cache, which may include the next messages of the round.
-   */
+  /** Bytes to read ahead from the cache, which may include the next messages of the round. */
   private static final int AHEAD_BYTES = 64 << 10;
 
   /**
@@ -129,8 +127,7 @@ final class MessageFetch {
   }
 
   /**
-   * Whether the next message is reached faster by continuing this stream than by opening a new
-   * one.
+   * Whether the next message is reached faster by continuing this stream than by opening a new one.
    */
   private boolean isNextNear(MessageBatch last, ReadReply.Stored stored) {
     if (next == offsets.length || offsets[next] >= stored.endOffset()) {

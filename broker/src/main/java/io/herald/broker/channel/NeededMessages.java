@@ -24,8 +24,8 @@ public record NeededMessages(
   }
 
   /**
-   * Also includes the messages that the stored cursor needs, because the channel resumes from
-   * that cursor after a crash.
+   * Also includes the messages that the stored cursor needs, because the channel resumes from that
+   * cursor after a crash.
    */
   static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
     if (!stored.isKnown()) {
@@ -62,8 +62,8 @@ public record NeededMessages(
   }
 
   /**
-   * Estimates how many of the messages have been read, assuming that channels mostly park the
-   * same messages.
+   * Estimates how many of the messages have been read, assuming that channels mostly park the same
+   * messages.
    */
   public long readCount() {
     return unfinished.offsetCount()

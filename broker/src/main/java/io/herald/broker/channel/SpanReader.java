@@ -76,8 +76,8 @@ final class SpanReader {
   }
 
   /**
-   * Handles the result of rechecking the segment. If it was replaced during the read, it may
-   * have been deleted, so gaps do not indicate lost messages.
+   * Handles the result of rechecking the segment. If it was replaced during the read, it may have
+   * been deleted, so gaps do not indicate lost messages.
    */
   private void onChecked(Scan scan, ReadReply.Stored read, long from, ReadReply now) {
     if (now instanceof ReadReply.Stored stored

@@ -205,9 +205,7 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  /**
-   * Returns the entries of a message without the duplicates that a failed write can cause.
-   */
+  /** Returns the entries of a message without the duplicates that a failed write can cause. */
   private List<TimelineEntry> entries(long offset) {
     return Stream.concat(
             kept.state().of(offset).stream(),

@@ -23,8 +23,8 @@ import java.util.function.BiPredicate;
  */
 final class AppendWindow {
   /**
-   * Maximum size of a call. Larger backlogs come from pipelining publishers and are sent as
-   * actor messages instead.
+   * Maximum size of a call. Larger backlogs come from pipelining publishers and are sent as actor
+   * messages instead.
    */
   static final int CALL_BYTES_MAX = 64 << 10;
 
@@ -109,8 +109,8 @@ final class AppendWindow {
   }
 
   /**
-   * Handles the end of a call. Appends that were sent but got no reply stay in flight until
-   * {@link #failLost}.
+   * Handles the end of a call. Appends that were sent but got no reply stay in flight until {@link
+   * #failLost}.
    */
   void callEnded(AppendCalls.Ended end) {
     end.replies().forEach(this::answered);
@@ -128,9 +128,9 @@ final class AppendWindow {
   }
 
   /**
-   * Fails the appends of a failed call once the node is known to be alive, since nothing else
-   * would complete them. If the node is dead, failing early would only make the publisher's
-   * retry fail as well.
+   * Fails the appends of a failed call once the node is known to be alive, since nothing else would
+   * complete them. If the node is dead, failing early would only make the publisher's retry fail as
+   * well.
    */
   void failLost(String reason) {
     failInFlight((token, append) -> token <= lastCalled, reason);

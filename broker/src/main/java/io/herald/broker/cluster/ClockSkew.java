@@ -19,8 +19,8 @@ final class ClockSkew {
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(10);
 
   /**
-   * Minimum number of samples. One delayed message looks like skew, but several delays are
-   * unlikely to produce the same value.
+   * Minimum number of samples. One delayed message looks like skew, but several delays are unlikely
+   * to produce the same value.
    */
   private static final int SAMPLES_MIN = 3;
 

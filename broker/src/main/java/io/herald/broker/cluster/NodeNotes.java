@@ -280,7 +280,10 @@ public final class NodeNotes {
       if (cluster.selfAddress().equals(cluster.state().getLeader())) {
         removeDeparted();
       }
-      if (cluster.selfMember().status().equals(MemberStatus.up())) { // other nodes are not visible yet
+      if (cluster
+          .selfMember()
+          .status()
+          .equals(MemberStatus.up())) { // other nodes are not visible yet
         known.lostFile.ifPresent(this::storeLost);
       }
     }

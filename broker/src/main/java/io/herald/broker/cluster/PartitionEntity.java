@@ -99,7 +99,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final TopicSharding sharding;
   private final ActorRef<Topic.Description> descriptions;
   private final StashBuffer<Command> early;
-  private final List<ActorRef<Done>> deleters = new ArrayList<>(); // deletion is retried until it succeeds
+  private final List<ActorRef<Done>> deleters =
+      new ArrayList<>(); // deletion is retried until it succeeds
   private ActorRef<TopicPartition.Command> partition;
   private Topic.Described described; // null while ASKING
   private Phase phase = Phase.ASKING;
@@ -141,8 +142,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Fails this actor if the partition fails. The actor is restarted when this node holds the
-   * lease.
+   * Fails this actor if the partition fails. The actor is restarted when this node holds the lease.
    */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
@@ -188,7 +188,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (isReady()) {
       onReadyCommand(command);
-    } else if (command != Wake.INSTANCE && !early.contains(command)) { // skips duplicates caused by retries
+    } else if (command != Wake.INSTANCE
+        && !early.contains(command)) { // skips duplicates caused by retries
       stash(command);
     }
     return this;

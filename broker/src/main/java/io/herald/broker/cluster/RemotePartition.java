@@ -191,7 +191,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     } else if (command == PartitionGone.INSTANCE) {
       return onPartitionGone();
     } else if (command == LateRepliesExpired.INSTANCE) {
-      return appends.isCalling() ? onPartitionGone() : Behaviors.stopped(); // a pending call eventually times out
+      return appends.isCalling()
+          ? onPartitionGone()
+          : Behaviors.stopped(); // a pending call eventually times out
     } else {
       partition.tell(command);
     }

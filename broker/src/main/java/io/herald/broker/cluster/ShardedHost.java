@@ -95,9 +95,7 @@ public final class ShardedHost implements Host {
     users.forEach(user -> user.tell(new Topic.NotCreated(reason)));
   }
 
-  /**
-   * Does nothing, because gateways detect that the topic is unresponsive.
-   */
+  /** Does nothing, because gateways detect that the topic is unresponsive. */
   @Override
   public void unreadable(String reason) {}
 

@@ -91,9 +91,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** The limit while the store is unavailable to this node, in which case no topic can start. */
   private static final int SHUT_CHECKS_MAX_WITHOUT_STORE = 3;
 
-  /**
-   * Number of checks after which the node logs that clients are waiting.
-   */
+  /** Number of checks after which the node logs that clients are waiting. */
   private static final int SHUT_CHECKS_QUIET = 10;
 
   /**

@@ -26,9 +26,9 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 
 /**
- * Starts every stored topic on some node of the cluster, because deferred messages must become
- * due and /lookup must return a node even if no client has used the topic. Runs as a cluster
- * singleton, and checks at startup, after a node has left, and periodically.
+ * Starts every stored topic on some node of the cluster, because deferred messages must become due
+ * and /lookup must return a node even if no client has used the topic. Runs as a cluster singleton,
+ * and checks at startup, after a node has left, and periodically.
  *
  * <p>After a restart, thousands of topics may have to load their state, so only a limited number
  * start concurrently. A topic that a client requests bypasses the queue.
@@ -52,9 +52,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   private record Found(List<TopicName> topics) implements Command {}
 
-  /**
-   * All partitions of a topic are running, or the topic's startup timed out.
-   */
+  /** All partitions of a topic are running, or the topic's startup timed out. */
   private enum Woken implements Command {
     INSTANCE
   }
@@ -62,8 +60,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private record NotRead(Throwable failure) implements Command {}
 
   /**
-   * Maximum number of topics that start concurrently in the cluster: enough to keep the store
-   * busy without delaying the topics that clients are waiting for.
+   * Maximum number of topics that start concurrently in the cluster: enough to keep the store busy
+   * without delaying the topics that clients are waiting for.
    */
   static final int AT_ONCE = 32;
 
@@ -76,9 +74,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private final TimerScheduler<Command> timers;
   private final CurrentPersistenceIdsQuery store;
 
-  /**
-   * Starts a topic and notifies the given actor when all its partitions are running.
-   */
+  /** Starts a topic and notifies the given actor when all its partitions are running. */
   private final BiConsumer<TopicName, ActorRef<PartitionReply>> waker;
 
   private final Set<TopicName> waiting = new LinkedHashSet<>();
@@ -159,9 +155,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     }
   }
 
-  /**
-   * Runs a task when all partitions of a topic have replied or timed out.
-   */
+  /** Runs a task when all partitions of a topic have replied or timed out. */
   static ActorRef<PartitionReply> collector(
       ActorContext<?> parent, Duration timeout, Runnable task) {
     ActorRef<StatusReply<PartitionResults>> woken =

@@ -12,14 +12,10 @@ import java.util.Map;
  * connection's event loop.
  */
 final class ConnectionMemory {
-  /**
-   * Memory for the stream and a small, partially received command.
-   */
+  /** Memory for the stream and a small, partially received command. */
   static final int CONNECTION_BYTES = 16 << 10;
 
-  /**
-   * Memory for a subscription to one partition, including its state in the channel.
-   */
+  /** Memory for a subscription to one partition, including its state in the channel. */
   static final int PARTITION_BYTES = 1 << 10;
 
   static final int TLS_BYTES = 48 << 10;
@@ -32,9 +28,7 @@ final class ConnectionMemory {
    */
   static final int CHARACTER_BYTES = 16;
 
-  /**
-   * Memory per topic publish counter, including the copies made to render {@code /stats}.
-   */
+  /** Memory per topic publish counter, including the copies made to render {@code /stats}. */
   static final int PUBLISH_COUNT_BYTES = 400;
 
   static final String SHORTAGE = "this node is low on memory for connections; try again later";

@@ -92,9 +92,7 @@ public sealed interface ConnectionMessage {
     /** A partition index that stands for the whole channel. */
     public static final int WHOLE = -1;
 
-    /**
-     * Creates a rejection for a subscription that did not reach any partition.
-     */
+    /** Creates a rejection for a subscription that did not reach any partition. */
     public SubscribeFailed(String reason) {
       this(WHOLE, reason);
     }

@@ -232,8 +232,8 @@ final class ConnectionSession {
   }
 
   /**
-   * Closes the connection. The input is released immediately, because the client may never read
-   * its last replies.
+   * Closes the connection. The input is released immediately, because the client may never read its
+   * last replies.
    */
   private void close(Closing when) {
     if (closing != Closing.NOW) {
@@ -243,7 +243,10 @@ final class ConnectionSession {
     endReservation();
   }
 
-  /** Handles bytes from the client. The array may be reused after this returns. */
+  /**
+   * Handles bytes from the client; see {@link CommandDecoder#feed}. The array may be reused
+   * afterward.
+   */
   void received(byte[] array, int from, int to) {
     int at = from;
     while (magicBytes < MAGIC.length && at < to) {
@@ -504,7 +507,8 @@ final class ConnectionSession {
             + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
     memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
-    endReservation(); // Release any reservation for an earlier publish, because the upgrade waits for the client.
+    endReservation(); // Release any reservation for an earlier publish, because the upgrade waits
+    // for the client.
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
       ServerTls tls = context.tls().orElseThrow();
@@ -615,11 +619,10 @@ final class ConnectionSession {
         || (subscription != null && subscription.needsTick());
   }
 
-  /**
-   * Retries all waiting operations.
-   */
+  /** Retries all waiting operations. */
   void tick() {
-    if (isReceivingLargePublish() && takesCommands()) { // otherwise the delay is not the client's fault
+    if (isReceivingLargePublish()
+        && takesCommands()) { // otherwise the delay is not the client's fault
       try {
         reservation.tick(decoder.bufferedBytes(), publishing.isFull());
       } catch (ProtocolException late) {

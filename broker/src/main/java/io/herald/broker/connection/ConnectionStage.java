@@ -69,6 +69,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   /** The tick interval. On each tick, the session retries and {@link ReadyShares} rotates. */
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
+  /** Space before the input, where the decoder can put the start of an incomplete command. */
+  private static final int HEADROOM_BYTES = 32 << 10;
+
   /**
    * Input is copied into this array, because the decoder needs an array and Netty's buffers are
    * off-heap.
@@ -77,7 +80,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       new FastThreadLocal<>() {
         @Override
         protected byte[] initialValue() {
-          return new byte[SocketFlow.RECEIVE_BYTES_MAX];
+          return new byte[HEADROOM_BYTES + SocketFlow.RECEIVE_BYTES_MAX];
         }
       };
 
@@ -387,9 +390,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       try {
         byte[] input = INPUT.get();
         while (chunk.isReadable()) {
-          int bytes = Math.min(input.length, chunk.readableBytes());
-          chunk.readBytes(input, 0, bytes);
-          session.received(input, 0, bytes);
+          int bytes = Math.min(input.length - HEADROOM_BYTES, chunk.readableBytes());
+          chunk.readBytes(input, HEADROOM_BYTES, bytes);
+          session.received(input, HEADROOM_BYTES, HEADROOM_BYTES + bytes);
         }
       } finally {
         chunk.release();

@@ -266,8 +266,8 @@ record NegotiatedSettings(
     }
 
     /**
-     * Negotiates the features. A client without feature negotiation gets none, because it would
-     * not receive the reply.
+     * Negotiates the features. A client without feature negotiation gets none, because it would not
+     * receive the reply.
      */
     private Features features(BrokerSettings broker, boolean tlsOffered) throws ProtocolException {
       if (!featureNegotiation) {

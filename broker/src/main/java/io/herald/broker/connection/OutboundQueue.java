@@ -36,9 +36,7 @@ public final class OutboundQueue {
   /** Heap overhead per reply, excluding its content. */
   private static final int REPLY_BYTES = 100;
 
-  /**
-   * A queued slice is copied if it is smaller than 1/n of its backing array.
-   */
+  /** A queued slice is copied if it is smaller than 1/n of its backing array. */
   private static final int ARRAY_SHARE = 4;
 
   private static final byte[] OK = FrameEncoder.response("OK");
@@ -76,7 +74,8 @@ public final class OutboundQueue {
     final Ticket ticket;
     final ErrorCode failureCode;
     final byte[] frame;
-    final Function<Ticket, byte[]> answer; // builds the reply once the append is stored; null = plain OKs
+    final Function<Ticket, byte[]>
+        answer; // builds the reply once the append is stored; null = plain OKs
     int oks;
 
     Reply(Ticket ticket, ErrorCode failureCode, byte[] frame, Function<Ticket, byte[]> answer) {

@@ -359,9 +359,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     }
   }
 
-  /**
-   * Hands the memory accounting for the messages over to the HTTP connection.
-   */
+  /** Hands the memory accounting for the messages over to the HTTP connection. */
   private void onResponded() {
     hasResponded = true;
     messageBytes = 0;

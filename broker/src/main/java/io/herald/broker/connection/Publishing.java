@@ -96,17 +96,11 @@ final class Publishing {
 
   /** The event that the held command is waiting for. */
   private enum WaitsFor {
-    /**
-     * Waiting for the replies to earlier appends.
-     */
+    /** Waiting for the replies to earlier appends. */
     ANSWERS,
-    /**
-     * Waiting for the topic to open.
-     */
+    /** Waiting for the topic to open. */
     TOPIC,
-    /**
-     * Waiting for the only eligible partition to become available. Checked on every tick.
-     */
+    /** Waiting for the only eligible partition to become available. Checked on every tick. */
     PARTITION
   }
 
@@ -329,9 +323,7 @@ final class Publishing {
     return unansweredBytes + collectedBytes + (held == null ? 0 : sizeBytes(held));
   }
 
-  /**
-   * Whether so much data is unacknowledged that reading from the socket must pause.
-   */
+  /** Whether so much data is unacknowledged that reading from the socket must pause. */
   boolean isFull() {
     return unansweredBytes > UNANSWERED_BYTES_MAX || (unansweredBytes > 0 && memory.isHalfFull());
   }

@@ -105,9 +105,7 @@ public final class ReadyShares {
     }
   }
 
-  /**
-   * Called before a settlement is sent to the partition.
-   */
+  /** Called before a settlement is sent to the partition. */
   public void settling(int partition) {
     if (shares.size() > 1) {
       Share share = touch(partition);
@@ -160,9 +158,7 @@ public final class ReadyShares {
     apply();
   }
 
-  /**
-   * Records that the partition now has messages waiting for capacity.
-   */
+  /** Records that the partition now has messages waiting for capacity. */
   public void moreWaits(int partition) {
     Share share = find(partition);
     if (share != null) {

@@ -44,9 +44,7 @@ import java.util.function.Consumer;
  * #isFull}). A channel's reply to a ready count acknowledges all earlier commands.
  */
 public final class Subscription {
-  /**
-   * Maximum number of retries by {@link #startAgain}.
-   */
+  /** Maximum number of retries by {@link #startAgain}. */
   private static final int RESTARTS_MAX = 5;
 
   /** Ticks to wait before retrying a rejected subscription. */

@@ -258,8 +258,8 @@ public final class ChannelLedger {
    * Offers the next unread messages. Delivers as many as consumers have capacity for. Deferred
    * messages are set aside until they are due, which needs no capacity.
    *
-   * <p>It may accept fewer messages than the capacity allows. It stops when too many messages
-   * are unfinished, not counting deferred ones. It also stops at a message if all consumers with
+   * <p>It may accept fewer messages than the capacity allows. It stops when too many messages are
+   * unfinished, not counting deferred ones. It also stops at a message if all consumers with
    * capacity skip it because of sampling. In that case, offer again after the next change;
    * redeliveries may use the remaining capacity. In an ordered topic, it accepts at most one
    * message, and none while another is unfinished.

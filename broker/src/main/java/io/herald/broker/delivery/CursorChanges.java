@@ -126,9 +126,7 @@ final class CursorChanges {
         || !isFlushedTo(ledger.ackFloor(), messages.end());
   }
 
-  /**
-   * Estimated heap usage, including the stored cursor's copy of the retired offsets.
-   */
+  /** Estimated heap usage, including the stored cursor's copy of the retired offsets. */
   long heapBytes() {
     long longs = finished.bits.length + 2L * finished.starts.length + changed.offsets.length;
     return Long.BYTES * longs + dead.heapBytes() + expired.heapBytes() + skipped.heapBytes();

@@ -12,8 +12,8 @@ import io.herald.persistence.timeline.MessageEvent;
  * The messages that consumers hold, and how many more they may receive now. Messages are removed
  * when they are finished, requeued or timed out, or when their consumer disconnects.
  *
- * <p>There is no timer or heap for timeouts. The window tracks the earliest possible deadline,
- * and scans the unfinished messages only after it has passed.
+ * <p>There is no timer or heap for timeouts. The window tracks the earliest possible deadline, and
+ * scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
   /** Maximum delay after the first failure in an ordered topic. */
@@ -35,9 +35,7 @@ final class InFlightWindow {
   long requeues;
   long finishes;
 
-  /**
-   * Creates the window. Uses only ledger components that have already been initialized.
-   */
+  /** Creates the window. Uses only ledger components that have already been initialized. */
   InFlightWindow(ChannelLedger ledger) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;

@@ -12,13 +12,11 @@ public enum MemoryPressure {
   MODERATE(4096, Integer.MAX_VALUE),
   /** Up to the whole budget is in use. */
   HIGH(4096, 4096),
-  /**
-   * Up to one and a half times the budget is in use.
-   */
+  /** Up to one and a half times the budget is in use. */
   EXCEEDED(64, 64),
   /**
-   * More than one and a half times the budget is in use, because thousands of channels each hold
-   * a few messages.
+   * More than one and a half times the budget is in use, because thousands of channels each hold a
+   * few messages.
    */
   CRITICAL(4, 4);
 

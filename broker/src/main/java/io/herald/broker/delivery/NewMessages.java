@@ -36,9 +36,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private DeliverySink sink;
   private int given;
 
-  /**
-   * Creates an instance. Uses only ledger components that have already been initialized.
-   */
+  /** Creates an instance. Uses only ledger components that have already been initialized. */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;

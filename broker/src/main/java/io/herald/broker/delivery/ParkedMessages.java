@@ -75,9 +75,7 @@ public final class ParkedMessages {
   private Scan scan; // null = no scan in progress, or its result is invalid
   private OffsetRanges unstored = OffsetRanges.EMPTY;
 
-  /**
-   * Creates an instance. Uses only ledger components that have already been initialized.
-   */
+  /** Creates an instance. Uses only ledger components that have already been initialized. */
   ParkedMessages(ChannelLedger ledger, List<DeferredSpan> recovered) {
     this.limits = ledger.limits.parking();
     this.messages = ledger.messages;

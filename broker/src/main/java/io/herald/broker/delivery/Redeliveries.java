@@ -124,8 +124,8 @@ final class Redeliveries {
   }
 
   /**
-   * Whether the queue holds fewer than {@code count / 2} never-delivered messages and the
-   * channel has capacity for more.
+   * Whether the queue holds fewer than {@code count / 2} never-delivered messages and the channel
+   * has capacity for more.
    */
   boolean needsUntried(int count) {
     return 2 * untried.queue.size() < count
@@ -156,9 +156,7 @@ final class Redeliveries {
     return waiting() < SetAside.MAX && roomForNew() > 0;
   }
 
-  /**
-   * Sets a waiting message aside for the consumers whose filters match it.
-   */
+  /** Sets a waiting message aside for the consumers whose filters match it. */
   void setAside(long offset, long passed) {
     line(offset).aside.add(offset, passed);
   }

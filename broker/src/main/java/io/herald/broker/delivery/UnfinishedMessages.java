@@ -65,9 +65,7 @@ final class UnfinishedMessages {
     return ringBase;
   }
 
-  /**
-   * The offset below which all unfinished messages are stragglers.
-   */
+  /** The offset below which all unfinished messages are stragglers. */
   long recent() {
     trimRing();
     return ringBase;
@@ -323,7 +321,8 @@ final class UnfinishedMessages {
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
     final long[]
         delivered; // in flight: delivery time, which limits TOUCH; afterwards: when the delivery
-                   // ended
+
+    // ended
 
     MessageSlots(int capacity) {
       state = new byte[capacity];

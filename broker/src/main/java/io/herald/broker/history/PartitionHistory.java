@@ -47,16 +47,14 @@ public final class PartitionHistory {
   }
 
   /**
-   * The offset of the message that is preceded by the given number of messages, including
-   * deleted ones.
+   * The offset of the message that is preceded by the given number of messages, including deleted
+   * ones.
    */
   public long offsetAfter(long messages) {
     return manifest.restores().advance(manifest.firstOffset(), messages);
   }
 
-  /**
-   * The first stored offset, or the end offset if no message is stored.
-   */
+  /** The first stored offset, or the end offset if no message is stored. */
   public long firstOffset() {
     return firstOffset;
   }

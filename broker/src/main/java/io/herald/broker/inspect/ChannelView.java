@@ -116,16 +116,14 @@ public final class ChannelView {
     return Arrays.copyOf(ready, count);
   }
 
-  /**
-   * Whether a message is unread. Returns false if it was cancelled before it was read.
-   */
+  /** Whether a message is unread. Returns false if it was cancelled before it was read. */
   private boolean isUnread(long offset) {
     return view.at(offset).place() == Place.UNREAD;
   }
 
   /**
-   * The deferred messages that are due first, read or unread. For each span, only the first
-   * message is known.
+   * The deferred messages that are due first, read or unread. For each span, only the first message
+   * is known.
    */
   private Stream<Peeked> deferred(int limit) {
     long now = NodeClock.millis();

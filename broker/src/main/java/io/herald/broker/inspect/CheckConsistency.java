@@ -61,9 +61,7 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
 
     /** How current the stored cursor is. */
     public enum Cursor {
-      /**
-       * Up to date, so the messages stored as finished must match the ledger exactly.
-       */
+      /** Up to date, so the messages stored as finished must match the ledger exactly. */
       CURRENT,
       /** Older than the latest changes, which the next flush will store. */
       BEHIND,

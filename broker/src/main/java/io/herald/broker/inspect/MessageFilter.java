@@ -44,9 +44,7 @@ public record MessageFilter(String contains, String field, String value, String 
       header = filter.header().split("=", 2);
     }
 
-    /**
-     * Whether a message matches. {@code headers} holds its headers as JSON.
-     */
+    /** Whether a message matches. {@code headers} holds its headers as JSON. */
     boolean matches(String headers, byte[] bytes, int from, int to) {
       return (header.length < 2 || hasHeader(headers))
           && contained.isIn(bytes, from, to)

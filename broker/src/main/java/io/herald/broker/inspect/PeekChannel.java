@@ -41,9 +41,9 @@ public record PeekChannel(
    *
    * @param entries up to the requested limit
    * @param lost the IDs of matching messages that are missing from the log
-   * @param isTruncated whether entries may be missing although the limit was not reached.
-   * Messages are omitted if they are too large, are parked in the log, or turn out to be
-   * deferred or for another channel
+   * @param isTruncated whether entries may be missing although the limit was not reached. Messages
+   *     are omitted if they are too large, are parked in the log, or turn out to be deferred or for
+   *     another channel
    * @param seen number of messages up to the last one that was read, including skipped ones
    * @param hasMore whether more messages follow
    * @param total number of messages in this state

@@ -103,8 +103,8 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     }
 
     /**
-     * Builds the result. If the store has lost all remaining messages, the caller need not wait
-     * for them.
+     * Builds the result. If the store has lost all remaining messages, the caller need not wait for
+     * them.
      *
      * @param tail the offset after the last message when the read started
      */

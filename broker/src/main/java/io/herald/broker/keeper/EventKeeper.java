@@ -344,9 +344,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       report(() -> recovered(state));
     }
 
-    /**
-     * Handles a failed snapshot. This is not critical, because the events are not deleted.
-     */
+    /** Handles a failed snapshot. This is not critical, because the events are not deleted. */
     private void snapshotFailed(SnapshotFailed signal) {
       String reason = signal.getFailure().getMessage();
       StoreErrorLog.report(persistenceId.id(), "could not store a snapshot: " + reason);
@@ -381,12 +379,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private record Write<E>(List<E> events, Runnable onPersisted, Runnable onFailed) {}
 
     /**
-     * Creates the state for an owner that must stop when it loses its lease. If the lease is
-     * lost, a write or reply throws {@link LeaseLostException}, and the owner restarts from the
-     * store.
+     * Creates the state for an owner that must stop when it loses its lease. If the lease is lost,
+     * a write or reply throws {@link LeaseLostException}, and the owner restarts from the store.
      *
      * @param ownership a stored event is accepted only while this is valid, because otherwise
-     * another node may have written in the meantime
+     *     another node may have written in the meantime
      */
     public KeptState(ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {
       this(keeper, ownership, false);
@@ -401,8 +398,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     /**
-     * Creates the state for an owner that keeps running while its lease is in doubt. Events
-     * stored during that time count as failed, and the owner may retry.
+     * Creates the state for an owner that keeps running while its lease is in doubt. Events stored
+     * during that time count as failed, and the owner may retry.
      */
     public static <E, S> KeptState<E, S> outlivingLease(
         ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {

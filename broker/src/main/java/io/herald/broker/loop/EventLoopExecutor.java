@@ -23,9 +23,7 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     executor = new LoopService(EventLoops.named(config.getString("herald-loop")));
   }
 
-  /**
-   * Always returns the same loop. Akka calls this again after the dispatcher has been idle.
-   */
+  /** Always returns the same loop. Akka calls this again after the dispatcher has been idle. */
   @Override
   public ExecutorServiceFactory createExecutorServiceFactory(
       String id, ThreadFactory threadFactory) {
@@ -71,9 +69,7 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     }
   }
 
-  /**
-   * Forwards fatal errors to Akka, because Netty only logs exceptions from tasks.
-   */
+  /** Forwards fatal errors to Akka, because Netty only logs exceptions from tasks. */
   private record Guarded(Runnable task) implements Runnable {
     @Override
     public void run() {

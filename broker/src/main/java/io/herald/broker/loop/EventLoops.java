@@ -31,8 +31,8 @@ public final class EventLoops {
   private static final AtomicInteger IDS = new AtomicInteger();
 
   /**
-   * The loops by name. Akka instantiates executors from configuration, so they must look up
-   * their loop here.
+   * The loops by name. Akka instantiates executors from configuration, so they must look up their
+   * loop here.
    */
   private static final Map<String, EventLoop> BY_NAME = new ConcurrentHashMap<>();
 

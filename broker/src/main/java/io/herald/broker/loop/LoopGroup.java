@@ -101,8 +101,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
   }
 
-  @SuppressWarnings(
-      "FutureReturnValueIgnored") // a failure to close the test server is harmless
+  @SuppressWarnings("FutureReturnValueIgnored") // a failure to close the test server is harmless
   private void receiveOneByte() throws Exception {
     CompletableFuture<Void> received = new CompletableFuture<>();
     Channel server =

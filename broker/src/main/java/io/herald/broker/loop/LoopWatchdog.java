@@ -77,8 +77,8 @@ public final class LoopWatchdog {
   }
 
   /**
-   * Terminates the process. Logs from another thread, because the loop may be stuck in the
-   * logger, holding its lock.
+   * Terminates the process. Logs from another thread, because the loop may be stuck in the logger,
+   * holding its lock.
    */
   private static void exit(EventExecutor loop) {
     var logged = new CompletableFuture<Void>();

@@ -194,8 +194,8 @@ final class Compaction {
   }
 
   /**
-   * Logs a failure. Attempts are retried often, so only the first failure after a success is
-   * logged as a warning.
+   * Logs a failure. Attempts are retried often, so only the first failure after a success is logged
+   * as a warning.
    */
   private void logFailure(Throwable failure) {
     if (isFailing || log.isDown() || !(BrokerException.unwrap(failure) instanceof IOException)) {
@@ -280,8 +280,8 @@ final class Compaction {
   }
 
   /**
-   * Takes the events for the next write. A write is one Raft entry or Cassandra mutation, so it
-   * has the same size limit as a write of new messages.
+   * Takes the events for the next write. A write is one Raft entry or Cassandra mutation, so it has
+   * the same size limit as a write of new messages.
    */
   private List<MessagesAppended> nextWrite(Queue<MessageBatch> batches) {
     List<MessagesAppended> events = new ArrayList<>();
@@ -308,7 +308,7 @@ final class Compaction {
   private void replace(Segment old, long number, SegmentState state, long count) {
     if (!log.manifest().segments().contains(old) || log.cleaner().isBeingDeleted(old)) {
       end(); // its last messages have since been finished; the next housekeeping run deletes the
-             // copy
+      // copy
       return;
     }
     SegmentsCarriedOver event =

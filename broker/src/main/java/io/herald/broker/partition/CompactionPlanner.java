@@ -32,8 +32,8 @@ final class CompactionPlanner {
     static final Policy PARTITION_FULL = new Policy(8, Long.MAX_VALUE);
 
     /**
-     * The policy for a full disk. It limits the size of the copy, which uses disk space before
-     * the original segment is deleted.
+     * The policy for a full disk. It limits the size of the copy, which uses disk space before the
+     * original segment is deleted.
      */
     static final Policy DISK_FULL = new Policy(2, 16L << 20);
 

@@ -25,9 +25,7 @@ final class DedupMemory {
 
   private static final int KEY_BYTES = WINDOW_BYTES + STORED_BYTES;
 
-  /**
-   * Number of keys that a partition retains even if the budget is exhausted.
-   */
+  /** Number of keys that a partition retains even if the budget is exhausted. */
   private static final int KEYS_MIN = 8;
 
   private static final Logger LOG = LoggerFactory.getLogger(DedupMemory.class);

@@ -97,9 +97,7 @@ public final class DiskReserve {
     return new Level("", disk.freeBytes(), reserve);
   }
 
-  /**
-   * Of the disks that a write must reach, the one with the least available space.
-   */
+  /** Of the disks that a write must reach, the one with the least available space. */
   private Level tightest(Level own) {
     return least(own, others.needed(), Comparator.comparingLong(Level::writableBytes));
   }
@@ -160,9 +158,7 @@ public final class DiskReserve {
     return own().isExhausted() || disk.absence().isPresent();
   }
 
-  /**
-   * Like {@link #isExhausted}, for another node's disk that writes must reach.
-   */
+  /** Like {@link #isExhausted}, for another node's disk that writes must reach. */
   boolean isExhaustedElsewhere() {
     return others.needed().stream().anyMatch(Level::isExhausted);
   }

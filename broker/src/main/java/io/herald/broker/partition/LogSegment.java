@@ -137,9 +137,7 @@ final class LogSegment
     }
   }
 
-  /**
-   * Handles a failed snapshot. This is not critical; the next recovery just takes longer.
-   */
+  /** Handles a failed snapshot. This is not critical; the next recovery just takes longer. */
   static void snapshotFailed(String persistenceId, Throwable cause) {
     StoreErrorLog.report(persistenceId, "could not store a snapshot: " + cause.getMessage());
   }

@@ -465,7 +465,10 @@ final class PartitionChannels {
     if (channel.isOpening()) { // see restartAll
       long floor = Math.max(channel.startOffset, channel.progress.get());
       opened(name, isVolatile(name) ? floor : channel.startOffset, 0);
-      channels.get(name).unused.used(NodeClock.millis()); // the stored unused-since time may be wrong
+      channels
+          .get(name)
+          .unused
+          .used(NodeClock.millis()); // the stored unused-since time may be wrong
       return;
     }
     if (!channel.isClosing()) {
@@ -626,9 +629,7 @@ final class PartitionChannels {
     askTopic(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(time)));
   }
 
-  /**
-   * Sends a request to the topic. If the request is lost, the next housekeeping run retries it.
-   */
+  /** Sends a request to the topic. If the request is lost, the next housekeeping run retries it. */
   private void askTopic(TopicRequest request) {
     topic.tell(new Topic.Ask(request, context.getSystem().ignoreRef()));
   }

@@ -134,8 +134,8 @@ final class PartitionLog {
   private boolean isUnreadable;
 
   /**
-   * Whether the open segment is safe from late writes. The replicated store rejects writes from
-   * a former owner ({@code FencedLeases}), so only with Cassandra does each owner start a new
+   * Whether the open segment is safe from late writes. The replicated store rejects writes from a
+   * former owner ({@code FencedLeases}), so only with Cassandra does each owner start a new
    * segment.
    */
   private boolean isOpenSegmentOurs;
@@ -457,9 +457,7 @@ final class PartitionLog {
     return isShared;
   }
 
-  /**
-   * Whether writes are blocked because the log is being opened or closed.
-   */
+  /** Whether writes are blocked because the log is being opened or closed. */
   boolean isDown() {
     return isDown;
   }
@@ -603,8 +601,8 @@ final class PartitionLog {
 
   /**
    * Whether the open segment should keep growing because the backlog exceeds the retention size.
-   * Each segment uses heap and files, and a tiny {@code retention-bytes} would otherwise create
-   * a segment for every publish.
+   * Each segment uses heap and files, and a tiny {@code retention-bytes} would otherwise create a
+   * segment for every publish.
    */
   private boolean isSmallForBacklog(SegmentState open) {
     return open.bytes() < Math.min(nodeSegmentBytes, Math.min(sealedBytes, limitBytes) / 8);

@@ -167,8 +167,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       implements Command {}
 
   /**
-   * Sent when {@link DiskKeeper} has deleted all it can for a partition that had no space to
-   * write.
+   * Sent when {@link DiskKeeper} has deleted all it can for a partition that had no space to write.
    */
   enum DiskChecked implements Command {
     INSTANCE

@@ -19,13 +19,9 @@ final class UnusedChannel {
 
   enum Step {
     NONE,
-    /**
-     * Record that the channel is unused from now on.
-     */
+    /** Record that the channel is unused from now on. */
     MARK,
-    /**
-     * Record that the channel is in use.
-     */
+    /** Record that the channel is in use. */
     UNMARK,
     DELETE
   }

@@ -88,9 +88,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
         });
   }
 
-  /**
-   * Extracts the original failure from the wrapper exception added by dependent stages.
-   */
+  /** Extracts the original failure from the wrapper exception added by dependent stages. */
   public static Throwable unwrap(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? unwrap(failure.getCause())

@@ -2,9 +2,7 @@ package io.herald.broker.request;
 
 import io.herald.broker.wire.NodeMessage;
 
-/**
- * A message to a {@link ReplyCollector}.
- */
+/** A message to a {@link ReplyCollector}. */
 public sealed interface PartitionReply extends NodeMessage {
   /** The partition index in a {@link Refused} that stands for the topic itself. */
   int TOPIC = -1;

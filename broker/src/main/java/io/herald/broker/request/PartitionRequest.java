@@ -25,9 +25,7 @@ public interface PartitionRequest extends TopicRequest {
 
   /** Waits until all partitions are running. The reply is {@link Applied}. */
   record AwaitPartitions() implements PartitionRequest {
-    /**
-     * Replies immediately, because a partition accepts requests only after it has recovered.
-     */
+    /** Replies immediately, because a partition accepts requests only after it has recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       replyTo.answer(Applied.INSTANCE);
@@ -36,9 +34,7 @@ public interface PartitionRequest extends TopicRequest {
 
   /** Waits until all channels have recovered their state. The reply is {@link Applied}. */
   record AwaitChannels() implements PartitionRequest {
-    /**
-     * Visits all channels, which accept visitors only after they have recovered.
-     */
+    /** Visits all channels, which accept visitors only after they have recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.<Boolean>visitAll(

@@ -8,9 +8,7 @@ import java.util.Set;
 
 /** Requests the settings of a topic and its channels. The reply is {@link ConfigShown}. */
 public record ShowConfig() implements PartitionRequest, Retryable {
-  /**
-   * Queries only one partition, because all have the same settings.
-   */
+  /** Queries only one partition, because all have the same settings. */
   @Override
   public int partition() {
     return 0;

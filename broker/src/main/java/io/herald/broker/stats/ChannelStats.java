@@ -44,9 +44,7 @@ public final class ChannelStats extends PartitionedCounts {
       return new Client(stats, more);
     }
 
-    /**
-     * Returns a copy without the partition, or null if it was the client's last one.
-     */
+    /** Returns a copy without the partition, or null if it was the client's last one. */
     Client without(int partition) {
       Set<Integer> fewer = new TreeSet<>(partitions);
       fewer.remove(partition);

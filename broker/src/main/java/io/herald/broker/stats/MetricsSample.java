@@ -57,9 +57,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
             key, published + next.published, finished + next.finished, next.unfinished);
       }
 
-      /**
-       * The sort key, which puts the node first.
-       */
+      /** The sort key, which puts the node first. */
       long activity() {
         return key == NODE ? Long.MAX_VALUE : published + finished;
       }

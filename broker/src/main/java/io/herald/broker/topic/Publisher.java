@@ -46,8 +46,8 @@ import java.util.function.Supplier;
  */
 public final class Publisher {
   /**
-   * Delay before a retry, because a partition may remain listed for a moment after it has
-   * started to reject appends.
+   * Delay before a retry, because a partition may remain listed for a moment after it has started
+   * to reject appends.
    */
   private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 

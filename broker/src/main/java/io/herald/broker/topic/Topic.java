@@ -241,14 +241,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
     void opened(TopicState state);
 
-    /**
-     * Called when the topic cannot be opened now.
-     */
+    /** Called when the topic cannot be opened now. */
     void refused(String reason);
 
-    /**
-     * Called when the topic could not be created. Its actor then stops.
-     */
+    /** Called when the topic could not be created. Its actor then stops. */
     void notCreated(String reason);
 
     /** The topic cannot be read from the store; it opens once a read succeeds. */
@@ -636,8 +632,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   }
 
   /**
-   * Starts the stored partitions. A failed write may still have added partitions, so an empty
-   * write is used to determine the stored state.
+   * Starts the stored partitions. A failed write may still have added partitions, so an empty write
+   * is used to determine the stored state.
    */
   private void startWhatIsStored() {
     kept.persist(List.of(), this::startAdded, this::startWhatIsStored);

@@ -7,16 +7,14 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Receives notifications about the topics and channels on this node, so that it can announce
- * them to other nodes.
+ * Receives notifications about the topics and channels on this node, so that it can announce them
+ * to other nodes.
  */
 public interface TopicListener {
   /** Ignores everything, for topics that must not be announced. */
   TopicListener NO_OP = new TopicListener() {};
 
-  /**
-   * Called when a topic starts to accept publishes.
-   */
+  /** Called when a topic starts to accept publishes. */
   default void topicOpened(TopicName topic) {}
 
   /**
@@ -37,9 +35,7 @@ public interface TopicListener {
   /** With a shared store, called when the topic no longer has any partition on this node. */
   default void topicLeft(TopicName topic) {}
 
-  /**
-   * Called when a channel starts to accept consumers.
-   */
+  /** Called when a channel starts to accept consumers. */
   default void channelOpened(TopicName topic, ChannelName channel) {}
 
   default void channelDeleted(TopicName topic, ChannelName channel) {}

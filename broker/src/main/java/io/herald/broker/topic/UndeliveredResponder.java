@@ -36,8 +36,8 @@ public final class UndeliveredResponder {
   }
 
   /**
-   * Replies to an undeliverable message. Appends are redirected, so that the publisher can
-   * retry; other requests are rejected.
+   * Replies to an undeliverable message. Appends are redirected, so that the publisher can retry;
+   * other requests are rejected.
    */
   private static void lost(Object message) {
     if (message instanceof TopicPartition.Append append) {

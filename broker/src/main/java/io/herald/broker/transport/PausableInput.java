@@ -54,8 +54,8 @@ abstract class PausableInput extends ChannelDuplexHandler {
   }
 
   /**
-   * Decompresses each piece in a separate task, so that highly compressed input cannot
-   * monopolize the loop.
+   * Decompresses each piece in a separate task, so that highly compressed input cannot monopolize
+   * the loop.
    */
   @Override
   public void read(ChannelHandlerContext context) {

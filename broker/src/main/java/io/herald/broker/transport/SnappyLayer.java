@@ -39,16 +39,15 @@ public record SnappyLayer() implements TransportLayer {
   }
 
   /**
-   * Immediately rejects any chunk larger than the worst-case encoding of 64 KiB. The Netty
-   * decoder would buffer chunks of up to 16 MiB, but the format allows only 64 KiB of data per
-   * chunk.
+   * Immediately rejects any chunk larger than the worst-case encoding of 64 KiB. The Netty decoder
+   * would buffer chunks of up to 16 MiB, but the format allows only 64 KiB of data per chunk.
    */
   private static final class Chunks extends SnappyFrameDecoder {
     private static final int DATA_BYTES = 64 * 1024;
 
     /**
-     * Maximum size of a chunk: the header, the checksum, and the worst-case size of
-     * incompressible data.
+     * Maximum size of a chunk: the header, the checksum, and the worst-case size of incompressible
+     * data.
      */
     private static final int CHUNK_BYTES_MAX = 4 + 4 + 32 + DATA_BYTES + DATA_BYTES / 6;
 

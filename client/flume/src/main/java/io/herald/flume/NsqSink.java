@@ -162,9 +162,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     }
   }
 
-  /**
-   * The topic for an event. Uses the current time if the event has no timestamp.
-   */
+  /** The topic for an event. Uses the current time if the event has no timestamp. */
   private String topicOf(Event event) {
     Map<String, String> headers = event.getHeaders();
     boolean hasTime = headers.getOrDefault("timestamp", "").matches("[0-9]{1,18}");

@@ -43,8 +43,8 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
   static final String ADDED = "nsqSource";
 
   /**
-   * The default client settings. They set no attempt limit, because agent crashes must not cause
-   * a message to be dead-lettered.
+   * The default client settings. They set no attempt limit, because agent crashes must not cause a
+   * message to be dead-lettered.
    */
   private static final ClientSettings DEFAULTS =
       ClientSettings.DEFAULTS.with(MAX_IN_FLIGHT, 2 * BATCH_SIZE);
@@ -130,9 +130,7 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     return false;
   }
 
-  /**
-   * The error message of the channel's own exception, which Flume may have wrapped.
-   */
+  /** The error message of the channel's own exception, which Flume may have wrapped. */
   private static String reason(ChannelException e) {
     return e.getCause() instanceof ChannelException cause ? cause.getMessage() : e.getMessage();
   }

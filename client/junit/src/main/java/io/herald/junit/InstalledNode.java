@@ -167,9 +167,7 @@ final class InstalledNode {
     return (isWhole(archive) ? "-XX:SharedArchiveFile=" : "-XX:ArchiveClassesAtExit=") + archive;
   }
 
-  /**
-   * Whether the archive is complete. The JVM writes its header last.
-   */
+  /** Whether the archive is complete. The JVM writes its header last. */
   private static boolean isWhole(Path archive) {
     try (InputStream in = Files.newInputStream(archive)) {
       return in.read() > 0;

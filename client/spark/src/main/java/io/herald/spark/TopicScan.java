@@ -74,8 +74,7 @@ final class TopicScan implements Scan, Batch {
     private static final long ROWS = 1_000_000;
 
     /**
-     * The task count above which the scan checks for an offset gap, such as one left by a
-     * restore.
+     * The task count above which the scan checks for an offset gap, such as one left by a restore.
      */
     private static final long TASKS_UNCHECKED = 1_000;
 

@@ -47,8 +47,8 @@ public class NsqAutoConfiguration {
   }
 
   /**
-   * The converter for Jackson 3. Spring Boot 4 uses Jackson 3, but applications may still define
-   * a Jackson 2 mapper.
+   * The converter for Jackson 3. Spring Boot 4 uses Jackson 3, but applications may still define a
+   * Jackson 2 mapper.
    */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(tools.jackson.databind.json.JsonMapper.class)
@@ -138,8 +138,8 @@ public class NsqAutoConfiguration {
   }
 
   /**
-   * The result of a health check. The status is UP if a broker is reachable and confirms
-   * messages in time.
+   * The result of a health check. The status is UP if a broker is reachable and confirms messages
+   * in time.
    */
   private record Condition(boolean isUp, Map<String, Object> details) {
     static Condition of(Producer producer, ClientSettings settings, NsqListeners listeners) {

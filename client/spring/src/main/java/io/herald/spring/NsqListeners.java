@@ -122,9 +122,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       return type == byte[].class ? Message::body : message -> read(message, type);
     }
 
-    /**
-     * Deserializes the body. An unreadable message is not retried, because it would fail again.
-     */
+    /** Deserializes the body. An unreadable message is not retried, because it would fail again. */
     private Object read(Message message, Type type) {
       try {
         return beans.getBean(NsqConverter.class).read(message.body(), type);
@@ -177,9 +175,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
       call(values, List.of(message));
     }
 
-    /**
-     * Handles a batch, skipping unreadable messages so that the others need not be redelivered.
-     */
+    /** Handles a batch, skipping unreadable messages so that the others need not be redelivered. */
     private void handle(List<Message> messages) throws Exception {
       List<List<Object>> values = new ArrayList<>();
       arguments.forEach(each -> values.add(new ArrayList<>()));

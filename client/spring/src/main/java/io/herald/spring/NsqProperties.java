@@ -60,8 +60,8 @@ public record NsqProperties(
   }
 
   /**
-   * Applies one setting. Spring strips underscores, and also dashes in environment variables, so
-   * a name such as maxinflight must match too.
+   * Applies one setting. Spring strips underscores, and also dashes in environment variables, so a
+   * name such as maxinflight must match too.
    */
   static ClientSettings with(ClientSettings settings, String name, String value) {
     String letters = letters(name);

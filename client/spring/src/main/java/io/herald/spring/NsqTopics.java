@@ -139,9 +139,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
     }
   }
 
-  /**
-   * Restores a list. Spring binds a list of unknown type as a map whose first key is {@code 0}.
-   */
+  /** Restores a list. Spring binds a list of unknown type as a map whose first key is {@code 0}. */
   private static Object asList(Object value) {
     return value instanceof Map<?, ?> map
             && map.get("0") instanceof String first

@@ -19,9 +19,7 @@ import java.util.regex.Matcher;
 import java.util.stream.Stream;
 import javax.security.auth.x500.X500Principal;
 
-/**
- * The callers listed in a file, indexed by credential. Immutable.
- */
+/** The callers listed in a file, indexed by credential. Immutable. */
 public final class CallerList {
   private record TokenHolder(byte[] hash, Caller caller) {}
 

@@ -131,9 +131,7 @@ public final class MetricsPage implements Iterator<byte[]> {
           .flatMap(Arrays::stream)
           .toArray(Metric[]::new);
 
-  /**
-   * Channel metrics that are reported only if the node's zone or region is set.
-   */
+  /** Channel metrics that are reported only if the node's zone or region is set. */
   private static final Metric[] OF_CHANNELS_BY_PROXIMITY = {
     counter(
         "herald_channel_zone_local_messages",
@@ -318,8 +316,8 @@ public final class MetricsPage implements Iterator<byte[]> {
   }
 
   /**
-   * Builds the labels of a line. Names need no escaping, because they contain only letters,
-   * digits and a few punctuation characters.
+   * Builds the labels of a line. Names need no escaping, because they contain only letters, digits
+   * and a few punctuation characters.
    */
   private byte[] labels(Line line) {
     String topic = line.topic.name().value();

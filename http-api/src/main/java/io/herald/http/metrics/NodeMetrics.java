@@ -153,9 +153,7 @@ public final class NodeMetrics {
       all.add(gauge.build());
     }
 
-    /**
-     * Adds the disk metrics, if the node stores its messages on a local disk.
-     */
+    /** Adds the disk metrics, if the node stores its messages on a local disk. */
     void addDisk(DiskStats disk) {
       if (disk.minFreeBytes() > 0) {
         gauge(
@@ -176,9 +174,7 @@ public final class NodeMetrics {
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 
-    /**
-     * Adds the lease metrics, if the nodes share a store and own topics through leases.
-     */
+    /** Adds the lease metrics, if the nodes share a store and own topics through leases. */
     void addLeases(BrokerStats.Leases leases) {
       gauge("herald_leases", "Topics and partitions that the node owns.", leases.held());
       counter(

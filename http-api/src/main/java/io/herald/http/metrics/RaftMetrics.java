@@ -14,9 +14,7 @@ import java.util.function.ToLongFunction;
 
 /** The metrics of this node's replicas, with the label {@code group}. */
 record RaftMetrics(List<ReplicaResponse> replicas) {
-  /**
-   * The metrics of this node's replicas; empty unless the store is replicated.
-   */
+  /** The metrics of this node's replicas; empty unless the store is replicated. */
   static List<MetricSnapshot> of(ClusterResponse cluster) {
     List<ReplicaResponse> own =
         cluster.members().stream()

@@ -22,11 +22,11 @@ public record ClusterResponse(
   }
 
   /**
-   * Adds the nodes that hold replicas but have left the cluster for a planned stop, and omits
-   * lost nodes that hold none, such as a removed node that was powered off.
+   * Adds the nodes that hold replicas but have left the cluster for a planned stop, and omits lost
+   * nodes that hold none, such as a removed node that was powered off.
    *
-   * @param replicaNodes the nodes that hold replicas; empty if they are unknown or the store is
-   * not replicated
+   * @param replicaNodes the nodes that hold replicas; empty if they are unknown or the store is not
+   *     replicated
    */
   public ClusterResponse withAway(List<String> replicaNodes) {
     if (replicaNodes.isEmpty()) {

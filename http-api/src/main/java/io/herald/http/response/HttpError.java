@@ -67,9 +67,7 @@ public final class HttpError extends RuntimeException {
     this.details = details;
   }
 
-  /**
-   * The 503 error for an exhausted client memory budget.
-   */
+  /** The 503 error for an exhausted client memory budget. */
   public static HttpError lowOnMemory() {
     return new HttpError(
         503, "NOT_AVAILABLE", "this node is low on memory for clients; try again later");

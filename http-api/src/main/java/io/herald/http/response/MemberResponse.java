@@ -3,24 +3,24 @@ package io.herald.http.response;
 import java.util.List;
 
 /**
- * A node in the {@code /cluster} response. Fields that the node reports itself are empty until
- * they have been received.
+ * A node in the {@code /cluster} response. Fields that the node reports itself are empty until they
+ * have been received.
  *
  * @param name its {@code --node-name}
  * @param address its cluster address, {@code host:port}; empty if it is standalone
  * @param status membership status: joining, weaklyup, up, leaving, exiting or down; lost if it
- * stopped without leaving, until it returns or is forgotten; away if it holds replicas but was
- * stopped or has never joined
+ *     stopped without leaving, until it returns or is forgotten; away if it holds replicas but was
+ *     stopped or has never joined
  * @param reachable whether all other nodes can reach it
  * @param tcpAddress the address for NSQ clients
  * @param httpAddress the address of the nsqd HTTP API
  * @param lookupTcpAddress the address where nsqd processes register
  * @param lookupHttpAddress the address where consumers look up topics
  * @param partitions the number of partitions on the node; -1 if unknown
- * @param load the load of these partitions per second, counting one for each publish, each
- * finish in a channel and each KiB; -1 if unknown
- * @param replicas the node's replicas, one for each Raft group that the node belongs to; empty
- * if the store is not replicated, or if they are unknown
+ * @param load the load of these partitions per second, counting one for each publish, each finish
+ *     in a channel and each KiB; -1 if unknown
+ * @param replicas the node's replicas, one for each Raft group that the node belongs to; empty if
+ *     the store is not replicated, or if they are unknown
  */
 public record MemberResponse(
     String name,

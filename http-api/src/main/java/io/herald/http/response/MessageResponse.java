@@ -59,9 +59,7 @@ public record MessageResponse(
   private static final String UNKNOWN = "unknown";
   private static final int CONTINUATION_BYTES_MAX = 3;
 
-  /**
-   * Treats a missing {@code headers} field as no headers.
-   */
+  /** Treats a missing {@code headers} field as no headers. */
   public MessageResponse {
     headers = headers == null ? Map.of() : headers;
   }
@@ -89,14 +87,10 @@ public record MessageResponse(
 
   /** A body in JSON: unchanged, or base64-encoded if it is binary. */
   public record Text(String text, String encoding) {
-    /**
-     * The length up to which any valid UTF-8 body counts as text.
-     */
+    /** The length up to which any valid UTF-8 body counts as text. */
     private static final int SHORT_BYTES = 1024;
 
-    /**
-     * Converts a body, omitting an incomplete last character.
-     */
+    /** Converts a body, omitting an incomplete last character. */
     public static Text of(byte[] bytes, boolean isCut) {
       if (bytes.length > SHORT_BYTES && controlCharacters(bytes) > bytes.length / 5) {
         return base64(bytes); // JSON needs six bytes per control character
@@ -169,9 +163,7 @@ public record MessageResponse(
       ChannelName channel,
       @JsonUnwrapped Place place,
       @JsonInclude(NON_EMPTY) List<TimelineEvent> timeline) {
-    /**
-     * Treats a missing timeline as empty, because the JSON omits empty timelines.
-     */
+    /** Treats a missing timeline as empty, because the JSON omits empty timelines. */
     public ChannelPlace {
       timeline = timeline == null ? List.of() : timeline;
     }

@@ -117,9 +117,7 @@ public final class ResponseBodies {
       boolean isTruncated,
       String next,
       boolean more) {
-    /**
-     * Treats a missing list as empty, because the JSON omits empty lists.
-     */
+    /** Treats a missing list as empty, because the JSON omits empty lists. */
     public Peek {
       lost = lost == null ? List.of() : lost;
     }

@@ -24,9 +24,7 @@ public final class ResponseBuffer extends OutputStream {
   private final ClientMemory memory;
   private long counted;
 
-  /**
-   * Creates a buffer that is charged to the process-wide budget.
-   */
+  /** Creates a buffer that is charged to the process-wide budget. */
   public ResponseBuffer() {
     this(ClientMemory.ofThisProcess());
   }

@@ -38,9 +38,7 @@ public final class Responses {
    */
   private static final int CHUNK_BYTES = 500 << 10;
 
-  /**
-   * Go's HTTP reason phrases, where they differ from Akka's.
-   */
+  /** Go's HTTP reason phrases, where they differ from Akka's. */
   private static final Map<Integer, StatusCode> GO_REASONS =
       Map.of(
           413,

@@ -40,8 +40,8 @@ public final class AuditLog {
   private static final Deque<Entry> REFUSALS = new ArrayDeque<>();
 
   /**
-   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, up to
-   * {@value #TEXT_LENGTH_MAX} characters.
+   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, up to {@value
+   * #TEXT_LENGTH_MAX} characters.
    *
    * @param who the caller's name; empty if unknown
    * @param value the value involved in the change, such as a log level

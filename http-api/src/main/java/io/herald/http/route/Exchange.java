@@ -163,9 +163,7 @@ public final class Exchange {
     return topic("INVALID_ARG_TOPIC");
   }
 
-  /**
-   * The topic parameter. Fails with 400 if it is missing or invalid.
-   */
+  /** The topic parameter. Fails with 400 if it is missing or invalid. */
   public TopicName topic(String codeIfInvalid) {
     String name = query().require("topic", "MISSING_ARG_TOPIC");
     if (!TopicName.isValid(name)) {

@@ -61,8 +61,8 @@ public final class HttpGate implements AutoCloseable {
    * Starts a gate for the callers in a file, which it watches for changes. Without a file, it
    * admits every caller.
    *
-   * @param httpsPort the port to report in the error when a client certificate, and therefore
-   * TLS, is required
+   * @param httpsPort the port to report in the error when a client certificate, and therefore TLS,
+   *     is required
    */
   public static HttpGate start(
       ActorSystem<?> system,
@@ -95,11 +95,10 @@ public final class HttpGate implements AutoCloseable {
   }
 
   /**
-   * The site for plain HTTP when TLS is required: every request, including /ping, gets 403 with
-   * the HTTPS port (nsqd, http.go, ServeHTTP).
+   * The site for plain HTTP when TLS is required: every request, including /ping, gets 403 with the
+   * HTTPS port (nsqd, http.go, ServeHTTP).
    *
-   * @param httpsPort supplies the port on each request, because it is known only once it is
-   * bound
+   * @param httpsPort supplies the port on each request, because it is known only once it is bound
    */
   public static HttpSite requiringTls(HttpRuntime runtime, IntSupplier httpsPort) {
     return request ->

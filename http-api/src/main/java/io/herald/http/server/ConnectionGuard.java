@@ -83,8 +83,8 @@ final class ConnectionGuard
   }
 
   /**
-   * Enforces the minimum rate on a request's body, except for small bodies that arrived with
-   * their head.
+   * Enforces the minimum rate on a request's body, except for small bodies that arrived with their
+   * head.
    */
   private HttpRequest paced(HttpRequest request) {
     RequestEntity body = request.entity();
@@ -147,9 +147,9 @@ final class ConnectionGuard
     }
 
     /**
-     * Pulls the next request. A pipelined request is delayed until its response can be
-     * forwarded. Otherwise, the response would be queued after an unread one without being
-     * charged to the memory budget.
+     * Pulls the next request. A pipelined request is delayed until its response can be forwarded.
+     * Otherwise, the response would be queued after an unread one without being charged to the
+     * memory budget.
      */
     private void pullRequest() {
       if (isAvailable(requestOut) && isAvailable(responseOut) && !hasBeenPulled(requestIn)) {
@@ -180,8 +180,8 @@ final class ConnectionGuard
     }
 
     /**
-     * Whether a stream has stopped making progress. As long as it makes progress, it may stay
-     * open indefinitely.
+     * Whether a stream has stopped making progress. As long as it makes progress, it may stay open
+     * indefinitely.
      */
     private boolean isStalled() {
       return connection.hasUnreadResponse() && (!isStreaming || connection.writeCount() == writes);

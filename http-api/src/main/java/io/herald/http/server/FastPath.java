@@ -9,9 +9,7 @@ import io.herald.config.ClientMemory;
  * go straight to the broker, bypassing Akka HTTP and the routes. See {@link FastPathConnection}.
  */
 public record FastPath(Broker broker, BrokerSettings settings, ClientMemory memory) {
-  /**
-   * The case-insensitive prefix of HTTP headers that become message headers.
-   */
+  /** The case-insensitive prefix of HTTP headers that become message headers. */
   public static final String HEADER_PREFIX = "x-nsqext-";
 
   /**

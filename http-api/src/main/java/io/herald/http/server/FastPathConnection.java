@@ -50,8 +50,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   private static final Logger LOG = LoggerFactory.getLogger(FastPathConnection.class);
 
   /**
-   * The maximum body size on the fast path. Larger bodies are left to Akka HTTP, which handles
-   * them just as fast.
+   * The maximum body size on the fast path. Larger bodies are left to Akka HTTP, which handles them
+   * just as fast.
    */
   private static final int BODY_BYTES_MAX = 1 << 20;
 
@@ -66,7 +66,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
    * @param firstRequest the time allowed until the first request, and for pauses within a body
    * @param idle the time allowed between a response and the next request
    * @param answer the time allowed for the broker to reply to a publish; after that, the client
-   * gets a 504
+   *     gets a 504
    */
   record Timeouts(long firstRequest, long idle, long answer) {}
 
@@ -263,8 +263,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Checks the timeouts. Called periodically, so that a request needs neither a timer nor a
-   * clock read.
+   * Checks the timeouts. Called periodically, so that a request needs neither a timer nor a clock
+   * read.
    */
   private void checkTimeouts() {
     boolean isIncomplete =
@@ -372,9 +372,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     /** Maximum size of the response to a successful publish. */
     static final int OK_BYTES_MAX = 256;
 
-    /**
-     * The header that HTTP/1.0 clients need in order to keep the connection open.
-     */
+    /** The header that HTTP/1.0 clients need in order to keep the connection open. */
     static final String KEEP_ALIVE = "Connection: Keep-Alive\r\n";
 
     static final String CLOSE = "Connection: close\r\n";

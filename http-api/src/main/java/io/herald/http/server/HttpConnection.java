@@ -145,9 +145,9 @@ public final class HttpConnection {
   }
 
   /**
-   * Updates the number of unread response bytes. The client is disconnected if a large response
-   * is added while the budget is overdrawn, because a response may have no reservation, or one
-   * that is too small.
+   * Updates the number of unread response bytes. The client is disconnected if a large response is
+   * added while the budget is overdrawn, because a response may have no reservation, or one that is
+   * too small.
    */
   private void hold(long unread) {
     if (unread > Math.max(unreadBytes, ClientMemory.SMALL_BYTES) && memory.isOverdrawn()) {

@@ -118,8 +118,7 @@ public final class HttpServer {
   /**
    * Binds an address and serves plain HTTP.
    *
-   * @param address the address to bind; port 0 selects a free port; see {@link
-   * HttpListener#port}
+   * @param address the address to bind; port 0 selects a free port; see {@link HttpListener#port}
    * @return a stage that fails if the address cannot be bound
    */
   public CompletionStage<HttpListener> bind(Endpoint address, HttpSite site) {
@@ -220,9 +219,7 @@ public final class HttpServer {
       this.fastPath = site.fastPath();
     }
 
-    /**
-     * Sets up a newly accepted connection. Runs on the event loop of the socket.
-     */
+    /** Sets up a newly accepted connection. Runs on the event loop of the socket. */
     void accept(Channel socket) {
       HttpConnection connection =
           new HttpConnection(socket, counters, bodyRateMin, runtime.memory());

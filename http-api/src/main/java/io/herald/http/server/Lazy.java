@@ -10,9 +10,7 @@ public final class Lazy<T> implements Supplier<T> {
   private final Supplier<T> maker;
   private volatile T made;
 
-  /**
-   * Creates a lazy value. {@code maker} is called once, or again on the next use if it throws.
-   */
+  /** Creates a lazy value. {@code maker} is called once, or again on the next use if it throws. */
   public Lazy(Supplier<T> maker) {
     this.maker = maker;
   }

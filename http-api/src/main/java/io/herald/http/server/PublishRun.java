@@ -32,9 +32,7 @@ final class PublishRun {
         }
       };
 
-  /**
-   * The largest array length that is retained. Larger arrays are released after each run.
-   */
+  /** The largest array length that is retained. Larger arrays are released after each run. */
   private static final int KEPT_MAX = 256;
 
   private final PublishHead head = new PublishHead();
@@ -58,8 +56,8 @@ final class PublishRun {
   private int bodyBytes;
 
   /**
-   * Creates an empty run. Requests that exceed the message size or the /mpub body size are left
-   * to Akka HTTP.
+   * Creates an empty run. Requests that exceed the message size or the /mpub body size are left to
+   * Akka HTTP.
    */
   PublishRun(int messageBytesMax, int batchBytesMax) {
     this.messageBytesMax = messageBytesMax;

@@ -39,8 +39,8 @@ final class RequestFraming {
   static final int HEAD_BYTES_MAX = 64 << 10;
 
   /**
-   * The maximum number of path segments. Akka retains about 100 bytes per segment, however short
-   * it is.
+   * The maximum number of path segments. Akka retains about 100 bytes per segment, however short it
+   * is.
    */
   private static final int SEGMENTS_MAX = 64;
 
@@ -52,27 +52,25 @@ final class RequestFraming {
 
   private static final int LINE_BYTES = 200;
 
-  /**
-   * The maximum number of header lines that Akka accepts (max-header-count in reference.conf).
-   */
+  /** The maximum number of header lines that Akka accepts (max-header-count in reference.conf). */
   private static final int LINES_MAX = 128;
 
   /**
-   * The replacement for a malformed head. Akka responds to it with 400 because the Host header
-   * is missing.
+   * The replacement for a malformed head. Akka responds to it with 400 because the Host header is
+   * missing.
    */
   private static final byte[] MALFORMED = "GET / HTTP/1.1\r\n\r\n".getBytes(US_ASCII);
 
   /**
-   * The replacement for an oversized head. Akka responds to it with 431 because the header name
-   * is too long.
+   * The replacement for an oversized head. Akka responds to it with 431 because the header name is
+   * too long.
    */
   private static final byte[] TOO_LARGE =
       ("GET / HTTP/1.1\r\n" + "x".repeat(100)).getBytes(US_ASCII);
 
   /**
-   * The replacement for a malformed chunk. Clients cannot forge it, because their chunk
-   * extensions are dropped.
+   * The replacement for a malformed chunk. Clients cannot forge it, because their chunk extensions
+   * are dropped.
    */
   private static final byte[] MALFORMED_CHUNK = "0;malformed\r\n\r\n".getBytes(US_ASCII);
 

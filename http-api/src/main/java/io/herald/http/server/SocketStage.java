@@ -123,9 +123,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
       pull(toSocket);
     }
 
-    /**
-     * Takes over the socket. Runs on the event loop.
-     */
+    /** Takes over the socket. Runs on the event loop. */
     private void takeOver() {
       socket.pipeline().addLast(new Bridge());
       ByteString first = received.get();
@@ -196,9 +194,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     @Override
     public void onDownstreamFinish(Throwable cause) {}
 
-    /**
-     * Forwards socket events to the stage. Runs on the event loop.
-     */
+    /** Forwards socket events to the stage. Runs on the event loop. */
     private final class Bridge extends ChannelInboundHandlerAdapter {
       @Override
       public void channelRead(ChannelHandlerContext context, Object chunk) {

@@ -61,9 +61,7 @@ public final class NodeActors implements Extension {
     return monitored(system, system.systemActorOf(supervised(behavior), name, props));
   }
 
-  /**
-   * Looks up the actor with this name on the node whose cluster address is {@code node}.
-   */
+  /** Looks up the actor with this name on the node whose cluster address is {@code node}. */
   public static <M> ActorRef<M> on(ActorSystem<?> system, String node, String name) {
     return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
   }

@@ -50,8 +50,8 @@ final class RegistrationDiff {
   }
 
   /**
-   * Returns the next commands and marks them as applied. Stops after the first topic at which
-   * the number of commands reaches {@code enough}.
+   * Returns the next commands and marks them as applied. Stops after the first topic at which the
+   * number of commands reaches {@code enough}.
    */
   List<String> next(int enough) {
     List<String> commands = new ArrayList<>();

@@ -341,8 +341,8 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
-   * The topic's channels on other nodes, which are also created when the topic is created on
-   * this node. Excludes ephemeral channels and channels that this node has deleted.
+   * The topic's channels on other nodes, which are also created when the topic is created on this
+   * node. Excludes ephemeral channels and channels that this node has deleted.
    */
   public Set<ChannelName> channelsElsewhere(TopicName topic) {
     return view().channelsElsewhere(topic);
@@ -456,9 +456,7 @@ public final class LookupRegistry implements Directory {
             system.scheduler());
   }
 
-  /**
-   * The changes to a node's registry up to a revision, keyed by part number.
-   */
+  /** The changes to a node's registry up to a revision, keyed by part number. */
   public record Changes(long upTo, Map<Integer, byte[]> parts) {}
 
   /** The response to {@code GET /lookup?topic=}; producers are active and not tombstoned. */

@@ -119,8 +119,8 @@ public final class RegistryView {
 
   /**
    * Picks a standby node for a topic. All nodes make the same choice: the node that follows the
-   * owner, even if the owner has left. Empty if no Herald node has registered the topic, because
-   * a consumer would create it.
+   * owner, even if the owner has left. Empty if no Herald node has registered the topic, because a
+   * consumer would create it.
    */
   private Optional<ProducerId> standby(String topic, Set<ProducerId> listed, Instant now) {
     NavigableSet<ProducerId> others =

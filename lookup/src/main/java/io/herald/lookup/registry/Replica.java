@@ -13,13 +13,13 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * This node's replica of the registry and the rules for changing it (nsqlookupd's
- * RegistrationDB). It collects the parts that changed, for the other nodes to merge into theirs.
- * Not thread-safe; owned by the {@link Registry} actor.
+ * This node's replica of the registry and the rules for changing it (nsqlookupd's RegistrationDB).
+ * It collects the parts that changed, for the other nodes to merge into theirs. Not thread-safe;
+ * owned by the {@link Registry} actor.
  *
- * <p>Stamps are epoch milliseconds, adjusted to exceed every existing stamp in the topic. A
- * change therefore overrides all changes already in this replica, and concurrent changes are
- * ordered by wall clock time.
+ * <p>Stamps are epoch milliseconds, adjusted to exceed every existing stamp in the topic. A change
+ * therefore overrides all changes already in this replica, and concurrent changes are ordered by
+ * wall clock time.
  */
 final class Replica {
   /** Registrations are limited to this multiple of the row limit; each uses about 60 bytes. */
@@ -219,7 +219,8 @@ final class Replica {
         TopicRows.isEphemeral(registration.topic(), TopicRows.TOPIC)
             || TopicRows.isEphemeral(registration.topic(), registration.channel());
     if (isEphemeral
-        && isBlockedByMarkers(registration)) { // clients can create these faster than their markers expire
+        && isBlockedByMarkers(
+            registration)) { // clients can create these faster than their markers expire
       return false;
     }
     TopicChange change = change(registration.topic(), now);

@@ -54,9 +54,7 @@ record TopicRows(
     return registered != null && registered > life(row).removed();
   }
 
-  /**
-   * The newest stamp. A change must have a later stamp to override the existing entries.
-   */
+  /** The newest stamp. A change must have a later stamp to override the existing entries. */
   long latest() {
     long latest = 0;
     for (RowLife life : rows.values()) {

@@ -103,9 +103,7 @@ public final class LookupCommandDecoder {
     }
   }
 
-  /**
-   * Buffers input until {@code count} bytes are available; returns true once they are.
-   */
+  /** Buffers input until {@code count} bytes are available; returns true once they are. */
   private boolean hold(ByteBuffer bytes, int count) {
     while (held.size() < count && bytes.hasRemaining()) {
       held.write(bytes.get());

@@ -153,8 +153,8 @@ public final class LookupListener {
   }
 
   /**
-   * Splits the input into pieces that a session handles one at a time, because decoded commands
-   * use ten times as much memory as their input.
+   * Splits the input into pieces that a session handles one at a time, because decoded commands use
+   * ten times as much memory as their input.
    */
   private static Iterable<ByteString> pieces(ByteString chunk) {
     return () ->

@@ -171,7 +171,8 @@ class NsqlookupdsTest {
     List<Endpoint> one = List.of(new Endpoint("127.0.0.1", port));
     lookupds.register(Registration.of(TOPIC));
     lookupds.announce(SELF);
-    synchronized (lookupds) { // keeps the connections from reporting that they have closed
+    Object lock = lookupds;
+    synchronized (lock) { // keeps the connections from reporting that they have closed
       for (int i = 0; i <= Nsqlookupds.CLOSING_MAX; i++) {
         assertThat(lookupds.moveTo(one)).isTrue();
         assertThat(lookupds.moveTo(List.of())).isTrue();

@@ -265,9 +265,7 @@ public record CursorState(
               skipped.with(moreSkipped, floor));
     }
 
-    /**
-     * Sets the number of dropped messages, unless the current number is higher.
-     */
+    /** Sets the number of dropped messages, unless the current number is higher. */
     RetiredMessages withDropped(long count) {
       return count <= dropped ? this : new RetiredMessages(dead, expired, count, skipped);
     }
@@ -370,8 +368,8 @@ public record CursorState(
     }
 
     /**
-     * Deliveries so far, 0..65535; 0 if the publisher deferred it, it matched no consumer, or
-     * the count is unknown.
+     * Deliveries so far, 0..65535; 0 if the publisher deferred it, it matched no consumer, or the
+     * count is unknown.
      */
     public int attempts(int index) {
       return attempts[index];

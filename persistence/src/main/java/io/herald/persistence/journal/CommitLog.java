@@ -23,13 +23,13 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * The node's write-ahead log, which lets one fsync make the batches of many persistence IDs
  * durable. Each batch also has a reserved position in the log file of its persistence ID and is
- * written there no later than when the commit file fills up. The log files are then fsynced and
- * the commit file is reused. After a crash, {@link CommitReplay} copies any missing batches from
- * the commit log to the log files.
+ * written there no later than when the commit file fills up. The log files are then fsynced and the
+ * commit file is reused. After a crash, {@link CommitReplay} copies any missing batches from the
+ * commit log to the log files.
  *
- * <p>With {@link Durability#POWER}, a single thread commits using {@link #append}, {@link
- * #force} and {@link #repair}. With {@link Durability#PROCESS}, any thread may {@link #offer} a
- * batch. A store uses only one of the two modes.
+ * <p>With {@link Durability#POWER}, a single thread commits using {@link #append}, {@link #force}
+ * and {@link #repair}. With {@link Durability#PROCESS}, any thread may {@link #offer} a batch. A
+ * store uses only one of the two modes.
  */
 final class CommitLog {
   static final String SUFFIX = ".commit";
@@ -339,8 +339,8 @@ final class CommitLog {
 
   /**
    * One of the two commit files. It is preallocated and reused, because an fsync that changes no
-   * metadata takes 25 to 50% less time than one that extends the file (ext4, virtual disk).
-   * Stale groups from an earlier use may follow the last group; their numbers identify them.
+   * metadata takes 25 to 50% less time than one that extends the file (ext4, virtual disk). Stale
+   * groups from an earlier use may follow the last group; their numbers identify them.
    *
    * <pre>
    *  0  magic         8  "HERALDCL"

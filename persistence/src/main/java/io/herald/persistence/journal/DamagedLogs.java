@@ -91,9 +91,7 @@ final class DamagedLogs {
     return accepted.contains(persistenceId);
   }
 
-  /**
-   * Reverts {@link #accept} when a better replica becomes available.
-   */
+  /** Reverts {@link #accept} when a better replica becomes available. */
   void reject(String persistenceId) {
     accepted.remove(persistenceId);
   }

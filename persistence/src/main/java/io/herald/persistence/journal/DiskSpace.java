@@ -38,9 +38,7 @@ public interface DiskSpace {
       return Math.min(reserveBytes / 2, LAST_MAX);
     }
 
-    /**
-     * The space still available for messages; negative if the limit has been exceeded.
-     */
+    /** The space still available for messages; negative if the limit has been exceeded. */
     public long writableBytes() {
       return freeBytes - lastBytes();
     }

@@ -19,9 +19,12 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Thereadjournalbackedbythe{@linkEmbeddedStore}:{@codePersistenceQuery.get(system).getReadJournalFor(EmbeddedReadJournal.class,EmbeddedReadJournal.IDENTIFIER)}.
+ * The read journal backed by the {@link EmbeddedStore}. Obtain it from {@code PersistenceQuery}
+ * with {@link #IDENTIFIER}.
  *
- * <p>Astreamholdsatmosttwochunksof{@coderead-chunk-bytes}(ortwoevents,ifthosearelarger),readsonthestore'sdispatcher,seeksdirectlytoitsfirstevent,andseeseverythingcommittedbeforeitwasmaterialized.
+ * <p>A stream holds at most two chunks of {@code read-chunk-bytes} (or two events, if those are
+ * larger), reads on the store's dispatcher, seeks directly to its first event, and sees everything
+ * committed before it was materialized.
  */
 public final class EmbeddedReadJournal
     implements ReadJournalProvider, CurrentEventsByPersistenceIdQuery, CurrentPersistenceIdsQuery {

@@ -36,9 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
-  /**
-   * Copying blocks on another node, so it must not use the store's small thread pool.
-   */
+  /** Copying blocks on another node, so it must not use the store's small thread pool. */
   private static final Executor COPYING = task -> new Thread(task, "herald-store-copy").start();
 
   private final DataDirectory data;

@@ -162,9 +162,7 @@ final class EventLog {
     return context.handles().create(file.path());
   }
 
-  /**
-   * Removes the leftovers of failed writes. This must succeed before the next write.
-   */
+  /** Removes the leftovers of failed writes. This must succeed before the next write. */
   private void undo(Throwable cause) {
     try {
       undoPending();

@@ -14,9 +14,9 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 
 /**
- * Reads the data that another replica is missing from this store's logs, as {@link
- * StoreChange}s. The other replica describes each of its logs by a {@link Position}, so no state
- * is kept between pages, and a transfer can resume from any node at any time.
+ * Reads the data that another replica is missing from this store's logs, as {@link StoreChange}s.
+ * The other replica describes each of its logs by a {@link Position}, so no state is kept between
+ * pages, and a transfer can resume from any node at any time.
  *
  * <p>The store may change while it is read. The other replica may then contain parts of later
  * changes; it converges when it applies those changes in order. All methods block.
@@ -36,7 +36,7 @@ public final class StoreCopy {
    * @param highest the highest sequence number; 0 if the replica lacks the log
    * @param deletedTo the highest deleted sequence number; 0 if none
    * @param fingerprint identifies the event at {@code highest}, because a persistence ID can be
-   * purged and used again; 0 if that event is deleted
+   *     purged and used again; 0 if that event is deleted
    */
   public record Position(
       String persistenceId,
@@ -146,8 +146,7 @@ public final class StoreCopy {
   }
 
   /**
-   * Events that this store has deleted are not checked, because the replica will also delete
-   * them.
+   * Events that this store has deleted are not checked, because the replica will also delete them.
    */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
     return theirs.highest() <= log.view().deletedTo()

@@ -9,11 +9,11 @@ import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Fences the events of a persistence ID whose owner can change, in a store that accepts writes
- * from any node. Events from a former owner, or from a write that was considered failed, can
- * arrive late, with sequence numbers that the new owner also uses. Each event therefore carries
- * a {@link WriterStamp}, and a replay consists of the newest writer's events plus the events it
- * had read when it started:
+ * Fences the events of a persistence ID whose owner can change, in a store that accepts writes from
+ * any node. Events from a former owner, or from a write that was considered failed, can arrive
+ * late, with sequence numbers that the new owner also uses. Each event therefore carries a {@link
+ * WriterStamp}, and a replay consists of the newest writer's events plus the events it had read
+ * when it started:
  *
  * <pre>
  * sequence number   5    6    7    8   ...  13   14
@@ -22,10 +22,9 @@ import java.util.function.LongSupplier;
  * replayed          x    p                       q
  * </pre>
  *
- * <p>The first write of each writer is padded with {@link NoOpEvent}s, the marks above. If
- * several events have the highest sequence number, a journal may end the replay after the first
- * of them, as Cassandra's does. With the marks in between, this never hides an event of the
- * newest writer.
+ * <p>The first write of each writer is padded with {@link NoOpEvent}s, the marks above. If several
+ * events have the highest sequence number, a journal may end the replay after the first of them, as
+ * Cassandra's does. With the marks in between, this never hides an event of the newest writer.
  *
  * <p>The Akka replay filter is not enough. It considers the writer that appears last to be the
  * newest. If that is a former writer with a late event, the filter drops all later events of the

@@ -4,10 +4,10 @@ import io.herald.persistence.journal.DiskSpace.Level;
 import java.util.List;
 
 /**
- * The disks of the other nodes that hold replicas of this node's topics. Only a topic's owner
- * can delete or reject its messages, so it must monitor these disks as well as its own. Free
- * space is estimated from the last report, a few seconds old, minus the bytes stored since.
- * Thread-safe and non-blocking.
+ * The disks of the other nodes that hold replicas of this node's topics. Only a topic's owner can
+ * delete or reject its messages, so it must monitor these disks as well as its own. Free space is
+ * estimated from the last report, a few seconds old, minus the bytes stored since. Thread-safe and
+ * non-blocking.
  */
 public interface PeerDisks {
   /** For unreplicated stores. */
@@ -22,16 +22,12 @@ public interface PeerDisks {
    */
   boolean failOverIf(boolean isFull, long reserveBytes);
 
-  /**
-   * The disks on which low free space triggers the deletion of finished messages.
-   */
+  /** The disks on which low free space triggers the deletion of finished messages. */
   default List<Level> all() {
     return List.of();
   }
 
-  /**
-   * The disks that the cluster requires. Publishes are rejected when one of them is full.
-   */
+  /** The disks that the cluster requires. Publishes are rejected when one of them is full. */
   default List<Level> needed() {
     return List.of();
   }

@@ -17,8 +17,8 @@ public interface RaftGroups {
   Optional<String> leaderOf(int part);
 
   /**
-   * The cluster addresses of the nodes that can access a group, although with higher latency
-   * than its leader; empty if unknown.
+   * The cluster addresses of the nodes that can access a group, although with higher latency than
+   * its leader; empty if unknown.
    */
   List<String> eligibleNodes(int part);
 
@@ -31,9 +31,7 @@ public interface RaftGroups {
    */
   CompletionStage<Boolean> isFit(String node, int part);
 
-  /**
-   * Whether this node's disk is so slow that other nodes should run its topics. Does not block.
-   */
+  /** Whether this node's disk is so slow that other nodes should run its topics. Does not block. */
   boolean isDiskSlow();
 
   PeerDisks peerDisks();

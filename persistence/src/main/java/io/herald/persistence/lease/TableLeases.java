@@ -54,9 +54,7 @@ public final class TableLeases implements Leases {
   private boolean isClosed;
   private boolean isFailing;
 
-  /**
-   * A row that this node owns before it has a session; see {@link #claim}.
-   */
+  /** A row that this node owns before it has a session; see {@link #claim}. */
   private record Claim(String key, LeaseTable.Owner owner) {}
 
   /**

@@ -16,19 +16,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules for adding replicas to and removing them from the Raft groups. They depend only on
- * the status that each node reports, never on a clock.
+ * The rules for adding replicas to and removing them from the Raft groups. They depend only on the
+ * status that each node reports, never on a clock.
  *
  * <ul>
- * <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
- * have responded, so a second cluster is never created while the disks of the first are merely
- * offline.
- * <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
- * <li>A node with a new disk copies the data from the existing members and then joins through a
- * configuration change, which removes the member for its old disk, if any. Until then it has no
- * vote and does not count toward a quorum.
- * <li>A member that has lost its replica of a group is first removed from that group and then
- * rejoins as a new member, so no node relies on the entries and votes that were lost.
+ *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
+ *       have responded, so a second cluster is never created while the disks of the first are
+ *       merely offline.
+ *   <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
+ *   <li>A node with a new disk copies the data from the existing members and then joins through a
+ *       configuration change, which removes the member for its old disk, if any. Until then it has
+ *       no vote and does not count toward a quorum.
+ *   <li>A member that has lost its replica of a group is first removed from that group and then
+ *       rejoins as a new member, so no node relies on the entries and votes that were lost.
  * </ul>
  */
 final class Admission {
@@ -59,9 +59,7 @@ final class Admission {
   enum Step {
     /** The node is already a member. */
     STAY,
-    /**
-     * The node has not found a leader for the group.
-     */
+    /** The node has not found a leader for the group. */
     WAIT,
     /** The node copies the data and asks the leader to add it as a member. */
     COPY,
@@ -122,10 +120,11 @@ final class Admission {
       return Entry.waiting(
           "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
     }
-    RaftMember first = // sort by self-reported address, because other nodes may use a different form of it
+    RaftMember
+        first = // sort by self-reported address, because other nodes may use a different form of it
         founders.stream()
-            .min(Comparator.comparing(founder -> founder.node().toString()))
-            .orElseThrow();
+                .min(Comparator.comparing(founder -> founder.node().toString()))
+                .orElseThrow();
     Map<RaftMember, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
     others.values().forEach(other -> zones.put(other.self(), other.zone()));
     List<RaftMember> ring = Placement.ring(founders, zones);
@@ -179,8 +178,8 @@ final class Admission {
   }
 
   /**
-   * The statuses of the nodes in the same cluster. Other clusters must be ignored: otherwise
-   * this node would delete its replica because their groups do not list it as a member.
+   * The statuses of the nodes in the same cluster. Other clusters must be ignored: otherwise this
+   * node would delete its replica because their groups do not list it as a member.
    */
   static Map<Endpoint, NodeStatus> peers(
       String name, Cluster cluster, Map<Endpoint, NodeStatus> others) {
@@ -219,8 +218,8 @@ final class Admission {
   }
 
   /**
-   * Whether a member is missing entries that it acknowledged, because its disk was restored from
-   * a backup or writes were lost. The other members may rely on these entries.
+   * Whether a member is missing entries that it acknowledged, because its disk was restored from a
+   * backup or writes were lost. The other members may rely on these entries.
    *
    * @param last the index of its last entry; −1 if it has none
    */
@@ -258,17 +257,15 @@ final class Admission {
         .max(Comparator.comparingLong(GroupStatus::committed));
   }
 
-  /**
-   * Whether the group's configuration still lists this node under its old disk ID.
-   */
+  /** Whether the group's configuration still lists this node under its old disk ID. */
   static boolean replacesLostDisk(RaftMember self, List<RaftMember> members) {
     return !members.contains(self)
         && members.stream().anyMatch(member -> member.node().equals(self.node()));
   }
 
   /**
-   * The members of a group after adding this member, which replaces any member with the same
-   * node address and an older disk.
+   * The members of a group after adding this member, which replaces any member with the same node
+   * address and an older disk.
    */
   static List<RaftMember> with(RaftMember self, List<RaftMember> members) {
     List<RaftMember> all =

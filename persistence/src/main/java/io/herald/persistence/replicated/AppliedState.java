@@ -106,8 +106,8 @@ record AppliedState(
   }
 
   /**
-   * Whether a catch-up is incomplete. Some logs may then be ahead of others, so the store cannot
-   * be used without Raft.
+   * Whether a catch-up is incomplete. Some logs may then be ahead of others, so the store cannot be
+   * used without Raft.
    */
   boolean isCatchingUp() {
     return index < catchUpIndex;

@@ -126,9 +126,7 @@ final class CatchUp {
     store.replaceLog(id, new WholeLog(id)::next).join();
   }
 
-  /**
-   * Streams an entire log as a sequence of changes.
-   */
+  /** Streams an entire log as a sequence of changes. */
   private final class WholeLog {
     private final Queue<ByteBuffer> ready = new ArrayDeque<>();
     private Optional<Position> position; // empty at the end

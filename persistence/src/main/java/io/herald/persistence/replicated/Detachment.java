@@ -29,8 +29,8 @@ public final class Detachment {
   private static final Logger LOG = LoggerFactory.getLogger(Detachment.class);
 
   /**
-   * A marker file that is created before the first modification. Once it exists, this replica
-   * may differ from the others.
+   * A marker file that is created before the first modification. Once it exists, this replica may
+   * differ from the others.
    */
   private static final String BEGUN = "detaching";
 

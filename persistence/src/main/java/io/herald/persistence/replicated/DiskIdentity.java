@@ -21,14 +21,14 @@ import java.util.stream.IntStream;
 import org.apache.ratis.protocol.RaftGroupId;
 
 /**
- * This node's member ID and cluster, stored in a file alongside the Raft logs. It changes when
- * the node bootstraps or discovers its cluster.
+ * This node's member ID and cluster, stored in a file alongside the Raft logs. It changes when the
+ * node bootstraps or discovers its cluster.
  *
- * @param changeBytesMax the largest change that this node must be able to read, regardless of
- * the current settings
+ * @param changeBytesMax the largest change that this node must be able to read, regardless of the
+ *     current settings
  * @param cluster empty until the node has bootstrapped or discovered one
- * @param begins whether this node is bootstrapping the cluster and may not have created all of
- * its groups yet. Once this is false, a missing group means that the node has left that group
+ * @param begins whether this node is bootstrapping the cluster and may not have created all of its
+ *     groups yet. Once this is false, a missing group means that the node has left that group
  */
 record DiskIdentity(
     RaftMember self, int changeBytesMax, Optional<Cluster> cluster, boolean begins) {
@@ -44,8 +44,8 @@ record DiskIdentity(
    */
   record Cluster(String id, int parts, List<RaftMember> founders, long restoredMillis) {
     /**
-     * Creates a cluster that is bootstrapped by a single member. This happens at most once per
-     * disk ID.
+     * Creates a cluster that is bootstrapped by a single member. This happens at most once per disk
+     * ID.
      */
     static Cluster begin(String name, RaftMember first, List<RaftMember> founders, int nodes) {
       return new Cluster(name + "/" + first.disk(), Placement.groups(nodes), founders, 0);
@@ -83,9 +83,7 @@ record DiskIdentity(
     PrivateDirectory.sync(directory);
   }
 
-  /**
-   * Returns a copy that belongs to the given cluster.
-   */
+  /** Returns a copy that belongs to the given cluster. */
   DiskIdentity in(Cluster found) {
     return new DiskIdentity(
         self, changeBytesMax, Optional.of(found), found.founders().contains(self));
@@ -115,17 +113,15 @@ record DiskIdentity(
   }
 
   /**
-   * Creates a new identity without a cluster, for a node that discovered a cluster but stores
-   * none of its data. If the node was an initial member, its data may have been lost.
+   * Creates a new identity without a cluster, for a node that discovered a cluster but stores none
+   * of its data. If the node was an initial member, its data may have been lost.
    */
   DiskIdentity alone(RandomGenerator random) {
     return new DiskIdentity(
         RaftMember.create(self.node(), random), changeBytesMax, Optional.empty(), false);
   }
 
-  /**
-   * Returns a copy that records that all initial groups have been created on disk.
-   */
+  /** Returns a copy that records that all initial groups have been created on disk. */
   DiskIdentity begun() {
     return new DiskIdentity(self, changeBytesMax, cluster, false);
   }

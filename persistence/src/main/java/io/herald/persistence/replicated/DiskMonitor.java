@@ -41,8 +41,8 @@ final class DiskMonitor implements PeerDisks {
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
-   * Free space differs slightly even between disks of the same size. Such a small difference
-   * does not justify losing a replica.
+   * Free space differs slightly even between disks of the same size. Such a small difference does
+   * not justify losing a replica.
    */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
@@ -61,9 +61,7 @@ final class DiskMonitor implements PeerDisks {
     }
   }
 
-  /**
-   * Another member's disk usage, and whether that member is in sync.
-   */
+  /** Another member's disk usage, and whether that member is in sync. */
   record ReplicaDisk(Level disk, boolean keepsUp) {}
 
   /**
@@ -78,10 +76,10 @@ final class DiskMonitor implements PeerDisks {
             .reversed();
 
     /**
-     * Combines the members' disk reports. Lagging replicas are ignored unless they are needed
-     * for a majority, because topic owners would otherwise keep deleting messages. An in-sync
-     * replica is allowed to run out of space only if the remaining replicas form a majority and
-     * have ample space.
+     * Combines the members' disk reports. Lagging replicas are ignored unless they are needed for a
+     * majority, because topic owners would otherwise keep deleting messages. An in-sync replica is
+     * allowed to run out of space only if the remaining replicas form a majority and have ample
+     * space.
      *
      * @param others the number of other members
      * @return empty if too few members responded to form a majority
@@ -119,8 +117,7 @@ final class DiskMonitor implements PeerDisks {
   private volatile boolean hangs;
   private volatile boolean isSlow;
   private volatile long reserveBytes;
-  private volatile long
-      othersFreeBytes; // lowest among the peers; 0 unless a majority has space
+  private volatile long othersFreeBytes; // lowest among the peers; 0 unless a majority has space
 
   /** {@code onRepairFailure} is called when repairs have been failing for a minute. */
   DiskMonitor(List<LocalReplica> groups, Consumer<Throwable> onRepairFailure) {
@@ -128,16 +125,12 @@ final class DiskMonitor implements PeerDisks {
     this.onRepairFailure = onRepairFailure;
   }
 
-  /**
-   * The state machines of the local replicas.
-   */
+  /** The state machines of the local replicas. */
   List<ReplicaStateMachine> machines() {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
-  /**
-   * Whether the disk is failing writes, is stalled, or is too full for this node's topics.
-   */
+  /** Whether the disk is failing writes, is stalled, or is too full for this node's topics. */
   boolean isFailing() {
     return hasRepairFailed || hasSyncFailed || hangs || hasYielded;
   }
@@ -176,9 +169,7 @@ final class DiskMonitor implements PeerDisks {
         : Optional.of(new DiskStatus(free, reserveBytes, !isFailing()));
   }
 
-  /**
-   * The free space that other nodes must have to justify running without this replica.
-   */
+  /** The free space that other nodes must have to justify running without this replica. */
   private static long roomBytes(long reserveBytes) {
     return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
   }
@@ -264,8 +255,8 @@ final class DiskMonitor implements PeerDisks {
   }
 
   /**
-   * Estimates disk usage for the groups that this node leads or recently led, because their
-   * topics run here.
+   * Estimates disk usage for the groups that this node leads or recently led, because their topics
+   * run here.
    */
   private List<Level> estimate(Function<Reports, List<Level>> which) {
     List<Level> levels = new ArrayList<>();
@@ -289,8 +280,8 @@ final class DiskMonitor implements PeerDisks {
   }
 
   /**
-   * Replication keeps writing to the local disk after a failover, so the other nodes must be
-   * able to form a majority without this one. Topics do not move back while the disk is full.
+   * Replication keeps writing to the local disk after a failover, so the other nodes must be able
+   * to form a majority without this one. Topics do not move back while the disk is full.
    */
   @Override
   public boolean failOverIf(boolean isFull, long reserveBytes) {

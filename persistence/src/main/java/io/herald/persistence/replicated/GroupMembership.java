@@ -121,9 +121,7 @@ record GroupMembership(
     }
   }
 
-  /**
-   * Other departing nodes may already have been shut down.
-   */
+  /** Other departing nodes may already have been shut down. */
   private static boolean areIntact(LocalReplica group, Endpoint except, Set<Endpoint> leaving)
       throws IOException {
     for (RaftMember member : group.others()) {
@@ -136,9 +134,7 @@ record GroupMembership(
     return true;
   }
 
-  /**
-   * Deletes the removal markers of nodes that are no longer members.
-   */
+  /** Deletes the removal markers of nodes that are no longer members. */
   void forgetRemoved(Placement placement) {
     if (groups.get(0).leads()) {
       placement.leaving().stream()

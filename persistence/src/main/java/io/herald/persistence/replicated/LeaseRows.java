@@ -51,7 +51,7 @@ final class LeaseRows {
    * @param epoch the epoch of its lease
    * @param run identifies the node's process
    * @param since the number of the proposal that made this process the writer; its earlier
-   * proposals are stale
+   *     proposals are stale
    */
   private record Writer(long epoch, long run, long since) {}
 
@@ -98,7 +98,10 @@ final class LeaseRows {
               .merge(
                   key,
                   new Writer(epoch, sender, number),
-                  (last, next) -> last.epoch() > epoch ? last : next) // ignore a late operation from an older epoch
+                  (last, next) ->
+                      last.epoch() > epoch
+                          ? last
+                          : next) // ignore a late operation from an older epoch
               .epoch();
         }
       };

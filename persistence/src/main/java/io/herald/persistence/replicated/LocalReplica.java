@@ -112,8 +112,8 @@ final class LocalReplica {
   }
 
   /**
-   * The total size of the entries that this process has applied, including entries of replicas
-   * that have since been deleted.
+   * The total size of the entries that this process has applied, including entries of replicas that
+   * have since been deleted.
    */
   synchronized long appliedBytes() {
     return formerBytes + machine.map(ReplicaStateMachine::appliedBytes).orElse(0L);
@@ -123,9 +123,7 @@ final class LocalReplica {
     return server.getDivision(group.id());
   }
 
-  /**
-   * Whether this node has a replica or has started to create one.
-   */
+  /** Whether this node has a replica or has started to create one. */
   boolean isJoined() {
     for (RaftGroupId known : server.getGroupIds()) {
       if (known.equals(group.id())) {
@@ -135,9 +133,7 @@ final class LocalReplica {
     return false;
   }
 
-  /**
-   * The status of the local replica; empty if there is none.
-   */
+  /** The status of the local replica; empty if there is none. */
   Optional<GroupStatus> part() {
     if (hasWithdrawn || server == null) {
       return Optional.empty();
@@ -146,7 +142,9 @@ final class LocalReplica {
       RaftServer.Division own = division();
       RaftConfiguration members = own.getRaftConf();
       long committed =
-          own.getRaftLog().getLastCommittedIndex(); // read this first, before followers acknowledge more entries
+          own.getRaftLog()
+              .getLastCommittedIndex(); // read this first, before followers acknowledge more
+      // entries
       return Optional.of(
           new GroupStatus(
               number,
@@ -172,8 +170,8 @@ final class LocalReplica {
   }
 
   /**
-   * The last index that each member is known to have stored: its commit index or, if this node
-   * is the leader, its match index.
+   * The last index that each member is known to have stored: its commit index or, if this node is
+   * the leader, its match index.
    */
   static Map<String, Long> confirmed(RaftServer.Division own) {
     Map<String, Long> confirmed = new HashMap<>();
@@ -212,9 +210,7 @@ final class LocalReplica {
     return division().getInfo().getLifeCycleState().isClosingOrClosed();
   }
 
-  /**
-   * Whether the local replica is damaged and waiting to be removed from the group.
-   */
+  /** Whether the local replica is damaged and waiting to be removed from the group. */
   boolean isQuarantined() {
     return isQuarantined;
   }
@@ -253,9 +249,7 @@ final class LocalReplica {
         .toList();
   }
 
-  /**
-   * The members' node addresses; empty if unknown.
-   */
+  /** The members' node addresses; empty if unknown. */
   List<Endpoint> nodes() {
     return members().stream().map(RaftMember::node).toList();
   }
@@ -265,9 +259,7 @@ final class LocalReplica {
     return members().stream().filter(each -> !each.equals(self)).toList();
   }
 
-  /**
-   * The nodes that can access the group; empty if unknown.
-   */
+  /** The nodes that can access the group; empty if unknown. */
   List<Endpoint> eligibleNodes() {
     return (isMember() ? members() : others()).stream().map(RaftMember::node).toList();
   }
@@ -295,9 +287,7 @@ final class LocalReplica {
     return isMember() ? group.hasLeader() : leader().isPresent();
   }
 
-  /**
-   * Records the statuses of the other replicas, and joins the group if necessary.
-   */
+  /** Records the statuses of the other replicas, and joins the group if necessary. */
   void update(Collection<GroupStatus> others, boolean isWanted) throws IOException {
     seenLeader = Admission.leader(others);
     if (hasWithdrawn) {

@@ -42,9 +42,7 @@ record Placement(
     return nodes <= REPLICATION_FACTOR ? REPLICATION_FACTOR : nodes + 1;
   }
 
-  /**
-   * The group that stores a partition or a topic's metadata.
-   */
+  /** The group that stores a partition or a topic's metadata. */
   static int groupOf(int hash, int groups) {
     return groups == REPLICATION_FACTOR
         ? Math.floorMod(hash, groups)

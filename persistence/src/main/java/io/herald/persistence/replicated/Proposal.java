@@ -129,9 +129,7 @@ final class Proposal implements Message {
     return content;
   }
 
-  /**
-   * Completes a committed change's future with the result of applying it locally.
-   */
+  /** Completes a committed change's future with the result of applying it locally. */
   void complete(int index, CompletableFuture<?> applying) {
     CompletableFuture<Object> waiting = changes.get(index).outcome();
     var unused =
@@ -145,9 +143,7 @@ final class Proposal implements Message {
             });
   }
 
-  /**
-   * Fails all changes. They may or may not have been committed.
-   */
+  /** Fails all changes. They may or may not have been committed. */
   void failed(Throwable cause) {
     changes.forEach(change -> change.outcome().completeExceptionally(cause));
   }

@@ -253,9 +253,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     broker = handler;
   }
 
-  /**
-   * Handles a {@link NodeCalls} request on behalf of the {@link Service}.
-   */
+  /** Handles a {@link NodeCalls} request on behalf of the {@link Service}. */
   MessageLite handleBrokerCall(byte[] request) throws IOException {
     return wrap(broker.answer(unwrap(request)));
   }
@@ -415,9 +413,9 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   }
 
   /**
-   * Probes whether a node's process has exited. An exiting process may close its port shortly
-   * after its connections, so a single thread keeps probing, and each closed connection extends
-   * the probe period.
+   * Probes whether a node's process has exited. An exiting process may close its port shortly after
+   * its connections, so a single thread keeps probing, and each closed connection extends the probe
+   * period.
    */
   private boolean hasEnded(Endpoint node) {
     if (!listener.isOpen() || probesLeft.put(node, PROBES) != null) {

@@ -86,8 +86,8 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Stores a group's initial members before it starts. Ratis does so only after the first
-   * election, so a replica that stopped before that election could never rejoin.
+   * Stores a group's initial members before it starts. Ratis does so only after the first election,
+   * so a replica that stopped before that election could never rejoin.
    */
   void begin(List<RaftMember> founders) throws IOException {
     Path file = directory.resolve(CONFIGURATION);
@@ -105,9 +105,7 @@ final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  /**
-   * Whether Ratis has created a group's directory but has never started the group.
-   */
+  /** Whether Ratis has created a group's directory but has never started the group. */
   static boolean hasNeverStarted(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     return Files.exists(group)
@@ -161,8 +159,8 @@ final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Omits leftover segments. Ratis deletes old segments newest first, and cannot read the
-   * remaining ones if a crash interrupts the deletion.
+   * Omits leftover segments. Ratis deletes old segments newest first, and cannot read the remaining
+   * ones if a crash interrupts the deletion.
    */
   private static List<Segment> withoutLeftovers(List<Segment> all, long durable)
       throws IOException {

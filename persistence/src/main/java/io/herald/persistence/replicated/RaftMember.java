@@ -8,9 +8,8 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 
 /**
- * A member of a Raft group, identified by its disk rather than its address. Raft relies on
- * members retaining what they stored, so a node that restarts with an empty disk is a different
- * member.
+ * A member of a Raft group, identified by its disk rather than its address. Raft relies on members
+ * retaining what they stored, so a node that restarts with an empty disk is a different member.
  *
  * @param disk a random ID generated for each data directory
  * @param node the cluster address of the member's node

@@ -74,12 +74,13 @@ import org.slf4j.LoggerFactory;
  * receiving side:
  *
  * <ul>
- * <li>Requests addressed to an old disk ID of this node are rejected, because the other members
- * would assume that the entries on the old disk still exist.
- * <li>Requests that depend on a group's log are serialized. Ratis validates and appends on
- * different threads, so a vote or another leader's entries could otherwise be interleaved.
- * <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
- * leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges it.
+ *   <li>Requests addressed to an old disk ID of this node are rejected, because the other members
+ *       would assume that the entries on the old disk still exist.
+ *   <li>Requests that depend on a group's log are serialized. Ratis validates and appends on
+ *       different threads, so a vote or another leader's entries could otherwise be interleaved.
+ *   <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
+ *       leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges
+ *       it.
  * </ul>
  */
 final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsynchronousProtocol {
@@ -258,7 +259,8 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     Blocking<ReadIndexReplyProto> read =
         () -> {
           synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
-            nextReads.compute(leader, (same, begun) -> null); // blocks until computeIfAbsent has returned
+            nextReads.compute(
+                leader, (same, begun) -> null); // blocks until computeIfAbsent has returned
             return ReadIndexReplyProto.parseFrom(callLeader(to, Kind.READ_INDEX, request));
           }
         };
@@ -403,8 +405,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   }
 
   /**
-   * Returns null if this replica has no data. The Raft log is empty immediately after a
-   * catch-up.
+   * Returns null if this replica has no data. The Raft log is empty immediately after a catch-up.
    */
   private static TermIndex lastEntryInTurn(Division own) {
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();

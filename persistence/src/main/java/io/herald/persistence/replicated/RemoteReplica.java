@@ -34,17 +34,13 @@ record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWo
   /** The health of a replica. */
   enum Fitness {
     FIT,
-    /**
-     * The replica's node is shutting down and will hand off its own topics.
-     */
+    /** The replica's node is shutting down and will hand off its own topics. */
     STOPPING,
-    /**
-     * The replica's disk is slow.
-     */
+    /** The replica's disk is slow. */
     SLOW,
     /**
-     * The replica is damaged or incomplete; or its disk is full, failing or stalled; or its disk
-     * is slow and its node is shutting down.
+     * The replica is damaged or incomplete; or its disk is full, failing or stalled; or its disk is
+     * slow and its node is shutting down.
      */
     UNFIT;
 

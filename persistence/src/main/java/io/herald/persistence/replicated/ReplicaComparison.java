@@ -52,8 +52,7 @@ final class ReplicaComparison {
    */
   record Piece(long index, LogChecksum sum) {
     /**
-     * Whether this chunk contains exactly the same events as a chunk read earlier on another
-     * node.
+     * Whether this chunk contains exactly the same events as a chunk read earlier on another node.
      */
     boolean hasAllOf(Piece earlier, long from) {
       return sum.checksum() == earlier.sum.checksum()
@@ -218,8 +217,8 @@ final class ReplicaComparison {
   }
 
   /**
-   * Describes a difference. Each segment event starts with the offset of its first message and
-   * the message count.
+   * Describes a difference. Each segment event starts with the offset of its first message and the
+   * message count.
    */
   private static ReplicaDifference difference(
       String node, String id, long from, LogChecksum events, String what) {

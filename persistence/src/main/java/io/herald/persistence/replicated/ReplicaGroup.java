@@ -294,7 +294,8 @@ final class ReplicaGroup {
   private boolean isInSync(RaftMember follower) throws IOException {
     RaftServer.Division own = server.getDivision(id);
     long committed =
-        own.getRaftLog().getLastCommittedIndex(); // read this first, before followers acknowledge more entries
+        own.getRaftLog()
+            .getLastCommittedIndex(); // read this first, before followers acknowledge more entries
     for (int check = 0; check < IN_SYNC_CHECKS; check++) {
       if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
         return true;
@@ -322,10 +323,10 @@ final class ReplicaGroup {
   }
 
   /**
-   * Whether the local fsync of an entry is late. On the leader, an entry is late only if a
-   * quorum of followers has already stored it, because transferring leadership does not help if
-   * all disks are slow. A follower has nothing to compare with, so it only checks whether a disk
-   * already flagged as slow is still slow.
+   * Whether the local fsync of an entry is late. On the leader, an entry is late only if a quorum
+   * of followers has already stored it, because transferring leadership does not help if all disks
+   * are slow. A follower has nothing to compare with, so it only checks whether a disk already
+   * flagged as slow is still slow.
    */
   private boolean isLate(RaftServer.Division own, long entry) {
     boolean leads = own.getInfo().isLeader();
@@ -341,9 +342,7 @@ final class ReplicaGroup {
                 > followers.length + 1);
   }
 
-  /**
-   * May be called only by the thread that calls {@link #watchDisk}.
-   */
+  /** May be called only by the thread that calls {@link #watchDisk}. */
   SlowDiskDetector pace() {
     return pace;
   }
@@ -382,8 +381,8 @@ final class ReplicaGroup {
   }
 
   /**
-   * Transfers leadership because of a disk problem, but never between two nodes that both have
-   * slow disks. Backs off between attempts, because each can block writes.
+   * Transfers leadership because of a disk problem, but never between two nodes that both have slow
+   * disks. Backs off between attempts, because each can block writes.
    */
   boolean yieldLeadership(List<RaftMember> others) {
     if (!isYielding.compareAndSet(false, true)) {
@@ -571,9 +570,9 @@ final class ReplicaGroup {
   }
 
   /**
-   * Catches up immediately after a local proposal is committed; otherwise this node would see
-   * the commit only with the next entry. If this node installs a snapshot in the meantime, it
-   * never applies the proposal, so the result is unknown.
+   * Catches up immediately after a local proposal is committed; otherwise this node would see the
+   * commit only with the next entry. If this node installs a snapshot in the meantime, it never
+   * applies the proposal, so the result is unknown.
    */
   private void awaitApplied(Proposal proposal) {
     var unused =

@@ -5,10 +5,10 @@ import java.util.Deque;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Decides whether a replica keeps up with its group. Like Kafka's {@code
- * replica.lag.time.max.ms}, it measures time rather than entries, so the result does not depend
- * on the load: the lag is the time between an entry's commit and its local application. Times
- * come from {@link System#nanoTime}.
+ * Decides whether a replica keeps up with its group. Like Kafka's {@code replica.lag.time.max.ms},
+ * it measures time rather than entries, so the result does not depend on the load: the lag is the
+ * time between an entry's commit and its local application. Times come from {@link
+ * System#nanoTime}.
  *
  * <pre>
  *            applied what the leader had committed 3 s ago

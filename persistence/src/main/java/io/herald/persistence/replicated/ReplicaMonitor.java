@@ -66,8 +66,8 @@ final class ReplicaMonitor {
   }
 
   /**
-   * The reason why this node is too far behind to maintain a quorum if another node fails; empty
-   * if it is in sync.
+   * The reason why this node is too far behind to maintain a quorum if another node fails; empty if
+   * it is in sync.
    */
   Optional<String> lagging() {
     return lagging;

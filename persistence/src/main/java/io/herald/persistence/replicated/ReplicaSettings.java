@@ -104,9 +104,7 @@ public record ReplicaSettings(
     return properties;
   }
 
-  /**
-   * The base for timeouts that should not scale with a long failure detection timeout.
-   */
+  /** The base for timeouts that should not scale with a long failure detection timeout. */
   long usualSilenceMillis() {
     return Math.min(USUAL_SILENCE_MILLIS, failureAfter.toMillis());
   }

@@ -342,9 +342,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
     var unused = division().getRaftLog().purge(end);
   }
 
-  /**
-   * The total size of all entries that this state machine has applied. Does not block.
-   */
+  /** The total size of all entries that this state machine has applied. Does not block. */
   long appliedBytes() {
     return bytes.get();
   }
@@ -369,8 +367,8 @@ final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * The state that another replica reaches by a {@link CatchUp} from this one. Entries applied
-   * here during the catch-up are replayed after it.
+   * The state that another replica reaches by a {@link CatchUp} from this one. Entries applied here
+   * during the catch-up are replayed after it.
    *
    * @param term the term of the last entry known to be in the store
    * @param index the index of that entry
@@ -380,9 +378,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
    */
   record Snapshot(long term, long index, long bytes, ByteBuffer leases, List<String> ids) {}
 
-  /**
-   * Describes this replica's state to a replica that is about to catch up from it.
-   */
+  /** Describes this replica's state to a replica that is about to catch up from it. */
   Snapshot snapshot() throws IOException {
     if (isCopying || !isIntact()) {
       throw new IOException("this node's own replica is incomplete and must be repaired first");
@@ -390,7 +386,8 @@ final class ReplicaStateMachine extends BaseStateMachine {
     State now = state();
     now.applying().join();
     Set<String> ids = new TreeSet<>(ids());
-    ids.addAll(lengths().byId().keySet()); // a log that is missing locally must not be treated as deleted
+    ids.addAll(
+        lengths().byId().keySet()); // a log that is missing locally must not be treated as deleted
     pageServedNanos = System.nanoTime();
     storeBytes = StoreCopy.bytes(store, ids);
     return new Snapshot(
@@ -428,7 +425,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
    *
    * @param index the Raft log index that this replica must have applied
    * @throws BehindException if that index has not been applied, for example because this node
-   * restarted and lost the end of its logs
+   *     restarted and lost the end of its logs
    */
   Page page(List<Position> positions, long index) throws IOException {
     var unused = appliedTo(index);
@@ -642,9 +639,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
     return all;
   }
 
-  /**
-   * The progress of a catch-up as a percentage, from 0 to 99.
-   */
+  /** The progress of a catch-up as a percentage, from 0 to 99. */
   int copiedPercent() {
     return copiedPercent.getAsInt();
   }

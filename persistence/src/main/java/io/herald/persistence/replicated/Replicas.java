@@ -46,10 +46,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replicas of the store across the cluster, as seen from this node. Topics and partitions
- * are sharded across a few Raft groups, each with its own leader. Any member can propose
- * changes, but proposing on the leader saves a round trip. {@link Placement} determines the
- * members.
+ * The replicas of the store across the cluster, as seen from this node. Topics and partitions are
+ * sharded across a few Raft groups, each with its own leader. Any member can propose changes, but
+ * proposing on the leader saves a round trip. {@link Placement} determines the members.
  */
 public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -344,8 +343,8 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   /**
-   * Polls the other nodes and performs the next admission step. Returns the reason if this node
-   * is rejected.
+   * Polls the other nodes and performs the next admission step. Returns the reason if this node is
+   * rejected.
    */
   private Optional<String> discover() throws IOException {
     Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(settings.self(), others());
@@ -490,9 +489,9 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   /**
-   * Balances leadership at startup. When all nodes start together, any of them can win an
-   * election. Topics run on their group's leader, so balancing later would move them just as
-   * their first messages arrive.
+   * Balances leadership at startup. When all nodes start together, any of them can win an election.
+   * Topics run on their group's leader, so balancing later would move them just as their first
+   * messages arrive.
    */
   private void balanceAtStart() {
     boolean isBalanced = false;
@@ -684,8 +683,8 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   /**
-   * The reason why this node is too far behind to maintain a quorum if another node fails; empty
-   * if it is in sync.
+   * The reason why this node is too far behind to maintain a quorum if another node fails; empty if
+   * it is in sync.
    */
   public Optional<String> lagReason() {
     return monitor.lagging();

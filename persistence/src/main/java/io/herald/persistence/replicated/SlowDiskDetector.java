@@ -7,27 +7,23 @@ package io.herald.persistence.replicated;
  * measured in checks, so a process pause is not mistaken for a disk stall.
  */
 final class SlowDiskDetector {
-  /**
-   * The interval between calls to {@link #check}, which are made by a single thread.
-   */
+  /** The interval between calls to {@link #check}, which are made by a single thread. */
   static final int CHECK_MILLIS = 250;
 
-  /**
-   * Corresponds to about 2 s, because each check takes longer on a slow disk.
-   */
+  /** Corresponds to about 2 s, because each check takes longer on a slow disk. */
   private static final int STALLS_MAX = 7;
 
   /**
    * The score at which a disk is considered slow. Each check that finds a late fsync adds one
-   * point. The first on-time check after that is ignored, because it may fall between two
-   * writes; each further one subtracts three. Reaching this score takes longer than the store's
-   * periodic sync.
+   * point. The first on-time check after that is ignored, because it may fall between two writes;
+   * each further one subtracts three. Reaching this score takes longer than the store's periodic
+   * sync.
    */
   private static final int SCORE_MAX = 5000 / CHECK_MILLIS;
 
   /**
-   * How long a slow disk must perform normally before it is considered recovered. Doubles each
-   * time the disk becomes slow again, because it may only have been idle.
+   * How long a slow disk must perform normally before it is considered recovered. Doubles each time
+   * the disk becomes slow again, because it may only have been idle.
    */
   private static final int RECOVERY_MIN = 60_000 / CHECK_MILLIS;
 

@@ -22,9 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Before Raft starts, checks this node's disk identity and verifies that each replica still has
- * all the entries it acknowledged. A replica that has lost data is quarantined: it neither votes
- * nor counts toward a quorum, and retains its data until it can rejoin its group ({@link
+ * Before Raft starts, checks this node's disk identity and verifies that each replica still has all
+ * the entries it acknowledged. A replica that has lost data is quarantined: it neither votes nor
+ * counts toward a quorum, and retains its data until it can rejoin its group ({@link
  * Admission.Step#RESIGN}). The node's other replicas are not affected.
  */
 record StartupDiskCheck(ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
@@ -70,9 +70,7 @@ record StartupDiskCheck(ReplicaSettings settings, EmbeddedStore store, StatusExc
     return own;
   }
 
-  /**
-   * Creates the identity for a new disk. The directory is created atomically.
-   */
+  /** Creates the identity for a new disk. The directory is created atomically. */
   private DiskIdentity create(int bytesMax, Map<Endpoint, NodeStatus> answers) throws IOException {
     Path directory = settings.directory();
     RaftMember self = RaftMember.create(settings.self(), ThreadLocalRandom.current());

@@ -101,9 +101,7 @@ final class StatusExchange {
           && !confirmed.containsKey(member.disk());
     }
 
-    /**
-     * Whether a member is known to have stored an entry.
-     */
+    /** Whether a member is known to have stored an entry. */
     boolean hasConfirmed(RaftMember member, long entry) {
       return confirmed.getOrDefault(member.disk(), -1L) >= entry;
     }
@@ -156,8 +154,7 @@ final class StatusExchange {
   }
 
   /**
-   * Polls the given nodes and any other nodes that they report, because not every node is a
-   * seed.
+   * Polls the given nodes and any other nodes that they report, because not every node is a seed.
    */
   Map<Endpoint, NodeStatus> pollTransitively(Endpoint self, Collection<Endpoint> nodes) {
     Map<Endpoint, NodeStatus> answers = ask(nodes);

@@ -10,9 +10,7 @@ record TopicOrPartition(String topic, int partition) {
   private static final String TOPIC = "topic|";
   private static final String PARTITION = "partition|";
 
-  /**
-   * Parses {@code topic|orders}, {@code partition|orders/0} or {@code segment|orders|1f|0|7}.
-   */
+  /** Parses {@code topic|orders}, {@code partition|orders/0} or {@code segment|orders|1f|0|7}. */
   static TopicOrPartition of(String key) {
     int name = key.indexOf('|') + 1;
     if (key.startsWith(TOPIC)) {
@@ -30,9 +28,7 @@ record TopicOrPartition(String topic, int partition) {
         Integer.parseInt(key, partition, end < 0 ? key.length() : end, 10));
   }
 
-  /**
-   * The name of the lease that grants write access to this topic or partition.
-   */
+  /** The name of the lease that grants write access to this topic or partition. */
   String lease() {
     return partition == NONE ? TOPIC + topic : PARTITION + topic + "/" + partition;
   }

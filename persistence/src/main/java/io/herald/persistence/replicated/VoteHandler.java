@@ -66,9 +66,7 @@ final class VoteHandler {
     return peers.stream().anyMatch(peer -> peer.getId().equals(id));
   }
 
-  /**
-   * Handles a pre-vote, which changes no state and is not binding.
-   */
+  /** Handles a pre-vote, which changes no state and is not binding. */
   private static RequestVoteReplyProto preVote(
       Division own, TermIndex last, RequestVoteRequestProto request) {
     RaftRpcRequestProto from = request.getServerRequest();

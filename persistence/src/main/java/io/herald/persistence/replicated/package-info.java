@@ -1,7 +1,7 @@
 /**
- * The replicated store: the embedded stores of several nodes, with three replicas of each
- * message. Raft (Apache Ratis) orders all changes and commits them once a majority has fsynced
- * them; then every member applies them to its own store.
+ * The replicated store: the embedded stores of several nodes, with three replicas of each message.
+ * Raft (Apache Ratis) orders all changes and commits them once a majority has fsynced them; then
+ * every member applies them to its own store.
  *
  * <pre>
  * leader:  EmbeddedStore.write ─► ReplicaGroup ─► Raft log ═══► Raft logs of the others
@@ -9,7 +9,7 @@
  * </pre>
  *
  * <p>Corruption is never truncated or skipped here. Reads fail and are retried until the log has
- * been copied from another replica. If a Raft entry cannot be decoded, every node skips it and
- * its sender gets an error.
+ * been copied from another replica. If a Raft entry cannot be decoded, every node skips it and its
+ * sender gets an error.
  */
 package io.herald.persistence.replicated;

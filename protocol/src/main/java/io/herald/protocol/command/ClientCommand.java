@@ -113,8 +113,8 @@ public sealed interface ClientCommand {
   record Rdy(int count) implements ClientCommand {}
 
   /**
-   * Finishes a message. See {@link io.herald.protocol.message.MessageId} for the format of
-   * {@code id}.
+   * Finishes a message. See {@link io.herald.protocol.message.MessageId} for the format of {@code
+   * id}.
    */
   record Fin(long id) implements ClientCommand {}
 
@@ -143,15 +143,15 @@ public sealed interface ClientCommand {
 
   /**
    * Herald's options for PUB, MPUB and DPUB. They follow the topic name, in any order, and nsqd
-   * ignores them. Clients that do not validate topic names, such as go-nsq, can send them as
-   * part of the name.
+   * ignores them. Clients that do not validate topic names, such as go-nsq, can send them as part
+   * of the name.
    *
    * <pre>
    *   PUB topic once=order-17 key=customer-5
    * </pre>
    *
-   * @param partitionKey the partition key, or empty for none. Messages with the same key go to
-   * the same partition
+   * @param partitionKey the partition key, or empty for none. Messages with the same key go to the
+   *     same partition
    * @param once the deduplication key, if any. A later publish with the same key is not stored
    */
   record PublishOptions(String partitionKey, Optional<DedupKey> once) {

@@ -143,7 +143,10 @@ public final class CommandDecoder {
     this.limits = limits;
   }
 
-  /** Appends the bytes {@code [from, to)} of {@code chunk} to the retained input. */
+  /**
+   * Appends the bytes {@code [from, to)} of {@code chunk} to the retained input. The bytes before
+   * {@code from} are headroom, which the retained input may overwrite.
+   */
   public void feed(byte[] chunk, int from, int to) {
     input.feed(chunk, from, to);
   }
@@ -726,14 +729,16 @@ public final class CommandDecoder {
     private int searched;
 
     void feed(byte[] chunk, int from, int to) {
-      if (at == end) {
+      int held = end - at;
+      int added = to - from;
+      if (held <= Math.min(from, added)) { // copies the smaller part, and allocates nothing
+        System.arraycopy(array, at, chunk, from - held, held);
         array = chunk;
-        at = from;
+        at = from - held;
         end = to;
         owned = false;
         return;
       }
-      int added = to - from;
       makeRoom(added);
       System.arraycopy(chunk, from, array, end, added);
       end += added;

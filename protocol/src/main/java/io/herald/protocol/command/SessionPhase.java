@@ -8,9 +8,7 @@ package io.herald.protocol.command;
  * </pre>
  */
 public enum SessionPhase {
-  /**
-   * Has not sent SUB yet. Producers remain in this state.
-   */
+  /** Has not sent SUB yet. Producers remain in this state. */
   CONNECTED(0),
   /** Has one subscription. */
   SUBSCRIBED(3),

@@ -17,8 +17,8 @@ import java.util.Base64;
 import java.util.Optional;
 
 /**
- * A message that could not be processed, with the reason. It is stored in the dead-letter topic
- * as a message whose body is one line of JSON.
+ * A message that could not be processed, with the reason. It is stored in the dead-letter topic as
+ * a message whose body is one line of JSON.
  *
  * <pre>
  *   {"topic":"orders","channel":"billing","id":"0d6…","partition":0,"offset":123,
@@ -30,9 +30,9 @@ import java.util.Optional;
  * letters are not subject to max-msg-size; they are at most a third larger than the original
  * message.
  *
- * <p>If a dead letter fails too, {@link #of} creates a new one with the original body and
- * records the original failure in {@code first}. Dead letters therefore do not grow, no matter
- * how often they fail:
+ * <p>If a dead letter fails too, {@link #of} creates a new one with the original body and records
+ * the original failure in {@code first}. Dead letters therefore do not grow, no matter how often
+ * they fail:
  *
  * <pre>
  *   {"topic":"orders.billing.dead","channel":"mail", …,"rounds":2,
@@ -61,14 +61,14 @@ public record DeadLetter(
     int rounds,
     Optional<DeadLetter> first) {
   /**
-   * The maximum number of times that a message is dead-lettered. After that, it stays where it
-   * is, because it may be in a loop.
+   * The maximum number of times that a message is dead-lettered. After that, it stays where it is,
+   * because it may be in a loop.
    */
   public static final int ROUNDS_MAX = 5;
 
   /**
-   * Limits the number of JSON tokens. A dead letter has about 50, whereas arbitrary JSON can be
-   * 30 times as large once parsed.
+   * Limits the number of JSON tokens. A dead letter has about 50, whereas arbitrary JSON can be 30
+   * times as large once parsed.
    */
   private static final StreamReadConstraints FEW_TOKENS =
       StreamReadConstraints.builder().maxTokenCount(1000).build();

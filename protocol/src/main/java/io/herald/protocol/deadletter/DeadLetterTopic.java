@@ -23,7 +23,7 @@ public final class DeadLetterTopic {
    * Returns the topic for a channel's dead letters, which is always durable.
    *
    * @param configured the configured topic name. If empty, the name is TOPIC.CHANNEL.dead,
-   * shortened with a hash if it is too long
+   *     shortened with a hash if it is too long
    */
   public static TopicName of(TopicName topic, ChannelName channel, String configured) {
     if (!configured.isEmpty()) {

@@ -22,9 +22,7 @@ public final class HttpUrl {
   private static final Pattern AUTHORITY =
       Pattern.compile("(?<user>[^@]*@)?(?<host>[\\w.-]+)(?<port>:\\d*)?");
 
-  /**
-   * A placeholder host name that never resolves (RFC 2606).
-   */
+  /** A placeholder host name that never resolves (RFC 2606). */
   private static final String NOWHERE = "host.invalid";
 
   private static final String NO_URL = "is not a URL such as http://host:port";
@@ -42,8 +40,8 @@ public final class HttpUrl {
   /**
    * Parses a URL.
    *
-   * @throws IllegalArgumentException if it is not a usable URL. The message is a sentence
-   * without a subject, which the caller prepends. It omits the URL, which may contain a password
+   * @throws IllegalArgumentException if it is not a usable URL. The message is a sentence without a
+   *     subject, which the caller prepends. It omits the URL, which may contain a password
    */
   public static HttpUrl of(String url) {
     HttpUrl read;

@@ -13,16 +13,16 @@ import java.util.concurrent.TimeUnit;
  */
 public final class ResponseDeadline {
   /**
-   * The grace period added to the request's timeout, so that the JDK client fails first with a
-   * more precise message.
+   * The grace period added to the request's timeout, so that the JDK client fails first with a more
+   * precise message.
    */
   private static final Duration GRACE = Duration.ofSeconds(1);
 
   private ResponseDeadline() {}
 
   /**
-   * Sends a request. If the body is not complete one second after the request's timeout, the
-   * future fails with a {@code TimeoutException} and the connection is closed.
+   * Sends a request. If the body is not complete one second after the request's timeout, the future
+   * fails with a {@code TimeoutException} and the connection is closed.
    *
    * @param request the request, which must have a timeout
    */

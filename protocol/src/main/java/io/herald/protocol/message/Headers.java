@@ -19,9 +19,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Message headers: key-value pairs that accompany the body. A message's headers are a JSON
- * object, which is stored and delivered exactly as published. Most messages have none. Offsets
- * are partition offsets, or zero-based indexes until offsets have been assigned. Immutable.
+ * Message headers: key-value pairs that accompany the body. A message's headers are a JSON object,
+ * which is stored and delivered exactly as published. Most messages have none. Offsets are
+ * partition offsets, or zero-based indexes until offsets have been assigned. Immutable.
  *
  * @param jsonByOffset the headers by offset, omitting messages that have none
  * @param sizeBytes approximate memory usage
@@ -33,8 +33,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   public enum Layout {
     NONE,
     /**
-     * Only messages that have headers include a header field (Herald, {@code headers} in
-     * IDENTIFY).
+     * Only messages that have headers include a header field (Herald, {@code headers} in IDENTIFY).
      */
     IF_ANY,
     /**

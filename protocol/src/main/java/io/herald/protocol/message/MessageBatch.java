@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Consecutive messages of one partition as complete wire frames in one array. The same bytes go
- * to disk and, as slices, to all consumers, so they never change after {@link #stamped}.
+ * Consecutive messages of one partition as complete wire frames in one array. The same bytes go to
+ * disk and, as slices, to all consumers, so they never change after {@link #stamped}.
  *
  * @param baseOffset offset of the first message
  * @param count the number of messages, at least 1
@@ -37,8 +37,8 @@ public record MessageBatch(
   }
 
   /**
-   * Stamps {@code count} frames with their IDs and timestamps, and returns them as a batch
-   * without metadata.
+   * Stamps {@code count} frames with their IDs and timestamps, and returns them as a batch without
+   * metadata.
    *
    * @param deferrals the deferred messages, by zero-based index
    */
@@ -329,12 +329,12 @@ public record MessageBatch(
     }
 
     /**
-     * The deduplication keys of a batch, each with the offset of its first message. Immutable;
-     * most batches have none.
+     * The deduplication keys of a batch, each with the offset of its first message. Immutable; most
+     * batches have none.
      *
      * @param entries the keys, in ascending offset order
-     * @param keptFrom the offset below which keys had been evicted when the batch was written; 0
-     * if there are no entries
+     * @param keptFrom the offset below which keys had been evicted when the batch was written; 0 if
+     *     there are no entries
      */
     public record DedupKeys(List<Entry> entries, long keptFrom) {
       public static final DedupKeys NONE = new DedupKeys(List.of(), 0);

@@ -26,8 +26,8 @@ public final class GoDuration {
   private GoDuration() {}
 
   /**
-   * Parses one or more numbers, each with a unit. A leading plus sign is allowed, but a minus
-   * sign is not.
+   * Parses one or more numbers, each with a unit. A leading plus sign is allowed, but a minus sign
+   * is not.
    */
   public static Duration parse(String text) {
     String rest = text.startsWith("+") ? text.substring(1) : text;

@@ -26,8 +26,8 @@ public final class RegexSet {
    * Limits that depend on who wrote the regexes.
    *
    * @param charactersMax total length of all distinct regexes, with repetitions expanded
-   * @param instructionsMax the maximum number of instructions per compiled regex; each
-   * instruction takes about 15 ns per input character
+   * @param instructionsMax the maximum number of instructions per compiled regex; each instruction
+   *     takes about 15 ns per input character
    * @param caseFoldedMax the highest code point in a case-insensitive regex
    */
   public record Limits(int charactersMax, int instructionsMax, int caseFoldedMax) {}
@@ -39,8 +39,8 @@ public final class RegexSet {
   public static final Limits FROM_CLIENT = new Limits(1024, 256, 0x7F);
 
   /**
-   * The limits for regexes from the operator or an auth server. Compiling takes at most 60 MB
-   * and 2 s.
+   * The limits for regexes from the operator or an auth server. Compiling takes at most 60 MB and 2
+   * s.
    */
   public static final Limits FROM_OPERATOR = new Limits(1 << 20, Integer.MAX_VALUE, 0xFFF);
 
@@ -53,9 +53,7 @@ public final class RegexSet {
   /** Maximum number of operators in one regex, with repetitions expanded. */
   public static final int OPERATORS_MAX = 4096;
 
-  /**
-   * The fixed overhead, in characters, that is counted for each regex.
-   */
+  /** The fixed overhead, in characters, that is counted for each regex. */
   private static final int REGEX_CHARACTERS = 64;
 
   private static final int UNICODE_CLASS_CHARACTERS = 256;

@@ -87,16 +87,14 @@ public final class TestCertificates {
     TestIdentity.writeCertificates(file, List.of(certificate));
   }
 
-  /**
-   * A TLS context for a client that trusts this CA and has no certificate.
-   */
+  /** A TLS context for a client that trusts this CA and has no certificate. */
   public SSLContext clientContext() {
     return clientContext(null);
   }
 
   /**
-   * A TLS context for a client that trusts this CA and presents a certificate, which may come
-   * from any CA.
+   * A TLS context for a client that trusts this CA and presents a certificate, which may come from
+   * any CA.
    */
   public SSLContext clientContext(TestIdentity client) {
     try {

@@ -27,24 +27,18 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private Exception failure;
   private AsyncCallback<Feed> callback;
 
-  /**
-   * Adds items, which take priority over all items with a higher {@code rank}.
-   */
+  /** Adds items, which take priority over all items with a higher {@code rank}. */
   public synchronized void offer(int rank, List<Item> items) {
     waiting.computeIfAbsent(rank, any -> new ArrayDeque<>()).add(items);
     signal();
   }
 
-  /**
-   * Sets the number of inputs. The feed completes when all inputs have completed.
-   */
+  /** Sets the number of inputs. The feed completes when all inputs have completed. */
   synchronized void expect(int count) {
     inputs = count;
   }
 
-  /**
-   * Called once by each input when it ends. The pipe ends when all items are stored.
-   */
+  /** Called once by each input when it ends. The pipe ends when all items are stored. */
   public synchronized void complete() {
     inputs--;
     if (inputs <= 0) {

@@ -12,9 +12,9 @@ public final class MessageFault {
   private MessageFault() {}
 
   /**
-   * Whether the message being processed should be rejected because of this failure. An
-   * unreachable destination, a file name that the locale cannot encode, or a missing library is
-   * not the message's fault.
+   * Whether the message being processed should be rejected because of this failure. An unreachable
+   * destination, a file name that the locale cannot encode, or a missing library is not the
+   * message's fault.
    */
   public static boolean is(Throwable failure) {
     Throwable cause = failure;

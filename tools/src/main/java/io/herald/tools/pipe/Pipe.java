@@ -52,9 +52,7 @@ public final class Pipe implements AutoCloseable {
   /** Items delayed by a step are released in batches at this interval. */
   private static final long PORTION_NANOS = Duration.ofMillis(50).toNanos();
 
-  /**
-   * The maximum time before delayed items are checked again in case the pipe is closing.
-   */
+  /** The maximum time before delayed items are checked again in case the pipe is closing. */
   private static final long LONGEST_WAIT_NANOS = Duration.ofMillis(250).toNanos();
 
   private final ActorSystem system;
@@ -315,9 +313,7 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  /**
-   * Bisects a failed batch to find the items that cause the failure, and rejects only those.
-   */
+  /** Bisects a failed batch to find the items that cause the failure, and rejects only those. */
   private CompletionStage<Done> isolate(List<Item> items, Throwable failure, Duration pause) {
     if (items.size() == 1) {
       String reason = MessageFault.reason(output, failure);

@@ -199,7 +199,8 @@ public final class HttpOutput implements Output {
     fixedHeaders = headers.stream().map(HttpOutput::header).toList();
     addresses = posts.isEmpty() ? gets : posts;
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
-    int each = addresses.size() == 1 ? 0 : statusEvery; // with one address, only the total is logged
+    int each =
+        addresses.size() == 1 ? 0 : statusEvery; // with one address, only the total is logged
     times =
         addresses.stream()
             .distinct()

@@ -169,7 +169,8 @@ public final class SyslogOutput extends BlockingOutput {
       })
   private Duration resend;
 
-  private final ArrayDeque<Sent> sent = new ArrayDeque<>(); // retained for resending if the connection breaks
+  private final ArrayDeque<Sent> sent =
+      new ArrayDeque<>(); // retained for resending if the connection breaks
   private long sentBytes;
   private boolean isLost; // the connection broke; resend "sent" after reconnecting
   private Priority facilities;

@@ -16,9 +16,7 @@ import picocli.CommandLine.Option;
 
 /** The addresses of brokers or lookup services, with the flags of the NSQ utilities. */
 public final class BrokerOptions {
-  /**
-   * The help text for {@code --consumer-opt} and {@code --producer-opt}.
-   */
+  /** The help text for {@code --consumer-opt} and {@code --producer-opt}. */
   public static final String SETTING_HELP =
       "Client setting, as in go-nsq; repeatable. auth_secret,@FILE reads the secret from a file.";
 
@@ -65,8 +63,8 @@ public final class BrokerOptions {
   }
 
   /**
-   * If no address is given, defaults to the local node and its peers, because each may hold part
-   * of a topic.
+   * If no address is given, defaults to the local node and its peers, because each may hold part of
+   * a topic.
    */
   public void orLocalNodes() {
     orNodesOf(LOCAL_BROKER, LOCAL_LOOKUP);

@@ -27,9 +27,7 @@ import java.util.regex.Pattern;
 final class ContainerLog implements LineJoiner {
   private static final int SECOND_LENGTH = "2026-12-20T12:00:00".length();
 
-  /**
-   * How many bytes of the next file are searched for the rest of a line.
-   */
+  /** How many bytes of the next file are searched for the rest of a line. */
   private static final int LOOKAHEAD_BYTES = 8 << 20;
 
   /** The container's stdout or stderr. */
@@ -124,8 +122,8 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * Completes a line that was split by rotation, if its last fragment has been written to the
-   * next file.
+   * Completes a line that was split by rotation, if its last fragment has been written to the next
+   * file.
    *
    * @param end the size of this file
    * @param nextFile the next file, which is read from the start
@@ -206,8 +204,8 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * Emits a record. Its position is capped at the other stream's first pending line, so that
-   * this line is reread after a crash.
+   * Emits a record. Its position is capped at the other stream's first pending line, so that this
+   * line is reread after a crash.
    */
   private void hand(
       Stream stream, String time, long from, long next, byte[] record, LineSplitter.Lines records) {
@@ -250,16 +248,16 @@ final class ContainerLog implements LineJoiner {
   }
 
   /**
-   * A line in a container runtime's log file. containerd and CRI-O write the Kubernetes format,
-   * and Docker writes JSON:
+   * A line in a container runtime's log file. containerd and CRI-O write the Kubernetes format, and
+   * Docker writes JSON:
    *
    * <pre>
    *   2026-12-20T12:00:00.123456789Z stdout F order 7 failed
    *   {"log":"order 7 failed\\n","stream":"stdout","time":"2026-12-20T12:00:00.123456789Z"}
    * </pre>
    *
-   * <p>Both formats split long lines. Every fragment except the last is flagged P (partial) or
-   * has no trailing line feed.
+   * <p>Both formats split long lines. Every fragment except the last is flagged P (partial) or has
+   * no trailing line feed.
    *
    * @param stream stdout or stderr
    * @param time when it was written, according to the runtime
@@ -267,9 +265,7 @@ final class ContainerLog implements LineJoiner {
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Line(String stream, String time, boolean isEnd, byte[] text) {
-    /**
-     * Runtimes split lines at 16 KiB, and JSON escaping can expand each byte to six.
-     */
+    /** Runtimes split lines at 16 KiB, and JSON escaping can expand each byte to six. */
     static final int BYTES_MAX = 128 << 10;
 
     private static final Set<String> STREAMS = Set.of("stdout", "stderr");

@@ -26,9 +26,7 @@ record ExistingFile(String key, Path path, BasicFileAttributes attributes) {
    */
   private static final Set<String> DATED = ConcurrentHashMap.newKeySet();
 
-  /**
-   * How far file timestamps may lag behind the clock.
-   */
+  /** How far file timestamps may lag behind the clock. */
   static final Duration TICK = Duration.ofSeconds(2);
 
   /**

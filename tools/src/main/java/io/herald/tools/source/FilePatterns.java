@@ -34,8 +34,8 @@ final class FilePatterns {
   /**
    * Parses patterns.
    *
-   * @param excludes patterns of files to exclude; a pattern without a slash is matched against
-   * the file name
+   * @param excludes patterns of files to exclude; a pattern without a slash is matched against the
+   *     file name
    * @param own this program's files, which are also excluded
    * @throws IllegalArgumentException if a pattern is invalid
    */

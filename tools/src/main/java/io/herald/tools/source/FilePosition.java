@@ -5,14 +5,14 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * How much of a file has been stored, as recorded in the positions file. Fields that older
- * versions did not write are 0 or null.
+ * How much of a file has been stored, as recorded in the positions file. Fields that older versions
+ * did not write are 0 or null.
  *
  * @param path where the file was last seen, encoded by {@link #text}
  * @param key the device and inode
  * @param id the prefix of its lines' IDs
  * @param offset the byte offset up to which everything is stored; for a compressed file, in the
- * decompressed text
+ *     decompressed text
  * @param headBytes see {@link Fingerprint}
  * @param headCrc see {@link Fingerprint}
  * @param complete whether no more data is expected
@@ -23,7 +23,7 @@ import java.util.Map;
  * @param tail see {@link Fingerprint}
  * @param gzipTrailer set for a complete compressed file; see {@link FileText#gzipTrailer}
  * @param joined for each container stream, the end offset of the fragments that belong to the
- * previous file's last line
+ *     previous file's last line
  */
 record FilePosition(
     String path,

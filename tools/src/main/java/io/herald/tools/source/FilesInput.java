@@ -31,9 +31,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Tails files and turns each line into a message. The file position is saved at most a second
- * after lines are stored. After a crash, the lines after that position are read again, with the
- * same IDs.
+ * Tails files and turns each line into a message. The file position is saved at most a second after
+ * lines are stored. After a crash, the lines after that position are read again, with the same IDs.
  */
 @Command(name = "files", description = "Read lines from files, and follow them as they grow.")
 public final class FilesInput implements Input {
@@ -41,16 +40,12 @@ public final class FilesInput implements Input {
   private static final int READ_BYTES = 64 << 10;
   private static final Duration SAVE_EVERY = Duration.ofSeconds(1);
 
-  /**
-   * Limits idle scanning to 1/30 of the elapsed time, subject to the maximum scan interval.
-   */
+  /** Limits idle scanning to 1/30 of the elapsed time, subject to the maximum scan interval. */
   private static final int SCAN_TO_INTERVAL = 30;
 
   private static final int SCAN_STRETCH_MAX = 5;
 
-  /**
-   * Where to start reading files that already exist on the first run.
-   */
+  /** Where to start reading files that already exist on the first run. */
   enum Start {
     BEGINNING,
     END
@@ -320,8 +315,7 @@ public final class FilesInput implements Input {
     }
 
     /**
-     * Whether the positions file does not exist yet. It is created even if there are no
-     * positions.
+     * Whether the positions file does not exist yet. It is created even if there are no positions.
      */
     boolean areNew() {
       return file == null || !Files.exists(file);

@@ -79,8 +79,8 @@ record Fingerprint(Range head, Range tail) {
   }
 
   /**
-   * Extends the fingerprint with newly read content: the file's first bytes and the bytes at
-   * offset {@code from}.
+   * Extends the fingerprint with newly read content: the file's first bytes and the bytes at offset
+   * {@code from}.
    */
   Fingerprint with(byte[] first, long from, byte[] last) {
     int length = lengthWithoutNuls(last);
@@ -112,16 +112,14 @@ record Fingerprint(Range head, Range tail) {
     return head.bytes == 0;
   }
 
-  /**
-   * The length of the fingerprinted content, in bytes.
-   */
+  /** The length of the fingerprinted content, in bytes. */
   long length() {
     return Math.max(head.end, tail.end);
   }
 
   /**
-   * The last {@code most} bytes of {@code before} concatenated with the first {@code count}
-   * bytes of {@code more}.
+   * The last {@code most} bytes of {@code before} concatenated with the first {@code count} bytes
+   * of {@code more}.
    */
   static byte[] last(int most, byte[] before, byte[] more, int count) {
     int added = Math.min(count, most);

@@ -34,8 +34,8 @@ import java.util.zip.CRC32;
  */
 final class FollowedFile {
   /**
-   * The key prefix for a file that no longer has an inode. The other two prefixes were written
-   * by older versions.
+   * The key prefix for a file that no longer has an inode. The other two prefixes were written by
+   * older versions.
    */
   private static final String FORMER = "former-";
 
@@ -120,8 +120,7 @@ final class FollowedFile {
   /**
    * Starts following a file that has not been read before.
    *
-   * @param log the name of the file's log, as matched by a pattern; null to use the file's own
-   * name
+   * @param log the name of the file's log, as matched by a pattern; null to use the file's own name
    */
   static FollowedFile create(Target target, ExistingFile found, Path log) throws IOException {
     Path name = log == null ? found.path() : log;
@@ -131,9 +130,7 @@ final class FollowedFile {
     return file;
   }
 
-  /**
-   * Resumes a file that an earlier process was reading, last seen at {@code path}.
-   */
+  /** Resumes a file that an earlier process was reading, last seen at {@code path}. */
   static FollowedFile of(Target target, FilePosition position, Path path) {
     Path log = FilePosition.path(position.log() == null ? position.path() : position.log());
     FollowedFile file =
@@ -148,9 +145,7 @@ final class FollowedFile {
     return file;
   }
 
-  /**
-   * Continues reading in a plain or compressed copy of this file.
-   */
+  /** Continues reading in a plain or compressed copy of this file. */
   FollowedFile continuedIn(ExistingFile copy) {
     return continuedIn(copy.key(), copy.path());
   }
@@ -173,8 +168,8 @@ final class FollowedFile {
   }
 
   /**
-   * Recognizes a copy that lacks the last lines that were read, because they were written
-   * between the copy and the truncation.
+   * Recognizes a copy that lacks the last lines that were read, because they were written between
+   * the copy and the truncation.
    *
    * @return the length of the copy's content; 0 if the file is not such a copy
    */
@@ -193,8 +188,8 @@ final class FollowedFile {
   }
 
   /**
-   * Returns an entry for the file's previous content, after the file was truncated or its inode
-   * was reused.
+   * Returns an entry for the file's previous content, after the file was truncated or its inode was
+   * reused.
    */
   FollowedFile former() {
     FollowedFile file = continuedIn(FORMER + id, path);
@@ -256,9 +251,7 @@ final class FollowedFile {
     return where.equals(path) || where.equals(alias);
   }
 
-  /**
-   * Whether the file still contains the content that was read. If not, the file is closed.
-   */
+  /** Whether the file still contains the content that was read. If not, the file is closed. */
   boolean isStill(ExistingFile found, Instant now) throws IOException {
     if (isOpen() && isReplaced()) {
       stop();
@@ -345,8 +338,8 @@ final class FollowedFile {
 
   /**
    * Whether unread lines, such as those written while this pipe was stopped, may have been lost
-   * when the file disappeared. False for an empty file, because any content written to it would
-   * be detected as a new file.
+   * when the file disappeared. False for an empty file, because any content written to it would be
+   * detected as a new file.
    */
   boolean mayBeLost() {
     boolean wasCurrent = !wasSeen && !isRotated();
@@ -374,8 +367,8 @@ final class FollowedFile {
   }
 
   /**
-   * Whether this entry can be dropped once the file is deleted, because a copy of it could not
-   * be recognized anyway.
+   * Whether this entry can be dropped once the file is deleted, because a copy of it could not be
+   * recognized anyway.
    */
   boolean isForgettable() {
     return isFormer() || isUnknown();
@@ -401,8 +394,7 @@ final class FollowedFile {
   }
 
   /**
-   * Whether the log's newer files must wait until this one has been read, to keep lines in
-   * order.
+   * Whether the log's newer files must wait until this one has been read, to keep lines in order.
    */
   boolean isBehind() {
     return isBehind && !isComplete;
@@ -689,9 +681,7 @@ final class FollowedFile {
     }
   }
 
-  /**
-   * The number of oversized lines since the last call.
-   */
+  /** The number of oversized lines since the last call. */
   long takeTooLong() {
     return buffers.stream().mapToLong(LineBuffer::takeTooLong).sum();
   }
@@ -809,8 +799,8 @@ final class FollowedFile {
     }
 
     /**
-     * While the input is closing, the line can be left unacknowledged, because it is reread on
-     * the next run.
+     * While the input is closing, the line can be left unacknowledged, because it is reread on the
+     * next run.
      */
     @Override
     public boolean retry(Duration delay) {
@@ -822,8 +812,8 @@ final class FollowedFile {
     }
 
     /**
-     * If the line cannot be saved, for example because the disk is full, it is reread on the
-     * next run.
+     * If the line cannot be saved, for example because the disk is full, it is reread on the next
+     * run.
      */
     @Override
     public void rejected(String reason) {

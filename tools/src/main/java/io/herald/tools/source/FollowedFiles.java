@@ -66,7 +66,7 @@ final class FollowedFiles implements AutoCloseable {
    * @param startsAtEnd whether content that exists at the first scan is skipped
    * @param idle files without new lines for this long are closed
    * @param openMax the maximum number of open files; other files wait until an open one has been
-   * fully read
+   *     fully read
    */
   FollowedFiles(
       FilePatterns patterns,
@@ -100,9 +100,7 @@ final class FollowedFiles implements AutoCloseable {
     }
   }
 
-  /**
-   * Resolves symbolic links in the part of the path that exists.
-   */
+  /** Resolves symbolic links in the part of the path that exists. */
   private static Path real(Path path) {
     try {
       return path.toRealPath();
@@ -129,8 +127,8 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   /**
-   * Whether new files have been found since the last call. Their positions must be saved before
-   * the files are read, so that their lines have the same IDs after a crash.
+   * Whether new files have been found since the last call. Their positions must be saved before the
+   * files are read, so that their lines have the same IDs after a crash.
    */
   boolean hasNews() {
     boolean had = hasNews;
@@ -154,9 +152,7 @@ final class FollowedFiles implements AutoCloseable {
     return open;
   }
 
-  /**
-   * Scans for files. Returns true if no file has moved and none is waiting to be opened.
-   */
+  /** Scans for files. Returns true if no file has moved and none is waiting to be opened. */
   boolean scan(Instant now) throws IOException {
     FollowedLog.Scan scan =
         new FollowedLog.Scan(
@@ -195,9 +191,7 @@ final class FollowedFiles implements AutoCloseable {
     return directories.isEmpty() && !isCrowded;
   }
 
-  /**
-   * Repeats the search if files are renamed while it runs.
-   */
+  /** Repeats the search if files are renamed while it runs. */
   private static void settle(
       FollowedLog log, FollowedLog.Scan scan, Map<Path, FollowedLog.Siblings> directories)
       throws IOException {
@@ -221,9 +215,7 @@ final class FollowedFiles implements AutoCloseable {
     void run() throws IOException;
   }
 
-  /**
-   * Logs a failure once; the next scan retries.
-   */
+  /** Logs a failure once; the next scan retries. */
   private void attempt(Path path, Attempt attempt) {
     try {
       attempt.run();
@@ -245,9 +237,7 @@ final class FollowedFiles implements AutoCloseable {
     problems = new LinkedHashSet<>();
   }
 
-  /**
-   * Opens the files in order, so that no file is held open while it waits for an earlier one.
-   */
+  /** Opens the files in order, so that no file is held open while it waits for an earlier one. */
   private void open(FollowedLog log) {
     for (FollowedFile file : log.files()) {
       if (file.isToBeOpened()) {

@@ -43,9 +43,7 @@ final class FollowedLog {
   /** How long a deleted file is remembered, because a compressed copy may still appear. */
   private static final Duration MEMORY = Duration.ofDays(1);
 
-  /**
-   * A file that has not changed for this long is assumed not to be a copy in progress.
-   */
+  /** A file that has not changed for this long is assumed not to be a copy in progress. */
   private static final Duration COPYING = Duration.ofSeconds(10);
 
   /**
@@ -63,9 +61,7 @@ final class FollowedLog {
       Instant now,
       Instant previous,
       boolean skipsOld) {
-    /**
-     * The file's name as matched by a pattern; null if no pattern matches it.
-     */
+    /** The file's name as matched by a pattern; null if no pattern matches it. */
     Path name(ExistingFile file) {
       ExistingFile found = matching.get(file.key());
       return found == null ? null : found.path();
@@ -155,16 +151,14 @@ final class FollowedLog {
     return false;
   }
 
-  /**
-   * Whether no file has moved or been added.
-   */
+  /** Whether no file has moved or been added. */
   boolean isSettled() {
     return isSettled;
   }
 
   /**
-   * Whether a copy appears to be in progress. The order of the files cannot be determined until
-   * it completes.
+   * Whether a copy appears to be in progress. The order of the files cannot be determined until it
+   * completes.
    */
   boolean isCopied() {
     return isCopied;
@@ -345,9 +339,7 @@ final class FollowedLog {
     isCalm &= !file.seenAt(found, scan.name(found), scan.now());
   }
 
-  /**
-   * Reading switches to a copy only after all lines read from the original have been stored.
-   */
+  /** Reading switches to a copy only after all lines read from the original have been stored. */
   private boolean isAtRest(FollowedFile original) {
     boolean isAtRest = !original.isOpen() && original.isStored();
     isCalm &= isAtRest;
@@ -391,9 +383,7 @@ final class FollowedLog {
         || scan.patterns().isExcluded(name.resolveSibling(file.path().getFileName()));
   }
 
-  /**
-   * Sorts the existing files by age; missing files keep their positions in the list.
-   */
+  /** Sorts the existing files by age; missing files keep their positions in the list. */
   private void sort(Map<String, ExistingFile> there) {
     Map<String, FollowedFile> known = new HashMap<>();
     files.forEach(file -> known.put(file.key(), file));
@@ -456,9 +446,7 @@ final class FollowedLog {
     return false;
   }
 
-  /**
-   * The known file that was copied or renamed to this file; null if there is none.
-   */
+  /** The known file that was copied or renamed to this file; null if there is none. */
   private FollowedFile original(ExistingFile found, Map<String, ExistingFile> there)
       throws IOException {
     FollowedFile best = null;

@@ -69,9 +69,7 @@ final class LineBuffer {
     return line;
   }
 
-  /**
-   * The number of oversized lines since the last call.
-   */
+  /** The number of oversized lines since the last call. */
   long takeTooLong() {
     long found = tooLong;
     tooLong = 0;

@@ -55,9 +55,7 @@ final class LineIntake {
     return window.awaitRoom();
   }
 
-  /**
-   * Creates an item with {@code line} as its body. The line is saved if the item is rejected.
-   */
+  /** Creates an item with {@code line} as its body. The line is saved if the item is rejected. */
   Item item(String topic, byte[] line) {
     long number = count.incrementAndGet();
     String id = run + "-" + Long.toHexString(number);

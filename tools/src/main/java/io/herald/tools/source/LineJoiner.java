@@ -19,9 +19,7 @@ interface LineJoiner {
   /** The offset of the first pending line. */
   long from();
 
-  /**
-   * The headers of the message currently being passed to {@code records}.
-   */
+  /** The headers of the message currently being passed to {@code records}. */
   default Map<String, String> headers() {
     return Map.of();
   }

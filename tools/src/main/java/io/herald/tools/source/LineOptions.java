@@ -63,9 +63,7 @@ final class LineOptions {
     return new Window(linesMax, bytesMax);
   }
 
-  /**
-   * The maximum number of lines that may be stored after a line that is still pending.
-   */
+  /** The maximum number of lines that may be stored after a line that is still pending. */
   long linesBehindMax() {
     return (long) LINES_BEHIND * linesMax;
   }
@@ -89,9 +87,7 @@ final class LineOptions {
     return longLines == LongLines.TRUNCATE ? "truncated" : "skipped";
   }
 
-  /**
-   * The file for rejected lines; null if they are not saved.
-   */
+  /** The file for rejected lines; null if they are not saved. */
   Path rejectsFile() {
     return rejects;
   }

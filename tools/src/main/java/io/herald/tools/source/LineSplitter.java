@@ -38,9 +38,7 @@ final class LineSplitter {
     skips = true;
   }
 
-  /**
-   * Adds {@code length} bytes, which must end on a character boundary.
-   */
+  /** Adds {@code length} bytes, which must end on a character boundary. */
   void add(byte[] bytes, int length, Lines lines) {
     int unit = delimiter.length;
     int from = 0;

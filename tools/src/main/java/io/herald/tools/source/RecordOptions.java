@@ -66,9 +66,7 @@ final class RecordOptions {
     return new RecordJoiner(begins, linesMax, buffer);
   }
 
-  /**
-   * How long to wait for a continuation line before the last message is flushed.
-   */
+  /** How long to wait for a continuation line before the last message is flushed. */
   Duration timeout() {
     return timeout;
   }

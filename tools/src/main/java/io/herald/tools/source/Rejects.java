@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes permanently rejected lines to a file. These lines still contain the fields that steps
- * were supposed to remove or encrypt, so a new file is readable only by its owner.
+ * Writes permanently rejected lines to a file. These lines still contain the fields that steps were
+ * supposed to remove or encrypt, so a new file is readable only by its owner.
  */
 final class Rejects implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Rejects.class);

@@ -85,9 +85,7 @@ final class RotatedName {
     }
   }
 
-  /**
-   * Oldest first: the highest number or the earliest date.
-   */
+  /** Oldest first: the highest number or the earliest date. */
   private static final Comparator<Aged> BY_NAME =
       Comparator.comparing(Aged::isDated)
           .thenComparing(

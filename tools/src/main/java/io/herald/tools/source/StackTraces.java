@@ -26,9 +26,7 @@ final class StackTraces implements Predicate<String> {
 
   private static final String PYTHON = "Traceback (most recent call last):";
 
-  /**
-   * The first line of a stack trace, which belongs to the preceding log line.
-   */
+  /** The first line of a stack trace, which belongs to the preceding log line. */
   private static final Pattern HEAD =
       Pattern.compile(
           "(?:[A-Za-z_$][\\w$]{0,99}\\.){1,30}[\\w$]{0,99}(?:Exception|Error|Throwable)\\b|panic: ");
@@ -37,9 +35,7 @@ final class StackTraces implements Predicate<String> {
   private boolean isPython; // until its last line, which is not indented
   private boolean isGo; // Go does not indent function names
 
-  /**
-   * Whether a line starts a new message.
-   */
+  /** Whether a line starts a new message. */
   @Override
   public boolean test(String line) {
     boolean isLink = LINK.matcher(line).lookingAt();

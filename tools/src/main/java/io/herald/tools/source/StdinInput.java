@@ -22,8 +22,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * Turns each line of standard input into a message. The pipe ends at end of input, and fails if
- * a line is lost.
+ * Turns each line of standard input into a message. The pipe ends at end of input, and fails if a
+ * line is lost.
  */
 @Command(name = "stdin", description = "Read messages from standard input, one per line.")
 public final class StdinInput implements Input {

@@ -188,9 +188,7 @@ public final class SyslogInput implements Input {
     }
   }
 
-  /**
-   * The listen addresses for UDP, TCP and TLS, where enabled.
-   */
+  /** The listen addresses for UDP, TCP and TLS, where enabled. */
   List<InetSocketAddress> addresses() {
     return addresses;
   }

@@ -126,22 +126,16 @@ public record SyslogMessage(
   /** The longest gap between leap years: 1896 to 1904, 2096 to 2104. */
   private static final int YEARS_BACK = 8;
 
-  /**
-   * The separator after the priority.
-   */
+  /** The separator after the priority. */
   private static final Pattern GAP = Pattern.compile(" +|:(?=[A-Z])");
 
   private static final String LEVEL =
       "(?:emerg|alert|crit|err|error|warning|warn|notice|info|debug) ";
 
-  /**
-   * A priority name before the host, such as {@code user.info}.
-   */
+  /** A priority name before the host, such as {@code user.info}. */
   private static final Pattern PRIORITY_NAME = Pattern.compile("[a-z]{3,8}\\d?\\." + LEVEL);
 
-  /**
-   * A log level after the host, as written by F5 devices.
-   */
+  /** A log level after the host, as written by F5 devices. */
   private static final Pattern LEVEL_BEFORE_TAG =
       Pattern.compile(LEVEL + "(?=[^\\s\\[\\]:]{1,128}(?:\\[\\d*])?:)");
 
@@ -156,9 +150,7 @@ public record SyslogMessage(
   private static final Pattern TAG_OF_WORDS =
       Pattern.compile("((?:[A-Z][\\w.()-]{0,40} ){1,5}[A-Z(][\\w.()-]{0,40})\\[(\\d{1,10})\\]: ?");
 
-  /**
-   * A Cisco message mnemonic, such as {@code %ASA-6-305012}.
-   */
+  /** A Cisco message mnemonic, such as {@code %ASA-6-305012}. */
   private static final Pattern MNEMONIC = Pattern.compile("(%[^\\s:\\[]{1,127}) ?: ?");
 
   private static final Pattern HOST = Pattern.compile("([^\\s\\[]{0,254}[^\\s\\[:]) (?:: )?");
@@ -238,8 +230,7 @@ public record SyslogMessage(
     }
 
     /**
-     * Parses an RFC 5424 header. Returns false if the line starts with 1 but is in another
-     * format.
+     * Parses an RFC 5424 header. Returns false if the line starts with 1 but is in another format.
      */
     private boolean isNewHeader() {
       at += 2;
@@ -339,9 +330,7 @@ public record SyslogMessage(
       return null;
     }
 
-    /**
-     * Parses an RFC 3164 header or one of its many nonstandard variants.
-     */
+    /** Parses an RFC 3164 header or one of its many nonstandard variants. */
     private void oldHeader() {
       int start = at;
       find(GAP);

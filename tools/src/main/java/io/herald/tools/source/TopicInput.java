@@ -189,8 +189,7 @@ public final class TopicInput implements Input {
   }
 
   /**
-   * Builds a unique ID, because messages from different topics or brokers may have the same NSQ
-   * ID.
+   * Builds a unique ID, because messages from different topics or brokers may have the same NSQ ID.
    */
   private static String id(Message message) {
     return message.id() + "-" + Long.toString(message.timestampNanos(), Character.MAX_RADIX);

@@ -13,9 +13,7 @@ import picocli.CommandLine.Parameters;
 /** Limits the message rate; a delayed message also delays later ones. */
 @Command(name = "limit", description = "Limit the message rate by delaying messages.")
 public final class LimitStep implements Step {
-  /**
-   * After an idle period, a burst may contain as many messages as the rate allows in this time.
-   */
+  /** After an idle period, a burst may contain as many messages as the rate allows in this time. */
   private static final long CREDIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   @Parameters(paramLabel = "RATE", description = "Messages per second, such as 1000 or 0.5.")

@@ -12,9 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * Changes the topic of messages, for outputs that use the topic.
- */
+/** Changes the topic of messages, for outputs that use the topic. */
 @Command(name = "topic", description = "Rename topics, for example by a JSON field.")
 public final class TopicStep implements Step {
   private static final String OLD = "topic";
