@@ -43,7 +43,7 @@ path:
 
 # Screenshots of the console for the documentation, from a node with some traffic; takes six minutes
 pictures:
-	./mvnw -q -pl multi-jvm-tests -am test-compile exec:java@take-pictures
+	./mvnw -q -pl multi-jvm-tests -am -Dpictures.phase=process-test-classes process-test-classes
 
 # Regenerates NOTICE after a dependency was added or removed
 notice:

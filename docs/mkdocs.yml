@@ -8,6 +8,8 @@ theme:
   name: readthedocs
   highlightjs: false # would come from another server
   navigation_depth: 2
+extra_css:
+  - docs/site.css
 nav:
   - Home: README.md
   - Concepts: docs/concepts.md

@@ -13,6 +13,10 @@
   <artifactId>herald-multi-jvm-tests</artifactId>
   <description>Tests that start real nodes in their own JVMs.</description>
 
+  <properties>
+    <pictures.phase>none</pictures.phase> <!-- set by make pictures -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.herald</groupId>
@@ -163,10 +167,17 @@
         <executions>
           <execution>
             <id>take-pictures</id>
+            <phase>${pictures.phase}</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
             <configuration>
-              <mainClass>io.herald.multijvm.ConsolePictures</mainClass>
+              <executable>${java.home}/bin/java</executable>
               <classpathScope>test</classpathScope>
               <arguments>
+                <argument>-cp</argument>
+                <classpath/>
+                <argument>io.herald.multijvm.ConsolePictures</argument>
                 <argument>${project.basedir}/../docs/pictures</argument>
               </arguments>
             </configuration>

@@ -44,7 +44,7 @@ final class LineOptions {
 
   @Option(
       names = "--long-lines",
-      paramLabel = "cut|refuse",
+      paramLabel = "truncate|skip",
       defaultValue = "TRUNCATE",
       description = "Whether to truncate or skip longer lines (default: truncate).")
   private LongLines longLines;
