@@ -203,7 +203,11 @@ class ReplicatedClusterTest {
     publish(NODES, "a fourth machine serves clients");
     await(
         nodes[2],
-        () -> lookup.post("/cluster/remove?node=" + seeds.get(0)).text().contains("_left\":0"));
+        () ->
+            lookup
+                .post("/cluster/remove?node=" + seeds.get(0))
+                .text()
+                .contains("\"remaining_replicas\":0"));
     nodes[0].kill9();
     publish(NODES, "the first machine is switched off");
 

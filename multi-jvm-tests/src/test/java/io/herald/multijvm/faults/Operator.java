@@ -135,7 +135,7 @@ final class Operator implements AutoCloseable {
 
   /** The second case is a node whose removal had finished before the command was repeated. */
   private static boolean isRemoved(HttpProbe.Response answer) {
-    return answer.text().contains("_left\":0") || answer.status() == 409;
+    return answer.text().contains("\"remaining_replicas\":0") || answer.status() == 409;
   }
 
   private void replace() throws Exception {
