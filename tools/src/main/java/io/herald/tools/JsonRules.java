@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.protocol.text.UntrustedJson;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.io.IOException;
@@ -29,7 +30,9 @@ import picocli.CommandLine.Option;
 final class JsonRules implements Step {
   private static final Logger LOG = LoggerFactory.getLogger(JsonRules.class);
   private static final JsonMapper JSON =
-      JsonMapper.builder().enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS).build();
+      JsonMapper.builder(UntrustedJson.factory())
+          .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
+          .build();
 
   static {
     JSON.getFactory().setCharacterEscapes(new GoEscapes());
