@@ -402,8 +402,13 @@ class ConsoleTest {
       id = client.delivery().id();
     }
 
+    var console = new HttpProbe(BROKER.process().console());
+    Await.until( // the console caches statistics, and the search box asks only once
+        "the console lists all channels",
+        () -> console.get("/view/find?q=needle").json().path("total").asInt() == 21);
+
     Page page = open("audit");
-    JsonNode names = new HttpProbe(BROKER.process().console()).get("/view/me").json().path("names");
+    JsonNode names = console.get("/view/me").json().path("names");
     page.keyboard().press("/");
     page.keyboard().type(names.iterator().next().asText());
     assertThat(page.getByText(" at 127.0.0.1:")).isVisible();
