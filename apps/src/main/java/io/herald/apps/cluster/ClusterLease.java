@@ -11,7 +11,7 @@ import akka.cluster.UniqueAddress;
 import akka.coordination.lease.LeaseSettings;
 import akka.coordination.lease.javadsl.Lease;
 import akka.coordination.lease.javadsl.LeaseProvider;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.TableLeases;
 import java.time.Duration;
 import java.util.Optional;

@@ -46,7 +46,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.message.MessageBatch;

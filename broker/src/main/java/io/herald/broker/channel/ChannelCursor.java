@@ -18,7 +18,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -19,7 +19,7 @@ import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;

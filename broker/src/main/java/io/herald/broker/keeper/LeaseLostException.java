@@ -3,7 +3,7 @@ package io.herald.broker.keeper;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 
 /**
  * Thrown when this node may no longer own the data that an actor has just written, which

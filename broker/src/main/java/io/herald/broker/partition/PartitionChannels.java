@@ -27,7 +27,7 @@ import io.herald.broker.topic.TopicContext;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;

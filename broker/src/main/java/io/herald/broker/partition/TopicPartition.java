@@ -41,7 +41,7 @@ import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.config.NodeClock;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;

@@ -37,7 +37,7 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;

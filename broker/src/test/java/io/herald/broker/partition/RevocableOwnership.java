@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import io.herald.persistence.lease.Ownership;
+import io.herald.persistence.leadership.Ownership;
 import java.util.concurrent.CompletableFuture;
 
 /** An ownership that a test can revoke. */

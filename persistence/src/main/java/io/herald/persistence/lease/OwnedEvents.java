@@ -2,6 +2,7 @@ package io.herald.persistence.lease;
 
 import akka.persistence.typed.EventAdapter;
 import akka.persistence.typed.EventSeq;
+import io.herald.persistence.leadership.Ownership;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -67,7 +68,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
    * ever one owner, events are neither stamped nor padded.
    */
   public void ownedBy(Ownership ownership) {
-    epoch = ownership.epoch();
+    epoch = ownership.isFencedByStore() ? UNSHARED : ownership.epoch();
   }
 
   /** The events to write: the given ones, followed by marks if this is the writer's first write. */

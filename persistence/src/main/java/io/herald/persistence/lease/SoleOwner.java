@@ -1,6 +1,7 @@
 package io.herald.persistence.lease;
 
 import akka.Done;
+import io.herald.persistence.leadership.Ownership;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 

@@ -1,6 +1,7 @@
 package io.herald.persistence.lease;
 
 import akka.Done;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.LeaseSession.HeldLease;
 import java.time.Duration;
 import java.util.HashMap;

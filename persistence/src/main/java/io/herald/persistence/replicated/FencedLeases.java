@@ -1,9 +1,9 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.LeaseMetrics;
 import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.Ownership;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.partition.PartitionId;
 import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;

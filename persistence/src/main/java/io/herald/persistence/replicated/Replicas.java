@@ -7,6 +7,7 @@ import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.NodeCalls;
 import io.herald.persistence.lease.PeerDisks;
@@ -749,7 +750,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    */
   @Override
   public int groupOf(String key) {
-    return TopicOrPartition.of(key).group(groups.size());
+    return Placement.groupOf(TopicOrPartition.of(key).shardHash(), groups.size());
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.herald.persistence.lease;
 
+import io.herald.persistence.leadership.Ownership;
+
 /** An ownership that is always valid. */
 public record FakeOwnership(long epoch) implements Ownership {
   @Override

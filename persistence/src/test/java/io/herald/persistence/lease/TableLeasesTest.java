@@ -2,6 +2,7 @@ package io.herald.persistence.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.leadership.Ownership;
 import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.ArrayList;

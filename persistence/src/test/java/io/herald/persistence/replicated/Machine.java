@@ -20,6 +20,7 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.FaultyStorage;
+import io.herald.persistence.leadership.TopicOrPartition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -2,9 +2,9 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.FakeNode;
 import io.herald.persistence.lease.LeaseWorld;
-import io.herald.persistence.lease.Ownership;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.replicated.ReplicaComparison.BehindException;
 import io.herald.testkit.Await;
 import java.nio.file.Files;
@@ -119,7 +120,10 @@ class ReplicaRecoveryTest extends ThreeMachines {
     store(0, 1, "one");
     stopAll();
     Files.write(
-        groups(0).get(TopicOrPartition.of(ID).group(3)).resolve("sm/applied"), new byte[100]);
+        groups(0)
+            .get(Placement.groupOf(TopicOrPartition.of(ID).shardHash(), 3))
+            .resolve("sm/applied"),
+        new byte[100]);
     start(0);
     stop(0);
     Path data = directory.resolve("node0");

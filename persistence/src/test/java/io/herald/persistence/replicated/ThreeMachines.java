@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.lease.RaftGroups.ComparisonResult;
 import io.herald.testkit.Await;
@@ -192,7 +193,10 @@ abstract class ThreeMachines {
   String idIn(int group) {
     return IntStream.range(0, 10)
         .mapToObj("segment|orders|1|%d|1"::formatted)
-        .filter(id -> TopicOrPartition.of(id).group(Placement.REPLICATION_FACTOR) == group)
+        .filter(
+            id ->
+                Placement.groupOf(TopicOrPartition.of(id).shardHash(), Placement.REPLICATION_FACTOR)
+                    == group)
         .findFirst()
         .orElseThrow();
   }
