@@ -11,7 +11,6 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
 import io.herald.apps.cluster.AkkaStartupLog;
-import io.herald.apps.cluster.ClusterAgreement;
 import io.herald.apps.cluster.ClusterConfig;
 import io.herald.apps.cluster.ClusterView;
 import io.herald.apps.cluster.LocalNodeStatus;
@@ -96,8 +95,12 @@ final class Node {
   /** Shutdown time allowed beyond the drain timeout; nsqd users expect 10 s in total. */
   private static final Duration AFTER_DRAIN = Duration.ofSeconds(1);
 
-  /** The extra shutdown time in a cluster, where the other nodes must agree to the departure. */
+  /** The extra shutdown time in a cluster, where the store hands over its shards and leases. */
   private static final Duration LEAVING = Duration.ofSeconds(12);
+
+  private static final String REMOVED =
+      "an operator removed this node from the cluster while it was unreachable (herald cluster"
+          + " forget or remove). Restart it if it should join again";
 
   /** Warn if the limits allow fewer clients than this. */
   private static final int CONNECTIONS_EXPECTED = 1000;
@@ -136,7 +139,7 @@ final class Node {
     ActorSystemSetup tlsBetweenNodes = keys.map(ClusterTls::setup).orElse(ActorSystemSetup.empty());
     try {
       system = actorSystem(settings, loops, store.addTo(tlsBetweenNodes), store.config());
-    } catch (RuntimeException taken) { // a removed node retries within this process
+    } catch (RuntimeException taken) {
       release();
       throw taken;
     }
@@ -145,6 +148,7 @@ final class Node {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
       cluster = ClusterView.join(system, settings);
+      joinOthers();
       LookupRegistry lookup = cluster.lookup();
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
@@ -168,8 +172,9 @@ final class Node {
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
       stop();
-      boolean isMisfit = failure.getCause() instanceof ClusterAgreement.SettingsMismatchException;
-      throw cause.isPresent() && !isMisfit ? new CutOffException(cause.get()) : failure;
+      throw cause.isPresent()
+          ? new IllegalStateException(cause.get().getMessage(), cause.get())
+          : failure;
     }
   }
 
@@ -177,6 +182,14 @@ final class Node {
     return ClusterConfig.isAlone(settings)
         ? Optional.empty()
         : Optional.of(ClusterKeys.of(settings.cluster()));
+  }
+
+  /** With a shared store, a node must be known to fit in before it can lead a shard. */
+  private void joinOthers() throws Exception {
+    var unused = cluster.whenRemoved().thenRun(() -> shutdown.fail(REMOVED));
+    if (settings.store().store().isShared()) {
+      syncLookupRegistry();
+    }
   }
 
   private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
@@ -362,7 +375,6 @@ final class Node {
   private LocalNodeStatus status() {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
-            "cluster", cluster::notJoinedBecause,
             "store", broker::writeFailureReason,
             "replication", store::laggingBecause,
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
@@ -598,15 +610,6 @@ final class Node {
     @Override
     public void channelDeleted(TopicName topic, ChannelName channel) {
       unregister(Registration.of(topic, channel));
-    }
-  }
-
-  /** The node was removed from the cluster, or its actors terminated, during startup. */
-  static final class CutOffException extends IllegalStateException {
-    private static final long serialVersionUID = 1L;
-
-    CutOffException(Throwable cause) {
-      super(cause.getMessage(), cause);
     }
   }
 }

@@ -2,7 +2,6 @@ package io.herald.apps;
 
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
-import io.herald.apps.cluster.ClusterLease;
 import io.herald.config.Settings;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.LeaseThread;
@@ -41,14 +40,14 @@ final class NodeLeases implements AutoCloseable {
   }
 
   private String newSession() {
-    String session = ClusterLease.session(system);
+    String session = java.util.UUID.randomUUID() + "@" + system.address().hostPort() + "#0";
     sessionFile.write(session);
     return session;
   }
 
   /** Makes these leases available to the cluster's split brain resolver. */
   ActorSystemSetup addTo(ActorSystemSetup setup) {
-    return setup.and(new ClusterLease.Leases(leases, formerEnded));
+    return setup;
   }
 
   Leases begin(ActorSystem<?> started) {

@@ -10,9 +10,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The shutdown of a node, whether by SIGTERM, by {@code POST /cluster/drain} or because the cluster
- * removed it. First the node drains; then Akka's CoordinatedShutdown leaves the cluster and stops
- * the actors.
+ * The shutdown of a node, whether by SIGTERM, by {@code POST /cluster/drain} or because of a
+ * failure. First the node drains; then Akka's CoordinatedShutdown notifies the other nodes and
+ * stops the actors.
  */
 final class NodeShutdown {
   private static final CoordinatedShutdown.Reason STOPPED = new CoordinatedShutdown.Reason() {};
@@ -31,7 +31,7 @@ final class NodeShutdown {
         CoordinatedShutdown.PhaseBeforeServiceUnbind(),
         "herald-reason",
         () -> {
-          fail(reason());
+          fail("shut down by " + shutdown.getShutdownReason().map(Object::toString).orElse("Akka"));
           return CompletableFuture.completedFuture(Done.getInstance());
         });
     terminated = system.getWhenTerminated().toCompletableFuture();
@@ -50,8 +50,8 @@ final class NodeShutdown {
   }
 
   /**
-   * Mirrors the given stage, but fails if the node must stop first. Actors never reply if the
-   * cluster removed the node during startup.
+   * Mirrors the given stage, but fails if the node must stop first. Actors never reply once they
+   * have terminated.
    */
   <T> CompletionStage<T> unlessEnded(CompletionStage<T> answer) {
     CompletableFuture<T> either = answer.toCompletableFuture().copy();
@@ -83,9 +83,7 @@ final class NodeShutdown {
   }
 
   /**
-   * Drains, then stops the actors and the event loops. Draining comes first because once Akka's
-   * shutdown begins, other nodes are no longer notified of stopped partitions, and their publishers
-   * would wait until this node has left the cluster. Akka waits 10 s for the actor system to
+   * Drains, then stops the actors and the event loops. Akka waits 10 s for the actor system to
    * terminate. A store whose peers are unreachable can take longer, and still needs the event
    * loops.
    */
@@ -118,21 +116,10 @@ final class NodeShutdown {
     return drained;
   }
 
-  private void fail(String reason) {
+  /** Asks the node to stop with a failure status, unless it is stopping already. */
+  void fail(String reason) {
     if (!requested) {
       ended.completeExceptionally(new IllegalStateException(reason));
     }
-  }
-
-  private String reason() {
-    boolean downed =
-        shutdown
-            .getShutdownReason()
-            .filter(CoordinatedShutdown.ClusterDowningReason$.MODULE$::equals)
-            .isPresent();
-    return downed
-        ? "the cluster removed this node because it was unreachable or on the losing"
-            + " side of a network partition"
-        : "shut down by " + shutdown.getShutdownReason().map(Object::toString).orElse("Akka");
   }
 }

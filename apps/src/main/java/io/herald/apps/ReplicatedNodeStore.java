@@ -6,7 +6,6 @@ import akka.actor.typed.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.ClusterDetachCommand;
-import io.herald.apps.cluster.EarlyRemoval;
 import io.herald.broker.BrokerStore;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
@@ -169,7 +168,6 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    EarlyRemoval.start(system, replicas);
     return EmbeddedNodeStore.forBroker(
         system, store, new FencedLeases(leases.begin(system), replicas), Optional.of(replicas));
   }

@@ -49,7 +49,7 @@ final class StandaloneServer {
   private final ClusterView cluster;
   private final List<String> screen = new ArrayList<>();
 
-  private StandaloneServer(Program program, LoadedSettings loaded) throws InterruptedException {
+  private StandaloneServer(Program program, LoadedSettings loaded) {
     this.program = program;
     this.loaded = loaded;
     settings = loaded.settings();

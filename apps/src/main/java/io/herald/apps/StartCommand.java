@@ -9,7 +9,6 @@ import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsLoader;
-import io.herald.config.StoreSettings;
 import io.herald.persistence.RecordSerializer;
 import io.herald.protocol.text.Printable;
 import io.herald.tools.StopSignals;
@@ -63,13 +62,7 @@ final class StartCommand implements Callable<Integer> {
   private static final List<String> NEEDED_BY_NETTY =
       List.of("java.net.InetAddress", "sun.nio.ch.FileChannelImpl");
 
-  /** The result code for a node that was removed from the cluster and must rejoin. */
-  private static final int CUT_OFF = 2;
-
-  /** How long a removed node may take to stop, and how long it waits after a failed restart. */
-  private static final Duration LONG_STOP = Duration.ofMinutes(1);
-
-  private static final Duration START_AGAIN = Duration.ofSeconds(2);
+  private static final Duration DNS_RETRY = Duration.ofSeconds(2);
 
   private static final String DNS_TTL = "networkaddress.cache.ttl";
   private static final String DNS_TTL_SECONDS = "5";
@@ -98,10 +91,7 @@ final class StartCommand implements Callable<Integer> {
     return run(Program.HERALD, flags);
   }
 
-  /**
-   * Runs a server with these settings and returns the exit code. A node with the replicated store
-   * does not exit when the cluster removes it or when a restart fails.
-   */
+  /** Runs a server with these settings and returns the exit code. */
   int run(Program program, List<String> flags) throws InterruptedException {
     limitDnsCache();
     initializeInBackground();
@@ -109,27 +99,17 @@ final class StartCommand implements Callable<Integer> {
       try (TestNode node = TestNode.prepare()) {
         test = Optional.of(node);
         environment = node.environment(environment);
-        return runOnce(
+        return startAndServe(
             program, flags.stream().filter(each -> !each.equals(TestNode.FLAG)).toList());
       }
     }
-    int code = runOnce(program, flags);
-    boolean isCutOff = code == CUT_OFF;
-    while (code == CUT_OFF || (isCutOff && code == FAILED)) {
-      err.println("herald: restarting this node; it rejoins the others when they are reachable");
-      code = runOnce(program, flags);
-      if (code == FAILED) {
-        LockSupport.parkNanos(START_AGAIN.toNanos());
-      }
-    }
-    return code;
+    return startAndServe(program, flags);
   }
 
-  private int runOnce(Program program, List<String> flags) throws InterruptedException {
+  private int startAndServe(Program program, List<String> flags) throws InterruptedException {
     StopSignals signals = StopSignals.install();
     LoadedSettings loaded = load(program, flags);
     LogFormat.apply(loaded.settings().node());
-    boolean hasCopy = loaded.settings().store().store() == StoreSettings.Kind.REPLICATED;
     RunningServer server;
     try {
       server = start(program, loaded);
@@ -138,9 +118,9 @@ final class StartCommand implements Callable<Integer> {
     } catch (Exception failure) {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
       err.println("herald: cannot start: " + cause(failure));
-      return hasCopy && failure instanceof Node.CutOffException ? CUT_OFF : FAILED;
+      return FAILED;
     }
-    return serve(server, signals, hasCopy);
+    return serve(server, signals);
   }
 
   /**
@@ -172,13 +152,12 @@ final class StartCommand implements Callable<Integer> {
           printed = refused.getMessage();
           err.println("herald: waiting: " + printed);
         }
-        LockSupport.parkNanos(START_AGAIN.toNanos());
+        LockSupport.parkNanos(DNS_RETRY.toNanos());
       }
     }
   }
 
-  private int serve(RunningServer server, StopSignals signals, boolean hasCopy)
-      throws InterruptedException {
+  private int serve(RunningServer server, StopSignals signals) throws InterruptedException {
     signals.started();
     server.screen().forEach(line -> out.println(LogFormat.Journal.onScreen(line)));
     out.flush();
@@ -195,16 +174,10 @@ final class StartCommand implements Callable<Integer> {
     test.ifPresent(node -> node.endWithParent(signals::requestStop));
     signals.await();
     boolean stoppedUnexpectedly = server.ended().toCompletableFuture().isCompletedExceptionally();
-    boolean isCutOff = stoppedUnexpectedly && hasCopy;
-    if (!isCutOff) { // otherwise the process keeps running, and systemd would eventually kill it
-      ServiceManager.send(ServiceManager.STOPPING);
-    }
-    ExecutorService limit = exitAfter(isCutOff ? LONG_STOP : server.stopLimit().get());
+    ServiceManager.send(ServiceManager.STOPPING);
+    ExecutorService limit = exitAfter(server.stopLimit().get());
     server.stop().run();
     limit.shutdownNow();
-    if (isCutOff) {
-      return CUT_OFF;
-    }
     return stoppedUnexpectedly ? FAILED : STOPPED;
   }
 

@@ -32,11 +32,6 @@ final class ClusterNode implements AutoCloseable {
   private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
   private static final Duration DEADLINE = Duration.ofSeconds(60);
 
-  /**
-   * Akka gives each phase of leaving a cluster ten seconds, and a node may need several in full.
-   */
-  private static final Duration LEAVING = Duration.ofSeconds(90);
-
   private final EventLoops loops = new EventLoops(1, SocketApi.NIO);
   private final ActorSystem<Void> system;
   private final Cluster cluster;
@@ -106,12 +101,12 @@ final class ClusterNode implements AutoCloseable {
     return new Endpoint(address().getHost().orElseThrow(), address().getPort().orElseThrow());
   }
 
-  /** Waits for the node to leave the cluster, and for its threads to end. */
+  /** Stops the node and waits for its threads to end. */
   @Override
   public void close() {
     CompletionStage<Done> left =
         CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.actorSystemTerminateReason());
-    assertThat(left).succeedsWithin(LEAVING);
+    assertThat(left).succeedsWithin(DEADLINE);
     assertThat(loops.shutDown())
         .succeedsWithin(DEADLINE); // Akka's dispatchers run on them, so they end last
   }

@@ -153,7 +153,6 @@ class JoinRefusalTest {
     }
   }
 
-  /** A removed node restarts within its process, possibly before its port is free. */
   @Test
   void aNodeThatCannotListenReleasesItsData() throws Exception {
     LoadedSettings settings =
@@ -167,13 +166,10 @@ class JoinRefusalTest {
     return key + " is " + here + " here and " + there + " there";
   }
 
-  /** On a busy machine, the node may log its progress before it fails. */
   private static void expectOneLine(Fork node, String problem) throws Exception {
     assertThat(node.exitCode()).isEqualTo(1);
     assertThat(node.lines()).isEmpty();
-    assertThat(node.errors())
-        .filteredOn(line -> !line.contains("Still trying to join the cluster"))
-        .containsExactly("herald: cannot start: " + problem);
+    assertThat(node.errors()).containsExactly("herald: cannot start: " + problem);
   }
 
   private static Fork start(Path directory, String... flags) throws Exception {
@@ -181,7 +177,7 @@ class JoinRefusalTest {
   }
 
   private static List<String> arguments(String... flags) {
-    List<String> arguments = new ArrayList<>(List.of("start", "--cluster-join-timeout=50s"));
+    List<String> arguments = new ArrayList<>(List.of("start"));
     for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http")) {
       arguments.add("--" + server + "-address=127.0.0.1:0");
     }

@@ -17,31 +17,30 @@ class NodeShutdownTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
   @Test
-  void aStartEndsWithTheReasonWhenTheClusterRemovesTheNode() {
-    ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "removed");
+  void aStartEndsWithTheReasonWhenTheActorsAreShutDown() {
+    ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "stopped");
     NodeShutdown shutdown = new NodeShutdown(system);
-    CompletableFuture<String> removedActor = new CompletableFuture<>(); // never replies
-    CompletableFuture<String> start = shutdown.unlessEnded(removedActor).toCompletableFuture();
+    CompletableFuture<String> stoppedActor = new CompletableFuture<>(); // never replies
+    CompletableFuture<String> start = shutdown.unlessEnded(stoppedActor).toCompletableFuture();
     assertThat(start).isNotDone();
 
-    assertThat(CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.clusterDowningReason()))
+    assertThat(CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.jvmExitReason()))
         .succeedsWithin(LIMIT);
 
-    assertThat(start)
-        .failsWithin(LIMIT)
-        .withThrowableThat()
-        .withMessageContaining("the cluster removed this node");
+    assertThat(start).failsWithin(LIMIT).withThrowableThat().withMessageContaining("shut down by");
   }
 
-  /** If notified later, they would wait until this node has left the cluster. */
+  /**
+   * The Akka shutdown has a timeout for each phase, and tells the other nodes that this one left.
+   */
   @Test
-  void otherNodesAreNotifiedOfPartitionsThatStopDuringTheDrain() throws Exception {
+  void theNodeDrainsBeforeAkkaShutsDown() throws Exception {
     ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "draining");
     NodeShutdown shutdown = new NodeShutdown(system);
-    List<Boolean> areToldByAkka = new ArrayList<>(); // for each drain
+    List<Boolean> isBeforeAkka = new ArrayList<>(); // for each drain
     shutdown.drainWith(
-        () -> areToldByAkka.add(CoordinatedShutdown.get(system).getShutdownReason().isEmpty()));
+        () -> isBeforeAkka.add(CoordinatedShutdown.get(system).getShutdownReason().isEmpty()));
     shutdown.run(new EventLoops(1, SocketApi.NIO));
-    assertThat(areToldByAkka).containsExactly(true);
+    assertThat(isBeforeAkka).containsExactly(true);
   }
 }

@@ -22,7 +22,6 @@ public record ClusterSettings(
     String clusterName,
     Duration clusterJoinTimeout,
     Duration clusterFailureAfter,
-    Duration clusterStableAfter,
     int defaultPartitions,
     Duration rebalanceInterval,
     String clusterSecret,
@@ -31,7 +30,7 @@ public record ClusterSettings(
   /** The maximum cluster size with {@code --store=replicated}. */
   public static final int REPLICATED_NODES_MAX = 9;
 
-  static final Duration YEAR = Duration.ofDays(365);
+  private static final Duration YEAR = Duration.ofDays(365);
 
   private static final Endpoint ANY_PORT = new Endpoint("127.0.0.1", 0);
 
@@ -85,8 +84,8 @@ public record ClusterSettings(
       Setting.of("cluster-seed", ValueType.listOf(ValueType.NODE), List.of())
           .describedAs(
               "Herald node to join, written exactly as that node's --cluster-address; may"
-                  + " be repeated. With the embedded store, this node starts even if the seed"
-                  + " is unreachable. With --store=replicated, list all three to nine nodes,"
+                  + " be repeated. This node starts even if the seed"
+                  + " is down. With --store=replicated, list all three to nine nodes,"
                   + " including this one.");
 
   static final Setting<String> CLUSTER_NAME =
@@ -99,8 +98,8 @@ public record ClusterSettings(
       Setting.of("cluster-join-timeout", DURATION, Duration.ofMinutes(2))
           .within(Duration.ofSeconds(1), YEAR)
           .describedAs(
-              "How long to keep trying to join the cluster before startup fails"
-                  + " (Cassandra store only).");
+              "How long to wait for Cassandra, and for contact with a node that already uses the"
+                  + " keyspace, before startup fails (Cassandra store only).");
 
   static final Setting<Duration> CLUSTER_FAILURE_AFTER =
       Setting.of("cluster-failure-after", DURATION, Duration.ofSeconds(3))
@@ -108,13 +107,6 @@ public record ClusterSettings(
           .describedAs(
               "How long a node can be unresponsive before the others consider it"
                   + " unreachable.");
-
-  static final Setting<Duration> CLUSTER_STABLE_AFTER =
-      Setting.of("cluster-stable-after", DURATION, Duration.ofSeconds(5))
-          .within(Duration.ofSeconds(1), Duration.ofMinutes(10))
-          .describedAs(
-              "How long the set of unreachable nodes must stay the same before one side is removed"
-                  + " from the cluster (Cassandra store only).");
 
   static final Setting<Integer> DEFAULT_PARTITIONS =
       Setting.of("default-partitions", COUNT, 1)

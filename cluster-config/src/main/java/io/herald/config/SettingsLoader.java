@@ -174,8 +174,6 @@ public final class SettingsLoader {
     if (own.size() == 1) {
       putDefault(ClusterSettings.CLUSTER_ADDRESS, Optional.of(own.get(0)));
     }
-    putDefault(ClusterSettings.CLUSTER_JOIN_TIMEOUT, ClusterSettings.YEAR);
-    putDefault(ClusterSettings.CLUSTER_STABLE_AFTER, Duration.ofSeconds(1));
     putDefault(ClusterSettings.REBALANCE_INTERVAL, Duration.ofSeconds(2));
     putDefault(CassandraSettings.LEASE_DURATION, Duration.ofSeconds(3));
   }

@@ -171,8 +171,6 @@ final class HealthAlerts {
             default -> "is unreachable from the other nodes";
           };
       found.add(urgent(NODES, "Node %s %s.", name, what));
-    } else if (status.equals("leaving") || status.equals("exiting")) {
-      found.add(other(NODES, "Node %s is leaving the cluster.", name));
     }
   }
 

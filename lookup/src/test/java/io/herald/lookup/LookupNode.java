@@ -4,6 +4,8 @@ import akka.actor.Address;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.cluster.ClusterEvent.CurrentClusterState;
+import akka.cluster.Member;
 import akka.cluster.MemberStatus;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.JoinSeedNodes;
@@ -17,10 +19,13 @@ import akka.remote.testkit.Unthrottled$;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.NodeId;
 import io.herald.lookup.registry.RegistryRules;
 import io.herald.testkit.Await;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import scala.jdk.javaapi.FutureConverters;
@@ -109,7 +114,27 @@ public final class LookupNode implements AutoCloseable {
         "the node is up",
         () -> Cluster.get(system).selfMember().status(),
         MemberStatus.up()::equals);
+    Duration often = Duration.ofMillis(50);
+    system
+        .scheduler()
+        .scheduleWithFixedDelay(
+            Duration.ZERO, often, () -> reportMembers(system, lookup), system.executionContext());
     return new LookupNode(system, lookup);
+  }
+
+  /** Stands in for the heartbeats of a real node. */
+  private static void reportMembers(ActorSystem<Void> system, LookupRegistry lookup) {
+    CurrentClusterState state = Cluster.get(system).state();
+    Set<NodeId> present = new HashSet<>();
+    Set<NodeId> serving = new HashSet<>();
+    for (Member member : state.getMembers()) {
+      NodeId node = new NodeId(member.address().toString(), member.uniqueAddress().longUid());
+      present.add(node);
+      if (!state.getUnreachable().contains(member)) {
+        serving.add(node);
+      }
+    }
+    lookup.members(present, serving);
   }
 
   private static ActorSystem<Void> newSystem() {

@@ -96,9 +96,7 @@ class CassandraStartTest {
             .node()
             .withHerald("--cluster-address", own)
             .withHerald("--cluster-seed", "127.0.0.1:1")
-            .withHerald("--cluster-seed", own)
-            .withHerald("--cluster-failure-after", "1s")
-            .withHerald("--cluster-stable-after", "1s");
+            .withHerald("--cluster-seed", own);
     try (BrokerProcess node = BrokerProcess.start(options)) {
       HttpProbe http = new HttpProbe(node.http());
       assertThat(http.post("/pub?topic=orders", "one").status()).isEqualTo(200);

@@ -6,17 +6,16 @@ import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
- * Silences Akka logging while the node joins its cluster and opens its ports. Akka reports a port
- * in use or a missing seed repeatedly and with stack traces; the start command reports it in one
- * line.
+ * Silences Akka logging while the node starts remoting and opens its ports. Akka reports a port in
+ * use repeatedly and with stack traces; the start command reports it in one line.
  */
 public final class AkkaStartupLog {
   private static final List<String> LOGGERS =
       List.of("akka.cluster", "akka.stream.Materializer", "akka.remote.artery");
 
   /**
-   * Loggers for events that Herald reports more concisely: connections and members ({@link Peers},
-   * {@link MemberLog}), unavailable topics ({@code TopicGateway}), and slow shutdowns.
+   * Loggers for events that Herald reports more concisely: connections and members ({@link Peers}),
+   * unavailable topics ({@code TopicGateway}), and slow shutdowns.
    */
   private static final List<String> REPORTED_BY_HERALD =
       List.of(
@@ -24,8 +23,6 @@ public final class AkkaStartupLog {
           "akka.remote.artery",
           "akka.remote.PhiAccrualFailureDetector",
           "akka.cluster.Cluster",
-          "akka.cluster.sbr",
-          "akka.cluster.sharding",
           "akka.actor.CoordinatedShutdown");
 
   private static final List<String> PORTS = List.of("akka.io.TcpListener");
@@ -44,7 +41,7 @@ public final class AkkaStartupLog {
     set(null, PORTS);
   }
 
-  /** Re-enables the remaining loggers once the node has joined. */
+  /** Re-enables the remaining loggers once remoting has started. */
   public static void restore() {
     set(null, REPORTED_BY_HERALD);
     set(null, LOGGERS); // inherits the level again

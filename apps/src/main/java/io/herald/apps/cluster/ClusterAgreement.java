@@ -1,42 +1,23 @@
 package io.herald.apps.cluster;
 
-import akka.cluster.ConfigValidation;
-import akka.cluster.Invalid;
-import akka.cluster.JoinConfigCompatChecker;
-import akka.cluster.Valid;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.protocol.text.GoDuration;
-import java.time.Duration;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
-import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import scala.collection.immutable.Seq;
-import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * When a node joins, compares the settings that must be the same on all nodes. Akka runs the check
- * on a cluster member first, and on the joining node only if the member accepts. Both compare the
- * same values, so the member only logs a mismatch and lets the joining node fail, where the
- * operator will see the reason.
+ * The settings that must be the same on all nodes. {@link Peers} compares them in each heartbeat.
  */
-public final class ClusterAgreement extends JoinConfigCompatChecker {
-  private static final Logger LOG = LoggerFactory.getLogger(ClusterAgreement.class);
+public final class ClusterAgreement {
   private static final String PATH = "herald.cluster-agreement.";
-  private static final String NODE = "herald.cluster-agreement-of";
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
   private static final List<String> POINTS =
@@ -56,28 +37,7 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
    */
   private static final String SCHEMA_ID = "cassandra-schema-id";
 
-  /**
-   * Rejection callbacks by node. Akka creates checkers by class name, so they find their node in
-   * this map.
-   */
-  private static final Map<String, Consumer<String>> JOINING = new ConcurrentHashMap<>();
-
-  private static final Duration SAME_AGAIN_AFTER = Duration.ofMinutes(1);
-  private static final AtomicReference<Refusal> LAST_LOGGED = new AtomicReference<>();
-
-  /**
-   * This node's settings do not match the cluster's. Akka would also shut it down, but without
-   * naming the setting.
-   */
-  public static final class SettingsMismatchException extends IllegalStateException {
-    private static final long serialVersionUID = 1;
-
-    SettingsMismatchException(String reason) {
-      super(reason);
-    }
-  }
-
-  private record Refusal(String differences, long nanos) {}
+  private ClusterAgreement() {}
 
   /** The values to compare, as part of a node's configuration. */
   static Map<String, Object> config(Settings settings) {
@@ -88,7 +48,6 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     shared(settings).forEach((point, value) -> values.put(PATH + point, value));
     values.put(
         PATH + "default-partitions", Integer.toString(settings.cluster().defaultPartitions()));
-    values.put(NODE, UUID.randomUUID().toString());
     return values;
   }
 
@@ -118,17 +77,17 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
     return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
   }
 
-  /** This node's values, for independent nodes, which do not join an Akka cluster. */
+  /** This node's values, by name. */
   static Map<String, String> values(Config own) {
-    return POINTS.stream()
+    return Stream.concat(POINTS.stream(), Stream.of(SCHEMA_ID))
+        .filter(point -> own.hasPath(PATH + point))
         .collect(Collectors.toMap(point -> point, point -> own.getString(PATH + point)));
   }
 
   /** How the {@link #values} of another node differ from this node's; empty if they do not. */
-  static String differences(Map<String, String> theirs, Config own) {
-    Map<String, String> paths = new HashMap<>();
-    theirs.forEach((point, value) -> paths.put(PATH + point, value));
-    return differences(POINTS, ConfigFactory.parseMap(paths), own);
+  static String differences(Map<String, String> theirs, Map<String, String> own) {
+    String differences = differences(POINTS, theirs, own);
+    return differences.isEmpty() ? differences(List.of(SCHEMA_ID), theirs, own) : differences;
   }
 
   /** Major and minor version. */
@@ -149,102 +108,32 @@ public final class ClusterAgreement extends JoinConfigCompatChecker {
             && Math.abs(Integer.parseInt(one[1]) - Integer.parseInt(two[1])) <= 1);
   }
 
-  /** Registers a joining node; {@code refused} receives the reason if the settings do not match. */
-  static void joining(Config node, Consumer<String> refused) {
-    JOINING.put(node.getString(NODE), refused);
-  }
-
-  /** Marks the node as a member, which other joining nodes are compared with. */
-  static void joined(Config node) {
-    JOINING.remove(node.getString(NODE));
-  }
-
-  @Override
-  public Seq<String> requiredKeys() {
-    return CollectionConverters.asScala(
-            Stream.concat(POINTS.stream(), Stream.of(SCHEMA_ID))
-                .map(point -> PATH + point)
-                .toList())
-        .toSeq();
-  }
-
-  /** Compares the values of the other node with this node's complete configuration. */
-  @Override
-  public ConfigValidation check(Config theirs, Config own) {
-    String differences = differences(POINTS, theirs, own);
-    if (differences.isEmpty()) {
-      differences = differences(List.of(SCHEMA_ID), theirs, own);
-    }
-    if (differences.isEmpty()) {
-      return Valid.getInstance();
-    }
-    Consumer<String> refused = JOINING.get(own.getString(NODE));
-    if (refused == null) {
-      logRefusal(differences);
-      boolean comparesTheSame = POINTS.stream().allMatch(point -> theirs.hasPath(PATH + point));
-      return comparesTheSame ? Valid.getInstance() : invalid(differences);
-    }
-    refused.accept("this node's settings differ from the cluster's: " + differences + " there");
-    return invalid(differences);
-  }
-
-  /**
-   * Suppresses duplicates: a joining node retries several times a second until it reads the
-   * response.
-   */
-  private static void logRefusal(String differences) {
-    Refusal refusal = new Refusal(differences, System.nanoTime());
-    Refusal last = LAST_LOGGED.get();
-    if (last == null
-        || !last.differences.equals(differences)
-        || refusal.nanos - last.nanos > SAME_AGAIN_AFTER.toNanos()) {
-      LAST_LOGGED.set(refusal);
-      LOG.warn(
-          "Rejected a node that tried to join the cluster because its settings"
-              + " differ: {} there",
-          differences);
-    }
-  }
-
   /** Leaves out values that only one side has, because the difference in store explains them. */
-  private static String differences(List<String> points, Config theirs, Config own) {
+  private static String differences(
+      List<String> points, Map<String, String> theirs, Map<String, String> own) {
     return points.stream()
         .filter(point -> !agree(point, theirs, own))
-        .filter(point -> !isWithout(point, theirs) && !isWithout(point, own))
-        .map(point -> difference(point, theirs, own))
+        .filter(point -> !WITHOUT.equals(theirs.get(point)) && !WITHOUT.equals(own.get(point)))
+        .map(
+            point ->
+                "%s is %s here and %s"
+                    .formatted(
+                        point,
+                        own.getOrDefault(point, "unknown"),
+                        theirs.getOrDefault(point, "unknown")))
         .collect(Collectors.joining(", "));
   }
 
   /** A value that only one side has was added in a newer version. */
-  private static boolean agree(String point, Config theirs, Config own) {
-    String there = valueOf(VERSION, theirs).orElse("");
-    String here = valueOf(VERSION, own).orElse("");
+  private static boolean agree(String point, Map<String, String> theirs, Map<String, String> own) {
+    String there = theirs.getOrDefault(VERSION, "");
+    String here = own.getOrDefault(VERSION, "");
     boolean isNear = isNear(there, here);
     return point.equals(VERSION)
         ? isNear
-        : valueOf(point, theirs).equals(valueOf(point, own))
+        : Objects.equals(theirs.get(point), own.get(point))
             || (isNear
                 && !there.equals(here)
-                && theirs.hasPath(PATH + point) != own.hasPath(PATH + point));
-  }
-
-  private static boolean isWithout(String point, Config config) {
-    return valueOf(point, config).equals(Optional.of(WITHOUT));
-  }
-
-  private static String difference(String point, Config theirs, Config own) {
-    return "%s is %s here and %s"
-        .formatted(
-            point, valueOf(point, own).orElse("unknown"), valueOf(point, theirs).orElse("unknown"));
-  }
-
-  private static Optional<String> valueOf(String point, Config config) {
-    return config.hasPath(PATH + point)
-        ? Optional.of(config.getString(PATH + point))
-        : Optional.empty();
-  }
-
-  private static ConfigValidation invalid(String differences) {
-    return new Invalid(CollectionConverters.asScala(List.of(differences)).toSeq());
+                && theirs.containsKey(point) != own.containsKey(point));
   }
 }

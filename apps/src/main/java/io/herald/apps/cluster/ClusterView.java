@@ -1,11 +1,19 @@
 package io.herald.apps.cluster;
 
+import static java.util.function.Predicate.not;
+
 import akka.Done;
 import akka.actor.Address;
+import akka.actor.CoordinatedShutdown;
+import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.AskPattern;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.Endpoint;
+import io.herald.config.HeraldVersion;
 import io.herald.config.LookupSettings;
 import io.herald.config.Settings;
 import io.herald.http.NodeStatus.RemovalResult;
@@ -14,59 +22,194 @@ import io.herald.http.response.MemberResponse;
 import io.herald.http.response.ReplicaResponse;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.NodeId;
 import io.herald.lookup.registry.RegistryRules;
+import java.io.IOException;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
-/** The other nodes as this one sees them. Reading it sends no messages. */
-public interface ClusterView {
+/**
+ * The other nodes as this one sees them, with any store. {@link Peers} maintains the view, and
+ * reading it sends no messages. It has no say in who leads a shard. Thread-safe.
+ */
+public final class ClusterView {
+  private static final List<String> ROLES = List.of("broker");
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The longest that an unresponsive machine can delay startup. */
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(1);
+
+  private final ActorSystem<?> system;
+  private final Settings settings;
+  private final boolean isStoreShared;
+  private final LookupRegistry lookup;
+  private final NodeId self;
+  private final ActorRef<Peers.Command> peers;
+  private final CompletableFuture<Done> learned = new CompletableFuture<>();
+  private final CompletableFuture<Done> removed = new CompletableFuture<>();
+  private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
+  private volatile List<Peers.Listed> others = List.of();
+  private volatile Set<Endpoint> reachable = Set.of();
+
+  private ClusterView(ActorSystem<?> system, Settings settings) {
+    this.system = system;
+    this.settings = settings;
+    this.isStoreShared = settings.store().store().isShared();
+    LookupSettings timeouts = settings.lookup();
+    var rules = RegistryRules.of(timeouts.inactiveProducerTimeout(), timeouts.tombstoneLifetime());
+    this.lookup =
+        isStoreShared
+            ? LookupRegistry.start(system, rules.withSharedStore())
+            : LookupRegistry.startStandalone(system, rules);
+    this.self = NodeId.of(system);
+    Optional<LookupGossip> gossip =
+        isStoreShared
+            ? Optional.of(new LookupGossip(system, () -> removed.complete(Done.getInstance())))
+            : Optional.empty();
+    this.peers =
+        NodeActors.start(
+            system,
+            Peers.create(
+                new Peers.Setup(
+                    self, settings, lookup, gossip, () -> profile.get(), learned, this::update)),
+            Peers.NAME,
+            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
+  }
+
+  /** Starts discovering the other nodes, without waiting for them. */
+  public static ClusterView join(ActorSystem<?> system, Settings settings) {
+    AkkaStartupLog.restoreErrors();
+    ClusterView view = new ClusterView(system, settings);
+    Peers.first(settings).forEach(view::probe);
+    CoordinatedShutdown.get(system)
+        .addTask(CoordinatedShutdown.PhaseBeforeClusterShutdown(), "herald-leave", view::leave);
+    return view;
+  }
+
+  private void update(List<Peers.Listed> nodes) {
+    others = List.copyOf(nodes);
+    reachable =
+        nodes.stream()
+            .filter(Peers.Listed::isReachable)
+            .map(node -> Endpoint.parse(node.endpoint()))
+            .collect(Collectors.toUnmodifiableSet());
+  }
 
   /**
-   * Joins the other nodes, which must agree on membership if they share a store. An
-   * IllegalStateException has a one-line message for the operator.
+   * Checks in the background whether a node's port is open, because startup waits only for such
+   * nodes.
    */
-  static ClusterView join(ActorSystem<?> system, Settings settings) throws InterruptedException {
-    LookupSettings lookup = settings.lookup();
-    var rules = RegistryRules.of(lookup.inactiveProducerTimeout(), lookup.tombstoneLifetime());
-    return settings.store().store().isShared()
-        ? new SharedStoreCluster(system, settings, rules)
-        : new IndependentNodesCluster(system, settings, rules);
+  private void probe(Endpoint endpoint) {
+    system
+        .dispatchers()
+        .lookup(DispatcherSelector.blocking())
+        .execute(
+            () -> {
+              try (Socket socket = new Socket()) {
+                socket.connect(endpoint.socketAddress(), (int) CONNECT_TIMEOUT.toMillis());
+              } catch (IOException unreachable) {
+                peers.tell(new Peers.PortClosed(endpoint));
+              }
+            });
+  }
+
+  private CompletionStage<Done> leave() {
+    return AskPattern.ask(peers, Peers.Leave::new, ASK_TIMEOUT, system.scheduler());
   }
 
   /** This node's lookup registry, which it exchanges with the others. */
-  LookupRegistry lookup();
+  public LookupRegistry lookup() {
+    return lookup;
+  }
 
   /**
-   * Completes when the registry has been synchronized with the other nodes; fails if they reject
-   * this node.
+   * Completes when this node has the registry of the nodes that respond, after ten seconds at the
+   * latest. Fails with a message for the operator if their settings differ.
    */
-  CompletionStage<Done> syncRegistry();
+  public CompletionStage<Done> syncRegistry() {
+    return learned;
+  }
 
-  /** Starts announcing this node's profile, which is read every second. */
-  void announce(Supplier<NodeProfile> own);
+  /**
+   * The message for a node that reaches none of its seeds and previously known nodes, with possible
+   * reasons; empty if it has none.
+   */
+  public static Optional<String> noResponseFromSeeds(Settings settings) {
+    Endpoint own = settings.cluster().advertisedAddress();
+    List<Endpoint> tried = Peers.first(settings).stream().filter(not(own::equals)).toList();
+    return tried.isEmpty()
+        ? Optional.empty()
+        : Optional.of(Peers.noResponseFrom(tried, settings.cluster()));
+  }
 
-  /** Why this node is not a full member of the cluster; empty if it is. */
-  Optional<String> notJoinedBecause();
+  /**
+   * With a shared store, completes if this node turns out to be alive after an operator has removed
+   * it. It cannot talk to the other nodes until it restarts.
+   */
+  public CompletionStage<Done> whenRemoved() {
+    return removed;
+  }
+
+  /** Starts announcing this node's profile, which is read for each heartbeat. */
+  public void announce(Supplier<NodeProfile> own) {
+    profile = own;
+  }
+
+  /** The cluster addresses of the other nodes with which this node has two-way contact. */
+  public Set<Endpoint> reachable() {
+    return reachable;
+  }
+
+  /** Like {@link #reachable}, as Akka addresses; {@code own} is this node's. */
+  public List<Address> others(Address own) {
+    return reachable.stream().map(node -> address(own, node)).toList();
+  }
 
   /** Whether this node is currently the only one in the cluster. */
-  boolean isAlone();
+  public boolean isAlone() {
+    return others.stream().allMatch(Peers.Listed::isLost);
+  }
 
-  /** Whether another reachable node is up that could take over partitions. */
-  boolean hasSuccessor();
+  /** Whether another node is reachable that could take over partitions. */
+  public boolean hasSuccessor() {
+    return isStoreShared && !reachable.isEmpty();
+  }
 
-  ClusterResponse answer();
+  /** The response to {@code GET /cluster}. */
+  public ClusterResponse answer() {
+    List<MemberResponse> members = new ArrayList<>();
+    String own = endpoint(self.address());
+    members.add(profile.get().answer(own, "up", ROLES, true, HeraldVersion.HERALD_VERSION));
+    for (Peers.Listed node : others) {
+      members.add(
+          node.isLost()
+              ? node.profile().lost(node.endpoint())
+              : node.profile()
+                  .answer(node.endpoint(), "up", ROLES, node.isReachable(), node.version()));
+    }
+    members.sort(Comparator.comparing(MemberResponse::address));
+    String first =
+        members.stream().filter(MemberResponse::reachable).findFirst().orElseThrow().address();
+    return new ClusterResponse(
+        settings.cluster().clusterName(), own, isStoreShared ? first : "", members);
+  }
 
   /** Removes nodes with this name or cluster address from all lists, unless they still respond. */
-  CompletionStage<RemovalResult> forget(String node);
-
-  /** The other nodes that are currently reachable. */
-  default List<Address> others(Address self) {
-    return answer().members().stream()
-        .filter(member -> member.reachable() && !member.address().equals(NodeActors.endpoint(self)))
-        .map(member -> address(self, Endpoint.parse(member.address())))
-        .toList();
+  public CompletionStage<RemovalResult> forget(String node) {
+    return AskPattern.ask(
+        peers,
+        (ActorRef<RemovalResult> replyTo) -> new Peers.ForgetEverywhere(node, replyTo),
+        ASK_TIMEOUT,
+        system.scheduler());
   }
 
   /** Like {@link NodeActors#endpoint}, but takes the address as a string. */
@@ -76,7 +219,7 @@ public interface ClusterView {
   }
 
   /** Another node's address in that node's own notation; Akka writes IPv6 addresses in brackets. */
-  static Address address(Address self, Endpoint node) {
+  private static Address address(Address self, Endpoint node) {
     String host = node.host().indexOf(':') < 0 ? node.host() : "[" + node.host() + "]";
     return new Address(self.protocol(), self.system(), host, node.port());
   }

@@ -1,11 +1,8 @@
 package io.herald.apps.cluster;
 
-import akka.actor.Address;
-import akka.cluster.Cluster;
-import akka.cluster.Member;
 import io.herald.apps.cluster.ClusterView.NodeProfile;
 import io.herald.config.Endpoint;
-import io.herald.lookup.actor.NodeActors;
+import io.herald.lookup.registry.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,8 +21,7 @@ import org.slf4j.LoggerFactory;
  * this node finds them after a restart. Otherwise a node without seeds, which may be the seed of
  * all others, would come back as a separate cluster.
  *
- * <p>Independent nodes also write each node's profile, as JSON after its address, so that they can
- * name missing nodes.
+ * <p>Each node's profile follows its address as JSON, so that missing nodes can be named.
  */
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
@@ -49,17 +45,6 @@ final class KnownMembers {
     }
   }
 
-  static void write(Path directory, Cluster cluster) {
-    List<Address> members = new ArrayList<>();
-    for (Member member : cluster.state().getMembers()) {
-      members.add(member.address());
-    }
-    // A node that was removed sees no members, but must find them after its restart.
-    if (members.remove(cluster.selfAddress())) {
-      write(directory.resolve(FILE), members.stream().map(NodeActors::endpoint).sorted().toList());
-    }
-  }
-
   static void write(Path directory, Map<Endpoint, NodeProfile> others) {
     List<String> lines = new ArrayList<>();
     others.forEach((node, profile) -> lines.add(node + " " + profile.toJson()));
@@ -68,19 +53,19 @@ final class KnownMembers {
   }
 
   /**
-   * Records this node's address and returns its previous address if it has changed. A node is
+   * Records this incarnation and returns the previous one if it had another address. A node is
    * identified by its data directory.
    */
-  static Optional<String> moved(Path directory, String address) {
+  static Optional<NodeId> moved(Path directory, NodeId self) {
     Path file = directory.resolve(OWN_FILE);
     try {
-      String before = Files.exists(file) ? Files.readString(file).strip() : address;
-      if (!before.equals(address) || !Files.exists(file)) {
-        Files.writeString(file, address + "\n");
-      }
-      return before.equals(address) || before.isEmpty() ? Optional.empty() : Optional.of(before);
-    } catch (IOException unknown) { // the other nodes will drop the old address eventually
-      return Optional.empty();
+      String[] before = (Files.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
+      Files.writeString(file, self + "\n");
+      return before[0].isEmpty() || before[0].equals(self.address())
+          ? Optional.empty()
+          : Optional.of(new NodeId(before[0], before.length < 2 ? 0 : Long.parseLong(before[1])));
+    } catch (IOException | NumberFormatException unknown) {
+      return Optional.empty(); // the other nodes will drop the old address eventually
     }
   }
 

@@ -5,14 +5,24 @@ import io.herald.lookup.registry.NodeId;
 import java.time.Duration;
 
 /**
- * This node's view of another independent node. Reads no clock: callers pass {@link
- * System#nanoTime} values. Not thread-safe; owned by {@link Peers}.
+ * This node's view of another node. Reads no clock: callers pass monotonic nanoseconds. Not
+ * thread-safe; owned by {@link Peers}.
  */
 final class Peer {
   /** The time after which an unacknowledged registry page is resent. */
   private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(2);
 
+  /** The timeout is extended to this multiple of the longest recent gap between greetings. */
+  private static final int GAPS_PER_TIMEOUT = 2;
+
+  /** A gap longer than this multiple of the configured timeout is an outage, not slowness. */
+  private static final int TIMEOUTS_PER_OUTAGE = 2;
+
+  /** How long a gap between greetings extends the timeout. */
+  private static final Duration GAP_MEMORY = Duration.ofSeconds(30);
+
   private final ActorRef<Peers.Command> actor;
+  private final long timeoutNanos;
   private final boolean isSeed;
 
   /** The peer's last profile, perhaps from an earlier run of this node; null if never admitted. */
@@ -22,6 +32,8 @@ final class Peer {
   private boolean isListed;
   private boolean isRefused;
   private long heardAt;
+  private long gapNanos;
+  private long gapAt;
 
   /**
    * The revision of the peer's registry that this node has merged, and its revision at first
@@ -39,9 +51,15 @@ final class Peer {
 
   /**
    * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds are
-   * never removed.
+   * never removed. {@code timeout} is {@code --cluster-failure-after}.
    */
-  Peer(ActorRef<Peers.Command> actor, boolean isSeed, ClusterView.NodeProfile before, long now) {
+  Peer(
+      ActorRef<Peers.Command> actor,
+      boolean isSeed,
+      ClusterView.NodeProfile before,
+      Duration timeout,
+      long now) {
+    this.timeoutNanos = timeout.toNanos();
     this.actor = actor;
     this.isSeed = isSeed;
     this.profile = before;
@@ -83,6 +101,21 @@ final class Peer {
     return now - heardAt > duration.toNanos();
   }
 
+  /**
+   * Whether the peer's greetings arrive. A peer that has recently been slow gets up to four times
+   * the timeout, so that an overloaded machine does not flap.
+   */
+  boolean isHeard(long now) {
+    return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gapNanos);
+  }
+
+  /** Whether the peer, as of its last greeting, receives those of this incarnation. */
+  boolean hears(NodeId self) {
+    return isKnown()
+        && greeting.seenRun() == self.incarnation()
+        && greeting.hears().contains(self.address());
+  }
+
   /** Whether this is the listed incarnation of the node. */
   boolean is(NodeId run) {
     return isListed && greeting.from().equals(run);
@@ -98,6 +131,9 @@ final class Peer {
       merged = 0;
       toMerge = now.revision();
       sent = 0;
+      gapNanos = 0;
+    } else {
+      recordGap(at - heardAt, at);
     }
     greeting = now;
     if (profile == null || !now.profile().equals(ClusterView.NodeProfile.UNKNOWN)) {
@@ -108,6 +144,14 @@ final class Peer {
     isRefused = false;
     confirmed = now.seenRun() == self.incarnation() ? now.seenRevision() : 0;
     return isNew;
+  }
+
+  private void recordGap(long nanos, long at) {
+    boolean isLongest = nanos >= gapNanos || at - gapAt > GAP_MEMORY.toNanos();
+    if (isLongest && nanos <= TIMEOUTS_PER_OUTAGE * timeoutNanos) {
+      gapNanos = nanos;
+      gapAt = at;
+    }
   }
 
   /**

@@ -7,8 +7,8 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
-import com.typesafe.config.Config;
 import io.herald.broker.wire.NodeMessage;
+import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
@@ -20,8 +20,10 @@ import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,13 +32,15 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
- * Maintains the list of independent nodes. They share no messages, so they need no consensus, and
- * no node ever stops because of another. Each node greets all known nodes every second, lists those
- * that greet it, and keeps retrying those that do not respond.
+ * Maintains the list of nodes. The list decides nothing, so it needs no consensus, and no node ever
+ * stops because of another. Each node greets all known nodes twice a second, lists those that greet
+ * it, and keeps retrying those that do not respond.
  *
  * <pre>
  *   Greeting: the sender's identity, its reachable peers, and how much of your registry it has merged
@@ -44,7 +48,8 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
- * run ({@link KnownMembers}). This actor runs on every node with the embedded store.
+ * run ({@link KnownMembers}). With a shared store, pages are sent only to nodes that are starting
+ * or that {@link LookupGossip} does not reach.
  */
 final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
@@ -58,6 +63,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
 
+  /** The number of missed greetings after which a node is considered unreachable, at least. */
+  private static final int GREETINGS_PER_FAILURE = 3;
+
   /** The size at which a page is considered full. Each part of a page is at most 256 KiB. */
   private static final int PAGE_BYTES = 128 << 10;
 
@@ -70,11 +78,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How long a node that has moved announces that it left its former address. */
   private static final Duration MOVING = Duration.ofMinutes(1);
 
+  /** A longer gap between two messages means that this node itself was paused or starved. */
+  private static final Duration STEP_MAX = Duration.ofMillis(600);
+
   /** Messages from other nodes, and local commands. */
   sealed interface Command {}
 
   /**
-   * The state of a node, sent every second and after changes.
+   * The state of a node, sent periodically and after changes.
    *
    * @param version the Herald version
    * @param agreement the settings that must be the same on all nodes
@@ -82,6 +93,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param revision the revision of the sender's registry
    * @param seenRun the receiver's incarnation as known to the sender; 0 if unknown
    * @param seenRevision the revision of the receiver's registry that the sender has merged
+   * @param hasJoined whether the sender belongs to an Akka cluster
+   * @param getsGossip whether the sender needs no pages, because it shares an Akka cluster with the
+   *     receiver and has merged its earlier changes
    */
   record Greeting(
       NodeId from,
@@ -91,7 +105,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       List<String> hears,
       long revision,
       long seenRun,
-      long seenRevision)
+      long seenRevision,
+      boolean hasJoined,
+      boolean getsGossip)
       implements Command, NodeMessage {}
 
   /** Changes to a node's registry after revision {@code since}, up to revision {@code upTo}. */
@@ -100,8 +116,17 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
 
-  /** Reports that an operator has permanently removed a node, or that its address has changed. */
-  record Forget(String address) implements Command, NodeMessage {}
+  /**
+   * Reports that an operator has permanently removed a node, or that its address has changed.
+   *
+   * @param incarnation the one that has moved; empty if the operator means any
+   */
+  record Forget(String address, Optional<Long> incarnation) implements Command, NodeMessage {
+    boolean means(NodeId node) {
+      return node.address().equals(address)
+          && incarnation.map(run -> run == node.incarnation()).orElse(true);
+    }
+  }
 
   /** Notifies the other nodes that this node is stopping. */
   record Leave(ActorRef<Done> replyTo) implements Command {}
@@ -123,15 +148,17 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * The state that the actor shares with {@link IndependentNodesCluster}.
+   * The state that the actor shares with {@link ClusterView}.
    *
+   * @param gossip empty unless the store is shared
    * @param learned completes when startup can proceed
-   * @param publish receives the listed nodes whenever they change, and every second
+   * @param publish receives the listed nodes whenever they change, and periodically
    */
   record Setup(
       NodeId self,
       Settings settings,
       LookupRegistry lookup,
+      Optional<LookupGossip> gossip,
       Supplier<ClusterView.NodeProfile> profile,
       CompletableFuture<Done> learned,
       Consumer<List<Listed>> publish) {}
@@ -147,7 +174,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       boolean isLost) {}
 
   private final Setup setup;
-  private final Config config;
   private final Map<String, String> agreement;
   private final Duration failureAfter;
   private final Duration listedFor;
@@ -155,22 +181,27 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private final Path directory;
   private final Map<String, Peer> peers = new TreeMap<>();
   private final Set<String> awaited = new HashSet<>();
-  private final Optional<String> formerAddress;
-  private final long startedAt = System.nanoTime();
-  private Map<NodeId, Boolean> listed = Map.of();
+  private final Set<String> unreachable = new HashSet<>(); // as logged
+  private final Optional<NodeId> former;
+  private Set<NodeId> serving = Set.of();
   private Map<Endpoint, ClusterView.NodeProfile> remembered;
   private long greetedAt;
+  private long steppedAt = System.nanoTime();
+
+  /** Nanoseconds since startup, without this node's own pauses, which are no fault of a peer. */
+  private long now;
 
   private Peers(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
     super(context);
     this.setup = setup;
-    this.config = context.getSystem().settings().config();
-    this.agreement = ClusterAgreement.values(config);
+    this.agreement = ClusterAgreement.values(context.getSystem().settings().config());
     this.failureAfter = setup.settings().cluster().clusterFailureAfter();
     this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
-    this.greetingInterval = ClusterConfig.heartbeatInterval(failureAfter, GREETING_INTERVAL_MAX);
+    this.greetingInterval =
+        Collections.min(
+            List.of(failureAfter.dividedBy(GREETINGS_PER_FAILURE), GREETING_INTERVAL_MAX));
     this.directory = setup.settings().node().dataPath();
-    this.formerAddress = KnownMembers.moved(directory, setup.self().address());
+    this.former = KnownMembers.moved(directory, setup.self());
     this.remembered = KnownMembers.read(directory);
     for (Endpoint seed : setup.settings().cluster().clusterSeed()) {
       add(address(seed), true, remembered.get(seed));
@@ -189,44 +220,37 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         context -> Behaviors.withTimers(timers -> new Peers(context, timers, setup)));
   }
 
-  /**
-   * Replaces this actor on nodes with a shared store, to tell independent nodes why they cannot
-   * join.
-   */
-  static Behavior<Command> refusing(NodeId self) {
-    return Behaviors.setup(
-        context -> {
-          Config config = context.getSystem().settings().config();
-          return Behaviors.receiveMessage(
-              message -> {
-                if (message instanceof Greeting greeting
-                    && greeting.seenRun() != self.incarnation()) {
-                  LOG.warn(REFUSED, ClusterAgreement.differences(greeting.agreement(), config));
-                  NodeActors.on(context.getSystem(), greeting.from().address(), NAME)
-                      .tell(
-                          new Greeting(
-                              self,
-                              HeraldVersion.HERALD_VERSION,
-                              ClusterAgreement.values(config),
-                              ClusterView.NodeProfile.UNKNOWN,
-                              List.of(),
-                              0,
-                              greeting.from().incarnation(),
-                              0));
-                }
-                return Behaviors.same();
-              });
-        });
+  /** The message for nodes that do not respond, with possible reasons. */
+  static String noResponseFrom(List<Endpoint> nodes, ClusterSettings settings) {
+    return "no response from "
+        + nodes.stream().map(Endpoint::toString).collect(Collectors.joining(" or "))
+        + ". Check that it is running, that it "
+        + secrecy(settings)
+        + ", and that the address exactly matches its --cluster-address"
+        + Endpoint.unresolvedAmong(nodes);
   }
 
+  private static String secrecy(ClusterSettings settings) {
+    if (!settings.clusterTlsPath().isEmpty()) {
+      return "uses --cluster-tls-path with a certificate of the same CA";
+    }
+    return settings.isAuthenticated()
+        ? "has the same --cluster-secret and --cluster-name"
+        : "has no --cluster-secret either";
+  }
+
+  /** The addresses to contact: configured seeds first, then previously known nodes. */
   static Set<Endpoint> first(Settings settings) {
-    Set<Endpoint> first = new HashSet<>(settings.cluster().clusterSeed());
+    Set<Endpoint> first = new LinkedHashSet<>(settings.cluster().clusterSeed());
     first.addAll(KnownMembers.read(settings.node().dataPath()).keySet());
     return first;
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
+    long nanos = System.nanoTime();
+    now += Math.min(nanos - steppedAt, STEP_MAX.toNanos());
+    steppedAt = nanos;
     if (command instanceof Greeting greeting) {
       onGreeting(greeting);
     } else if (command instanceof Page page) {
@@ -236,7 +260,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else if (command instanceof Leaving leaving) {
       onLeaving(leaving.from());
     } else if (command instanceof Forget forget) {
-      forget(forget.address());
+      forget(forget);
     } else if (command instanceof ForgetEverywhere forget) {
       forget.replyTo().tell(forgetEverywhere(forget.node()));
     } else if (command instanceof PortClosed closed) {
@@ -259,25 +283,30 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private void onGreeting(Greeting greeting) {
-    long now = System.nanoTime();
     Peer peer = add(greeting.from().address(), false, null);
     boolean wasKnown = peer.isListed();
-    String differences = ClusterAgreement.differences(greeting.agreement(), config);
+    boolean wasHeard = isHeard(peer);
+    boolean wasReachable = isReachable(peer);
+    String differences = ClusterAgreement.differences(greeting.agreement(), agreement);
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
     } else {
       boolean isNew = peer.greeted(greeting, setup.self(), now);
       greeting.hears().forEach(address -> add(address, false, null));
-      send(peer, now);
       if (isNew) {
         LOG.info("{} {}", describe(greeting), wasKnown ? "has restarted" : "has joined");
-        publish(now);
+        unreachable.remove(greeting.from().address());
+      }
+      if (isNew || wasReachable != isReachable(peer)) {
+        publish();
       }
       learnedFrom(greeting.from().address(), peer);
     }
-    if (greeting.seenRun() != setup.self().incarnation()) {
-      greet(peer); // immediately, because it does not know this incarnation yet
+    // Respond immediately if the peer does not know yet that this incarnation hears it.
+    if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
+      greet(peer);
     }
+    send(peer);
   }
 
   /**
@@ -285,7 +314,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * continues without the peer.
    */
   private void refuse(Peer peer, Greeting greeting, String differences) {
-    boolean isNews = peer.refused(greeting, System.nanoTime());
+    boolean isNews = peer.refused(greeting, now);
     boolean isStarting =
         setup
             .learned()
@@ -338,7 +367,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (!silent.isEmpty()) {
       LOG.warn(
           "Running without some of the seeds; will join them when they are reachable:" + " {}",
-          ClusterMembership.noResponseFrom(silent, setup.settings().cluster()));
+          noResponseFrom(silent, setup.settings().cluster()));
     }
   }
 
@@ -347,58 +376,73 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
       remove(from.address());
+      setup.gossip().ifPresent(gossip -> gossip.down(from::equals));
     }
   }
 
   /** Removes the nodes with this name or address, except those that still respond. */
   private RemovalResult forgetEverywhere(String node) {
-    long now = System.nanoTime();
     Map<String, Peer> meant = new HashMap<>(peers);
     meant.entrySet().removeIf(each -> !isMeant(node, each.getKey(), each.getValue()));
     if (meant.isEmpty()) {
       return RemovalResult.UNKNOWN;
     }
-    meant.values().removeIf(peer -> isReachable(peer, now));
-    meant.keySet().forEach(this::forget);
-    meant.keySet().forEach(address -> tellReachable(new Forget(address), now));
+    meant.values().removeIf(this::isHeard);
+    meant.keySet().forEach(address -> forgetEverywhere(new Forget(address, Optional.empty())));
     return meant.isEmpty() ? RemovalResult.REACHABLE : RemovalResult.DONE;
+  }
+
+  private void forgetEverywhere(Forget forget) {
+    forget(forget);
+    peers.values().stream().filter(this::isHeard).forEach(peer -> peer.actor().tell(forget));
   }
 
   private static boolean isMeant(String node, String address, Peer peer) {
     return address.endsWith("@" + node) || (peer.isMember() && peer.profile().name().equals(node));
   }
 
-  private void forget(String address) {
+  private void forget(Forget forget) {
+    String address = forget.address();
     Peer peer = peers.get(address);
-    boolean isBareSeed = peer != null && peer.isSeed() && !peer.isMember();
-    if (peer != null && !isBareSeed && !isReachable(peer, System.nanoTime())) {
+    if (peer != null && isHeard(peer)) {
+      return;
+    }
+    if (peer != null && (peer.isMember() || !peer.isSeed())) {
       LOG.info(
           "Forgot the node at {}: it was removed by herald cluster forget, or has a new address",
           ClusterView.endpoint(address));
       remove(address);
     }
+    setup.gossip().ifPresent(gossip -> gossip.down(forget::means));
   }
 
   private void remove(String address) {
     Peer removed = peers.remove(address);
+    unreachable.remove(address);
     if (removed.isSeed()) {
       add(address, true, null); // a new node may start there
     }
-    publish(System.nanoTime());
+    publish();
   }
 
   private void onTick() {
-    long now = System.nanoTime();
     if (now - greetedAt >= greetingInterval.toNanos()) {
-      dropSilent(now);
+      dropSilent();
+      setup.gossip().ifPresent(this::joinGossip);
       greetAll();
-      leaveFormerAddress(now);
-      publish(now);
+      leaveFormerAddress();
+      publish();
     }
-    peers.values().forEach(peer -> send(peer, now));
+    peers.values().forEach(this::send);
   }
 
-  private void dropSilent(long now) {
+  private void joinGossip(LookupGossip gossip) {
+    if (!setup.learned().isCompletedExceptionally()) {
+      gossip.join(heard(), setup.learned().isDone());
+    }
+  }
+
+  private void dropSilent() {
     for (Peer peer : peers.values()) {
       if (peer.isListed() && peer.isSilentFor(listedFor, now)) {
         LOG.warn(
@@ -422,28 +466,20 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * Notifies the other nodes that this node has left its former address. Otherwise, they would list
    * it twice and send consumers to the stale address until it times out, which takes minutes.
    */
-  private void leaveFormerAddress(long now) {
-    if (formerAddress.isPresent() && now - startedAt < MOVING.toNanos()) {
-      tellReachable(new Forget(formerAddress.get()), now);
-      forget(formerAddress.get());
+  private void leaveFormerAddress() {
+    if (now < MOVING.toNanos()) {
+      former.ifPresent(
+          run -> forgetEverywhere(new Forget(run.address(), Optional.of(run.incarnation()))));
     }
   }
 
-  private void tellReachable(Command message, long now) {
-    peers.values().stream()
-        .filter(peer -> isReachable(peer, now))
-        .forEach(peer -> peer.actor().tell(message));
-  }
-
   private void greetAll() {
-    greetedAt = System.nanoTime();
+    greetedAt = now;
     peers.values().forEach(this::greet);
   }
 
   private void greet(Peer peer) {
-    long now = System.nanoTime();
-    List<String> hears = new ArrayList<>(peers.keySet());
-    hears.removeIf(address -> !isReachable(peers.get(address), now));
+    List<String> hears = heard().stream().map(each -> each.from().address()).toList();
     peer.actor()
         .tell(
             new Greeting(
@@ -454,11 +490,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 hears,
                 setup.lookup().revision(),
                 peer.seenRun(),
-                peer.merged()));
+                peer.merged(),
+                setup.gossip().map(LookupGossip::hasJoined).orElse(false),
+                peer.isMerged() && isGossiping(peer)));
   }
 
-  private void send(Peer peer, long now) {
-    if (peer.isBehind(setup.lookup().revision(), now)) {
+  private void send(Peer peer) {
+    if (peer.isBehind(setup.lookup().revision(), now)
+        && !(peer.greeting().getsGossip() && isGossiping(peer))) {
       long since = peer.confirmed();
       LookupRegistry.Changes changes = setup.lookup().changesSince(since, PAGE_BYTES);
       peer.sent(changes.upTo(), now);
@@ -466,13 +505,37 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  private boolean isReachable(Peer peer, long now) {
-    return peer.isListed() && !peer.isSilentFor(failureAfter, now);
+  private boolean isGossiping(Peer peer) {
+    return setup.gossip().filter(gossip -> gossip.reaches(peer.greeting().from())).isPresent();
+  }
+
+  /** The latest greetings of the nodes that this one hears. */
+  private List<Greeting> heard() {
+    return peers.values().stream().filter(this::isHeard).map(Peer::greeting).toList();
+  }
+
+  private boolean isHeard(Peer peer) {
+    return peer.isHeard(now);
+  }
+
+  private boolean isReachable(Peer peer) {
+    return isHeard(peer) && peer.hears(setup.self());
+  }
+
+  /**
+   * Whether lookup lists a node's producers. An independent node has messages that no other node
+   * can deliver. With a shared store, a node is omitted as soon as no node hears it.
+   */
+  private boolean isPresent(String address, Peer peer) {
+    return peer.isListed()
+        && (setup.gossip().isEmpty()
+            || isHeard(peer)
+            || heard().stream().anyMatch(other -> other.hears().contains(address)));
   }
 
   private Peer add(String address, boolean isSeed, ClusterView.NodeProfile before) {
     if (address.equals(setup.self().address())) {
-      return new Peer(getContext().getSystem().ignoreRef(), false, null, System.nanoTime());
+      return new Peer(getContext().getSystem().ignoreRef(), false, null, failureAfter, now);
     }
     return peers.computeIfAbsent(
         address,
@@ -481,7 +544,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 NodeActors.on(getContext().getSystem(), added, NAME),
                 isSeed,
                 before,
-                System.nanoTime()));
+                failureAfter,
+                now));
   }
 
   /** Formats an address as in a {@link NodeId}, because nodes compare addresses as strings. */
@@ -497,56 +561,46 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /** Publishes the list of nodes to the registry, {@code /cluster} and this node's next run. */
-  private void publish(long now) {
-    Map<NodeId, Boolean> current = new HashMap<>();
+  private void publish() {
+    Set<NodeId> present = new HashSet<>(Set.of(setup.self()));
+    Set<NodeId> reachable = new HashSet<>(present);
     List<Listed> nodes = new ArrayList<>();
     Map<Endpoint, ClusterView.NodeProfile> toRemember = new HashMap<>();
     peers.forEach(
         (address, peer) -> {
-          boolean isReachable = isReachable(peer, now);
-          if (peer.isListed()) {
-            current.put(peer.greeting().from(), isReachable);
+          boolean isPresent = isPresent(address, peer);
+          if (isPresent) {
+            present.add(peer.greeting().from());
+          }
+          if (isReachable(peer)) {
+            reachable.add(peer.greeting().from());
           }
           if (peer.isMember()) {
             String endpoint = ClusterView.endpoint(address);
             String version = peer.isKnown() ? peer.greeting().version() : "";
-            nodes.add(new Listed(endpoint, version, peer.profile(), isReachable, !peer.isListed()));
+            nodes.add(new Listed(endpoint, version, peer.profile(), isReachable(peer), !isPresent));
             toRemember.put(Endpoint.parse(endpoint), peer.profile().withoutLoad());
           }
+          logReachability(address, peer);
         });
+    serving = reachable;
+    setup.lookup().members(present, reachable);
     setup.publish().accept(nodes);
-    if (!current.equals(listed)) {
-      logReachability(current);
-      listed = current;
-      updateRegistryMembers(current);
-    }
     if (!toRemember.equals(remembered)) {
       remembered = toRemember;
       KnownMembers.write(directory, toRemember);
     }
   }
 
-  private void updateRegistryMembers(Map<NodeId, Boolean> current) {
-    Set<NodeId> present = new HashSet<>(current.keySet());
-    present.add(setup.self());
-    Set<NodeId> serving = new HashSet<>(present);
-    serving.removeIf(node -> !current.getOrDefault(node, true));
-    setup.lookup().members(present, serving);
-  }
-
-  private void logReachability(Map<NodeId, Boolean> current) {
-    for (Peer peer : peers.values()) {
-      if (!peer.isListed()) {
-        continue;
+  private void logReachability(String address, Peer peer) {
+    if (isReachable(peer)) {
+      if (unreachable.remove(address)) {
+        LOG.info("{} is reachable again", describe(peer.greeting()));
       }
-      Boolean before = listed.get(peer.greeting().from());
-      boolean isReachable = current.get(peer.greeting().from());
-      if (before != null && before != isReachable) {
-        LOG.info(
-            "{} {}",
-            describe(peer.greeting()),
-            isReachable ? "is reachable again" : "is unreachable");
-      }
+    } else if (peer.isListed() && serving.contains(peer.greeting().from())) {
+      unreachable.add(address);
+      LOG.atLevel(setup.gossip().isPresent() ? Level.WARN : Level.INFO)
+          .log("{} is unreachable", describe(peer.greeting()));
     }
   }
 }

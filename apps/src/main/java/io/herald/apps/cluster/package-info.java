@@ -1,7 +1,7 @@
 /**
  * Cluster membership of a node: joining, agreement on settings, health, and the view of the others.
  *
- * <p>Independent nodes only exchange heartbeats and the lookup registry. Nodes with a shared store
- * form one Akka cluster, whose split brain resolver uses a lease in that store.
+ * <p>With every store, nodes exchange heartbeats, and no node is removed automatically. Nodes with
+ * a shared store also form an Akka cluster, only to gossip the lookup registry.
  */
 package io.herald.apps.cluster;

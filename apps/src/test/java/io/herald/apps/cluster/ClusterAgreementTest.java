@@ -2,8 +2,6 @@ package io.herald.apps.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.cluster.Invalid;
-import akka.cluster.Valid;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.config.Settings;
@@ -32,15 +30,7 @@ class ClusterAgreementTest {
   void nodesWithOneCassandraMustAgree(String point, String own, String there) {
     Config node = node("one", CASSANDRA, "--" + point + "=" + own);
     assertThat(joins(node, node("one", CASSANDRA))).isFalse();
-    assertThat(told)
-        .containsExactly(
-            "this node's settings differ from the cluster's: "
-                + point
-                + " is "
-                + own
-                + " here and "
-                + there
-                + " there");
+    assertThat(told).containsExactly(point + " is " + own + " here and " + there);
   }
 
   /** This allows rolling upgrades. */
@@ -89,37 +79,24 @@ class ClusterAgreementTest {
     assertThat(joins(node("one", CASSANDRA), node(""))).isFalse();
     assertThat(told)
         .containsExactly(
-            "this node's settings differ from the cluster's: store is embedded here and cassandra there",
-            "this node's settings differ from the cluster's: store is cassandra here and embedded there");
+            "store is embedded here and cassandra", "store is cassandra here and embedded");
   }
 
   @Test
   void tablesOfOneNameInTwoCassandrasAreNotTheSame() {
     assertThat(joins(node("one", CASSANDRA), node("one", CASSANDRA))).isTrue();
     assertThat(joins(node("one", CASSANDRA), node("two", CASSANDRA))).isFalse();
-    assertThat(told)
-        .containsExactly(
-            "this node's settings differ from the cluster's: cassandra-schema-id is one here and two there");
-  }
-
-  /** The joining node reports the reason, so the member must let it compare. */
-  @Test
-  void theMemberLeavesTheRejectionToTheJoiningNode() {
-    Config own = node("");
-    assertThat(new ClusterAgreement().check(node("one", CASSANDRA), own))
-        .isEqualTo(Valid.getInstance());
-    assertThat(new ClusterAgreement().check(ConfigFactory.empty(), own))
-        .as("one that does not know what to compare")
-        .isInstanceOf(Invalid.class);
+    assertThat(told).containsExactly("cassandra-schema-id is one here and two");
   }
 
   private boolean joins(Config node, Config cluster) {
-    ClusterAgreement.joining(node, told::add);
-    try {
-      return !(new ClusterAgreement().check(cluster, node) instanceof Invalid);
-    } finally {
-      ClusterAgreement.joined(node);
+    String differences =
+        ClusterAgreement.differences(
+            ClusterAgreement.values(cluster), ClusterAgreement.values(node));
+    if (!differences.isEmpty()) {
+      told.add(differences);
     }
+    return differences.isEmpty();
   }
 
   private static Config node(String schemaId, String... flags) {

@@ -10,7 +10,8 @@ import java.util.stream.Stream;
  * The cluster as a node sees it.
  *
  * @param self address of the responding node; empty if it is standalone
- * @param leader address of the node that admits new members; empty while there is none
+ * @param leader with a shared store, the lowest address of a reachable node, which cleans up the
+ *     lookup registry; otherwise empty. Shards have their own leaders
  */
 public record ClusterResponse(
     String cluster, String self, String leader, List<MemberResponse> members) {

@@ -8,10 +8,9 @@ import java.util.List;
  *
  * @param name its {@code --node-name}
  * @param address its cluster address, {@code host:port}; empty if it is standalone
- * @param status membership status: joining, weaklyup, up, leaving, exiting or down; lost if it
- *     stopped without leaving, until it returns or is forgotten; away if it holds replicas but was
- *     stopped or has never joined
- * @param reachable whether all other nodes can reach it
+ * @param status up; lost if it stopped without leaving, until it returns or is forgotten; away if
+ *     it holds replicas but was stopped or has never joined
+ * @param reachable whether the responding node has two-way contact with it
  * @param tcpAddress the address for NSQ clients
  * @param httpAddress the address of the nsqd HTTP API
  * @param lookupTcpAddress the address where nsqd processes register

@@ -6,10 +6,8 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.cluster.MemberStatus;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
-import akka.cluster.typed.Cluster;
 import io.herald.config.NodeClock;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
@@ -25,15 +23,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
-import java.util.stream.StreamSupport;
 
 /**
  * This node's lookup registry, used by the broker, the HTTP routes and port 4160. Queries read the
@@ -45,8 +39,6 @@ public final class LookupRegistry implements Directory {
   public static final String DISPATCHER = "herald.lookup-dispatcher";
 
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
-  private static final Duration LEARN_TIMEOUT = Duration.ofSeconds(15);
-  private static final Duration READ_TIMEOUT = Duration.ofSeconds(3);
 
   /** Timeout for other nodes during a request. NSQ clients wait 2 s for a lookup. */
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(1);
@@ -56,9 +48,6 @@ public final class LookupRegistry implements Directory {
 
   /** An actor that exists until its node stops accepting clients, for other nodes to probe. */
   private static final String ACCEPTING = "herald-accepting";
-
-  private static final int REPLICA_POLLS_MAX = 100;
-  private static final Executor SOON = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
 
   private final ActorSystem<?> system;
   private final ActorRef<Registry.Command> registry;
@@ -89,77 +78,20 @@ public final class LookupRegistry implements Directory {
             Behaviors.receiveMessage(end -> Behaviors.stopped()), ACCEPTING, props);
   }
 
-  /** Starts this node's registry. Call once per actor system, which must be part of a cluster. */
+  /**
+   * Starts a registry that Distributed Data gossips to the members of this node's Akka cluster, in
+   * addition to what {@link #startStandalone} describes. Call once per actor system.
+   */
   public static LookupRegistry start(ActorSystem<?> system, RegistryRules rules) {
     return new LookupRegistry(system, rules, true);
   }
 
   /**
    * Starts a registry that is synchronized through {@link #changesSince}, {@link #merge} and {@link
-   * #members} instead of cluster gossip.
+   * #members}.
    */
   public static LookupRegistry startStandalone(ActorSystem<?> system, RegistryRules rules) {
     return new LookupRegistry(system, rules, false);
-  }
-
-  /**
-   * Fetches the registry from the other nodes after this node has joined and before it accepts
-   * messages. Gives up after 15 s, or after one attempt if a node is known to be unreachable.
-   */
-  public CompletionStage<Done> fetchAll() {
-    boolean allCanAnswer = !Cluster.get(system).state().getUnreachable().iterator().hasNext();
-    long tries = allCanAnswer ? LEARN_TIMEOUT.dividedBy(READ_TIMEOUT) : 1;
-    return awaitReplicas(REPLICA_POLLS_MAX)
-        .thenCompose(
-            counted ->
-                CompletableFuture.allOf(
-                    IntStream.range(0, RegistryParts.COUNT)
-                        .mapToObj(
-                            index -> learn(index, new Replicator.ReadAll(READ_TIMEOUT), tries))
-                        .toArray(CompletableFuture<?>[]::new)))
-        .thenCompose(read -> apply(List.of())) // completes when all parts can be read
-        .toCompletableFuture()
-        .orTimeout(LEARN_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-        .handle((learned, slow) -> Done.getInstance()); // gossip delivers the rest
-  }
-
-  /** Waits until the replicator has seen all members, because it lags behind the cluster. */
-  private CompletionStage<Void> awaitReplicas(int pollsLeft) {
-    long members =
-        StreamSupport.stream(Cluster.get(system).state().getMembers().spliterator(), false)
-            .filter(member -> member.status() == MemberStatus.up())
-            .count();
-    return AskPattern.<Replicator.Command, Replicator.ReplicaCount>ask(
-            DistributedData.get(system).replicator(),
-            Replicator.GetReplicaCount::new,
-            LEARN_TIMEOUT,
-            system.scheduler())
-        .thenCompose(
-            known ->
-                known.n() >= members || pollsLeft == 0
-                    ? CompletableFuture.completedFuture(null)
-                    : CompletableFuture.runAsync(() -> {}, SOON)
-                        .thenCompose(pause -> awaitReplicas(pollsLeft - 1)));
-  }
-
-  /** Reads are retried because a busy node may time out. */
-  private CompletableFuture<Void> learn(int index, Replicator.ReadConsistency from, long tries) {
-    return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
-            DistributedData.get(system).replicator(),
-            replyTo -> new Replicator.Get<>(PartKey.of(index), from, replyTo),
-            LEARN_TIMEOUT,
-            system.scheduler())
-        .thenCompose(
-            response -> {
-              if (response instanceof Replicator.GetSuccess<ReplicatedPart> success) {
-                RegistryPart part = success.get(PartKey.of(index)).part();
-                registry.tell(new Registry.PartRead(index, part));
-              }
-              return response instanceof Replicator.GetFailure && tries > 1
-                  ? learn(index, from, tries - 1)
-                  : CompletableFuture.completedFuture(null);
-            })
-        .toCompletableFuture();
   }
 
   /** The revision of this node's registry, which increases with every change. */
@@ -293,14 +225,30 @@ public final class LookupRegistry implements Directory {
 
   /**
    * With a shared store, completes when queries reflect every change to a topic that the lookup
-   * port of any reachable node has acknowledged. Does not query other nodes and never fails.
+   * port of any reachable member of its Akka cluster has acknowledged. Does not query other nodes
+   * and never fails.
    */
   public CompletionStage<Done> refresh(String topic) {
     return !isStoreShared()
         ? CompletableFuture.completedFuture(Done.getInstance())
-        : learn(RegistryParts.index(topic), Replicator.readLocal(), 1)
+        : readGossiped(RegistryParts.index(topic))
             .thenCompose(read -> apply(List.of()))
             .handle((applied, slow) -> Done.getInstance());
+  }
+
+  /** Passes the local replicator's version of a part to the registry, ahead of its notification. */
+  private CompletionStage<Void> readGossiped(int index) {
+    return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
+            DistributedData.get(system).replicator(),
+            replyTo -> new Replicator.Get<>(PartKey.of(index), Replicator.readLocal(), replyTo),
+            ASK_TIMEOUT,
+            system.scheduler())
+        .thenAccept(
+            response -> {
+              if (response instanceof Replicator.GetSuccess<ReplicatedPart> success) {
+                registry.tell(new Registry.PartRead(index, success.get(PartKey.of(index)).part()));
+              }
+            });
   }
 
   /**
@@ -439,7 +387,9 @@ public final class LookupRegistry implements Directory {
         .thenCompose(applied -> spread(topic).thenApply(sent -> applied.found().get(0)));
   }
 
-  /** Sends a topic's part to all nodes. Nodes that do not confirm in time receive it by gossip. */
+  /**
+   * Sends a topic's part to the Akka cluster. Nodes that do not confirm in time receive it later.
+   */
   private CompletionStage<?> spread(String topic) {
     return !isStoreShared()
         ? CompletableFuture.completedFuture(Done.getInstance())

@@ -7,13 +7,10 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
-import akka.cluster.ClusterEvent;
 import akka.cluster.ddata.Key;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Subscribe;
 import io.herald.config.NodeClock;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import java.io.IOException;
@@ -27,7 +24,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
@@ -40,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * <p>A change is applied to the {@link Replica} immediately. The new view, replication and replies
  * follow once the mailbox is drained, so thousands of registrations cause one view and at most one
  * write per part. Nothing survives a node restart, because producers re-register. If this actor
- * fails, it restarts from the replicator's data.
+ * fails, it restarts from the revisions that it last published.
  */
 public final class Registry extends AbstractOnMessageBehavior<Registry.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Registry.class);
@@ -58,10 +54,10 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   /** Merges parts from another node and replies when they are visible on this node. */
   record Merge(Map<Integer, byte[]> parts, ActorRef<Applied> replyTo) implements Command {}
 
-  /** Replaces the members of a registry that is not gossiped by the cluster. */
+  /** Replaces the members. */
   record MembersAre(Set<NodeId> present, Set<NodeId> serving) implements Command {}
 
-  /** A part read from another node by {@link LookupRegistry#fetchAll}. */
+  /** A part read from the replicator by {@link LookupRegistry#refresh}. */
   record PartRead(int index, RegistryPart part) implements Command {}
 
   private record PartChanged(Replicator.SubscribeResponse<ReplicatedPart> response)
@@ -69,8 +65,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private record PartUpdated(Replicator.UpdateResponse<ReplicatedPart> response)
       implements Command {}
-
-  private record MembershipChanged(ClusterEvent.ClusterDomainEvent event) implements Command {}
 
   private enum Due implements Command {
     FLUSH,
@@ -82,11 +76,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   private record Waiting(ActorRef<Applied> replyTo, Applied applied) {}
 
-  /**
-   * The state that the actor shares with {@link LookupRegistry}. A registry that the cluster does
-   * not gossip is synchronized through {@link Merge} and {@link MembersAre}, and restarts from the
-   * revisions that it last published.
-   */
+  /** The state that the actor shares with {@link LookupRegistry}. */
   record Setup(
       NodeId self,
       RegistryRules rules,
@@ -141,26 +131,16 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     this.ticksPerTidying =
         Math.max(1, rules.settleAfter().dividedBy(TICK.multipliedBy(TIDYINGS_PER_SETTLING)));
     this.membership = new RegistryMembers(setup.self(), NodeClock.instant());
+    replica.members(membership.nodes().members());
     if (setup.isGossiped()) {
       ActorRef<Replicator.Command> replicator =
           DistributedData.get(context.getSystem()).replicator();
       this.writer =
           Optional.of(new PartWriter(replicator, updateAdapter(context), new DeltaBudget()));
-      subscribeToCluster(context);
     } else {
       this.writer = Optional.empty();
     }
     timers.startTimerWithFixedDelay(Due.TICK, TICK);
-  }
-
-  private static void subscribeToCluster(ActorContext<Command> context) {
-    Cluster.get(context.getSystem())
-        .subscriptions()
-        .tell(
-            Subscribe.create(
-                context.messageAdapter(
-                    ClusterEvent.ClusterDomainEvent.class, MembershipChanged::new),
-                ClusterEvent.ClusterDomainEvent.class));
   }
 
   @SuppressWarnings({"unchecked", "rawtypes"}) // a class literal has no type arguments
@@ -187,8 +167,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       onPartChanged(changed.response());
     } else if (command instanceof PartUpdated updated) {
       onPartUpdated(updated.response());
-    } else if (command instanceof MembershipChanged changed) {
-      onMembershipChanged(changed.event());
     } else if (command == Due.FLUSH) {
       onFlush();
     } else if (command == Due.TICK) {
@@ -227,7 +205,9 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
         .forEach(
             (index, bytes) -> {
               try {
-                merge(index, PartSerializer.part(bytes));
+                if (merge(index, PartSerializer.part(bytes))) {
+                  gossip(index); // not all members may be in contact with the sender
+                }
               } catch (IOException malformed) {
                 LOG.error(
                     "Lookup registry: cannot read part {} from another node; ignoring it, so"
@@ -254,10 +234,18 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
   }
 
-  private void merge(int index, RegistryPart part) {
-    if (replica.merge(index, part)) {
-      flushSoon();
+  private boolean merge(int index, RegistryPart part) {
+    RegistryPart before = replica.parts().part(index);
+    if (!replica.merge(index, part)) {
+      return false;
     }
+    replica.restoreOwn(index, before, NodeClock.instant());
+    flushSoon();
+    return true;
+  }
+
+  private void gossip(int index) {
+    writer.ifPresent(to -> to.replicateWithoutDelta(index, replica.parts().part(index)));
   }
 
   private void onPartUpdated(Replicator.UpdateResponse<ReplicatedPart> response) {
@@ -266,13 +254,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
           "Lookup registry: could not send a change to the other nodes, so their"
               + " /lookup responses may list stale producers: {}",
           response);
-    }
-  }
-
-  private void onMembershipChanged(ClusterEvent.ClusterDomainEvent event) {
-    if (membership.apply(event, NodeClock.instant())) {
-      replica.members(membership.nodes().members());
-      flushSoon();
     }
   }
 
@@ -307,9 +288,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
                 replica.ownDeletions(),
                 rules));
     setup.version().incrementAndGet();
-    if (writer.isEmpty()) {
-      setup.revisions().set(replica.revisions());
-    }
+    setup.revisions().set(replica.revisions());
   }
 
   private void onTick() {
@@ -355,10 +334,8 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     if (membership.isSettled(rules.settleAfter(), now)) {
       if (writer.isEmpty()) {
         replica.settleStandalone(upTo);
-      } else if (membership.isLeader()) {
-        for (int index : replica.settle(upTo)) {
-          writer.get().settle(index, upTo, replica::isGone);
-        }
+      } else if (membership.isFirst()) {
+        replica.settle(upTo).forEach(this::gossip);
       }
     }
     flushSoon();
@@ -374,12 +351,12 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       if (deltas.take(PartSerializer.bytes(change).length, now)) {
         update(index, had -> had.with(change));
       } else {
-        update(index, had -> ReplicatedPart.of(had.part().join(change)));
+        replicateWithoutDelta(index, change);
       }
     }
 
-    void settle(int index, long upTo, Predicate<NodeId> gone) {
-      update(index, had -> ReplicatedPart.of(had.part().settled(upTo, gone)));
+    void replicateWithoutDelta(int index, RegistryPart part) {
+      update(index, had -> ReplicatedPart.of(had.part().join(part)));
     }
 
     private void update(int index, UnaryOperator<ReplicatedPart> change) {

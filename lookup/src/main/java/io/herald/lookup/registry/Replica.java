@@ -84,7 +84,7 @@ final class Replica {
     return taken;
   }
 
-  /** Merges the replicator's version of a part; returns whether anything changed. */
+  /** Merges another replica's version of a part; returns whether anything changed. */
   boolean merge(int index, RegistryPart part) {
     RegistryPart mine = parts.part(index);
     if (mine.equals(part)) {
@@ -94,6 +94,42 @@ final class Replica {
     RegistryPart joined = mine.join(part);
     replace(index, joined.equals(part) ? part : joined);
     return !joined.equals(mine);
+  }
+
+  /**
+   * Writes this node's producers and registrations again if a merge has dropped them from a part.
+   * Nodes that were cut off from this one for a long time raise the horizon above entries that they
+   * have never seen, or that they took for those of a departed node.
+   *
+   * @param before the part before the merge
+   */
+  void restoreOwn(int index, RegistryPart before, Instant now) {
+    if (parts.part(index).horizon() == 0) {
+      return;
+    }
+    ProducerSlot slot = before.slot(self);
+    if (!slot.producers().isEmpty() && !parts.part(index).producers().containsKey(self)) {
+      write(index, new ProducerSlot(stamp(index, slot.version(), now), slot.producers()));
+    }
+    before.topics().forEach((topic, rows) -> restoreOwn(topic, rows, now));
+  }
+
+  private void restoreOwn(String topic, TopicRows before, Instant now) {
+    TopicRows merged = parts.topic(topic);
+    TopicChange change = change(topic, now);
+    for (String row : before.slot(self).rows().keySet()) {
+      before
+          .producers(row, id -> id.owner().equals(self))
+          .forEach(
+              (id, registered) -> {
+                boolean isIntact = merged.isListed(row) && merged.isRegistered(id, row);
+                if (!isIntact && registered > merged.life(row).removed()) {
+                  change.addRow(row);
+                  change.register(id, row);
+                }
+              });
+    }
+    write(topic, change);
   }
 
   /**

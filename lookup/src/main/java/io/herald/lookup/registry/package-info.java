@@ -27,23 +27,25 @@
  * registrations with earlier stamps. When a node leaves the cluster, its producers are hidden
  * immediately; the topics and channels stay listed, as in nsqlookupd.
  *
- * <p><b>Cleanup.</b> Once all nodes have been reachable for ten minutes, the leader drops the
- * markers of entries that were removed before that and raises the part's horizon. Replicas that
- * still have them drop them when they merge.
+ * <p><b>Direct exchange.</b> Nodes that are not in the same Akka cluster, such as those with the
+ * embedded store, do not replicate through Distributed Data. Each part has the revision of its last
+ * change ({@link io.herald.lookup.registry.PartRevisions}), and a node sends another one the parts
+ * that it has not merged yet. A starting node also gets the registry in this way.
  *
- * <p><b>Independent nodes.</b> Nodes with the embedded store do not replicate through Distributed
- * Data. Each part has the revision of its last change ({@link
- * io.herald.lookup.registry.PartRevisions}), and a node sends another one the parts that it has not
- * merged yet. Each node does its own cleanup and never raises a horizon, because a node that ran in
- * isolation may have entries of any age that are new here.
+ * <p><b>Cleanup.</b> Once the members have been the same and reachable for ten minutes, the markers
+ * of entries that were removed before that are dropped. Independent nodes each do their own
+ * cleanup. Gossip would bring the markers back, so in a gossiped registry the first member also
+ * raises the part's horizon, and replicas that still have them drop them when they merge. A node
+ * that was cut off for longer may find its own entries below the horizon, and writes them again.
  *
  * <p><b>PING.</b> Pings are not replicated. Only the node that a producer is connected to tracks
  * its last PING. Other nodes are notified when it becomes inactive or active, and receive the time
  * of its last PING once a minute: 1,000 nsqds send 67 pings a second, but cause 17 small deltas.
  *
- * <p><b>Configuration.</b> The node must set {@code akka.actor.provider = cluster} and the Artery
- * host and port, and join a cluster. For changes to reach ten nodes within a second: {@code
- * akka.cluster.distributed-data.gossip-interval = 1s} and {@code notify-subscribers-interval =
- * 100ms}. Without a downing provider, lost nodes stay listed.
+ * <p><b>Configuration.</b> The node reports the members ({@code LookupRegistry.members}); Akka
+ * Cluster has no say in whose producers are listed. For gossip, the node must set {@code
+ * akka.actor.provider = cluster} and the Artery host and port, and join a cluster. For changes to
+ * reach ten nodes within a second: {@code akka.cluster.distributed-data.gossip-interval = 1s} and
+ * {@code notify-subscribers-interval = 100ms}.
  */
 package io.herald.lookup.registry;

@@ -169,34 +169,15 @@ class RegistryClusterTest {
   }
 
   @Test
-  void aJoiningNodeFetchesTheRegistryWithoutWaitingForGossip() {
-    for (int i = 0; i < 1_000; i++) {
-      one.lookup().registerOwn(Registration.of(new TopicName("before" + i), new ChannelName("ch")));
+  void whatOneMemberGetsFromAnOutsiderIsGossipedToTheOther() {
+    try (LookupNode outsider = LookupNode.alone()) {
+      outcome(outsider.lookup().createChannel(new TopicName("outside"), new ChannelName("ch")));
+      outcome(one.lookup().merge(outsider.lookup().changesSince(0, Integer.MAX_VALUE).parts()));
     }
-    outcome(one.lookup().createTopic(new TopicName("before-all")));
-    try (LookupNode late = LookupNode.joining(one)) {
-      outcome(late.lookup().fetchAll());
-      assertThat(late.lookup().topics())
-          .filteredOn(name -> name.startsWith("before"))
-          .hasSize(1_001);
-      assertThat(late.lookup().channelsElsewhere(new TopicName("before7")))
-          .containsExactly(new ChannelName("ch"));
-      late.leave();
-    }
-  }
-
-  @Test
-  void aJoiningNodeRetriesIfItsFirstReadsTimeOut() {
-    try (LookupNode late = LookupNode.joining(one)) {
-      late.cutOff(one);
-      var learning = late.lookup().fetchAll().toCompletableFuture();
-      Await.pass(Duration.ofSeconds(5)); // a read times out after 3 s
-      boolean hasTimedOut = learning.isDone();
-      late.reconnect(one);
-      outcome(learning);
-      late.leave();
-      assertThat(hasTimedOut).isFalse();
-    }
+    Await.until(
+        "node two knows the channel",
+        () -> two.lookup().channels("outside"),
+        List.of("ch")::equals);
   }
 
   private static long connect(LookupNode node, String host, String topic) {

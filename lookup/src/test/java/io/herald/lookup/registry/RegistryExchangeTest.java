@@ -40,7 +40,9 @@ class RegistryExchangeTest {
       LookupRegistry.Changes page = from.revisions().since(merged, PAGE_BYTES);
       assertThat(page.upTo()).isGreaterThan(merged);
       for (Map.Entry<Integer, byte[]> part : page.parts().entrySet()) {
+        RegistryPart before = to.parts().part(part.getKey());
         to.merge(part.getKey(), PartSerializer.part(part.getValue()));
+        to.restoreOwn(part.getKey(), before, START);
       }
       merged = page.upTo();
     }
@@ -90,6 +92,26 @@ class RegistryExchangeTest {
       assertThat(producers(each, "older")).isEqualTo(1);
       assertThat(producers(each, "kept")).isEqualTo(1);
       assertThat(producers(each, "removed")).isZero();
+    }
+  }
+
+  /** With a shared store, the others take a node that is cut off for a departed one. */
+  @Test
+  void aNodeThatWasCutOffDuringACleanupIsListedAgain() throws IOException {
+    register(two, "running", START);
+    register(two, "deleted", START);
+    exchange(two, one, 0);
+    one.apply(new RegistryChange.DeleteTopic("deleted"), START.plusSeconds(1));
+    one.members(Set.of());
+    one.settle(START.plusSeconds(600).toEpochMilli());
+    assertThat(one.parts().topic("running").slots()).isEmpty();
+    one.members(Set.of(new NodeId("two", 1)));
+    exchange(one, two, 0);
+    exchange(two, one, 0);
+    for (Replica each : List.of(one, two)) {
+      assertThat(producers(each, "running")).isEqualTo(1);
+      assertThat(each.producersOf("running", "ch")).hasSize(1);
+      assertThat(each.parts().topic("deleted").isListed(TopicRows.TOPIC)).isFalse();
     }
   }
 
